@@ -29,11 +29,9 @@ import Testing
     private func withIsolatedLeader(
         _ body: (RaftNode<Counter>) async throws -> Void
     ) async throws {
-        let group = try TestGroup(members: 3)
-        let nodes = try await group.startAll()
-        let leader = await leader(of: nodes)
-        group.network.isolate(group.peers[leader].id)
-        try await body(nodes[leader].node)
+        var group = try TestGroup(members: 3)
+        let nodes = try await group.startWithIsolatedLeader()
+        try await body(nodes[0].node)
         group.network.heal()
         for running in nodes { try await running.stop() }
     }

@@ -71,6 +71,8 @@ struct TestGroup: Sendable {
     private let patience: Interval?
     /// After so many bytes of log a member takes a snapshot; nil for the library's default.
     var snapshotLogBytes: Int?
+    /// A member that, once it leads, does not step down for hearing nobody.
+    private var steadfast: MemberID?
 
     /// Creates a group that was never started.
     /// - Parameters:
@@ -118,6 +120,9 @@ struct TestGroup: Sendable {
             member: peer.id, initialMembers: isFounder ? peers : [])
         configuration.segmentBytes = 256 << 10
         configuration.options.core.setElectionTimeout(.milliseconds(150))
+        if peer.id == steadfast {
+            configuration.options.core.electionTimeoutMaximum = .seconds(3600)
+        }
         if let snapshotLogBytes {
             configuration.segmentBytes = snapshotLogBytes
             configuration.options.snapshotLogBytes = snapshotLogBytes
@@ -137,6 +142,21 @@ struct TestGroup: Sendable {
 
     /// Runs all members and returns when all are ready.
     func startAll() async throws -> [RunningNode] { try await start(peers) }
+
+    /// Runs all members. The first one leads and reaches nobody, however long the test takes.
+    mutating func startWithIsolatedLeader() async throws -> [RunningNode] {
+        let first = peers[0].id
+        steadfast = first
+        let nodes = try await startAll()
+        try await waitUntil {
+            network.heal()
+            _ = try? await nodes[1].node.transferLeadership(to: first)
+            _ = try? await nodes[0].node.read { $0.total }
+            network.isolate(first)
+            return await nodes[0].node.status().role == .leader
+        }
+        return nodes
+    }
 
     /// Runs some members and returns when they are ready.
     func start(_ peers: [Peer]) async throws -> [RunningNode] {

@@ -74,17 +74,15 @@ import Testing
     @Test func `a member without a majority rejects or does not know, and answers no read`()
         async throws
     {
-        let group = try TestGroup(members: 3, patience: .milliseconds(500))
-        let nodes = try await group.startAll()
-        let old = await leader(of: nodes)
-        group.network.isolate(group.peers[old].id)
+        var group = try TestGroup(members: 3, patience: .milliseconds(500))
+        let nodes = try await group.startWithIsolatedLeader()
         await #expect(throws: ProposalError.outcomeUnknown) {
-            try await nodes[old].node.propose(1)
+            try await nodes[0].node.propose(1)
         }
         await #expect(throws: ReadError.unavailable) {
-            try await nodes[old].node.read { $0.total }
+            try await nodes[0].node.read { $0.total }
         }
-        #expect(try await nodes[old].node.read(.stale) { $0.total } == 0)
+        #expect(try await nodes[0].node.read(.stale) { $0.total } == 0)
         group.network.heal()
         for running in nodes { try await running.stop() }
     }
