@@ -131,6 +131,9 @@ let package = Package(
         .target(
             name: "Certificates", dependencies: ["Platform"], path: "Tests/Certificates",
             swiftSettings: common),
+        .target(
+            name: "Fuzzing", dependencies: ["Platform"], path: "Tests/Fuzzing",
+            swiftSettings: common),
         .testTarget(
             name: "PlatformTests", dependencies: ["Certificates", "Platform"],
             swiftSettings: common),
@@ -146,7 +149,7 @@ let package = Package(
             ],
             exclude: ["Cases"],
             swiftSettings: common),
-        .testTarget(name: "LuaTests", dependencies: ["Lua"], swiftSettings: common),
+        .testTarget(name: "LuaTests", dependencies: ["Fuzzing", "Lua"], swiftSettings: common),
         .testTarget(
             name: "LinearizabilityTests", dependencies: ["Linearizability"], swiftSettings: common),
         .testTarget(
@@ -154,8 +157,9 @@ let package = Package(
             dependencies: [
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "HTTP", "KVWeb", "Lua", "Raft",
                 "RaftSimulation",
-                "RaftTransport", "Platform", "kvcli", "kvd", "Certificates",
+                "RaftTransport", "Platform", "kvcli", "kvd", "Certificates", "Fuzzing",
             ],
+            exclude: ["Logs"],
             swiftSettings: common),
     ],
     swiftLanguageModes: [.v6]

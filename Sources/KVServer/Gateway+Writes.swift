@@ -88,7 +88,7 @@ extension Gateway {
             ) { unsafe arguments[$0] }
             if let elements = answer.elementCount {
                 answerBytes = expectedAnswer(place, command, arguments, elements: elements)
-                if command.isScript {
+                if command.isScripting {
                     scriptTime = expectedScriptTime
                     if !scripts.hasRoom(for: scriptTime) { return awaitScripts(place) }
                 }

@@ -8,12 +8,13 @@ extension KVStore {
         fileprivate let bytes: [UInt8]
     }
 
-    /// What a capture says of itself: one more with scripts, two more with a secret, four more with users. Older programs, which know of neither,
-    /// never see such.
+    /// What a capture says of itself: one more with scripts, two more with a secret, four more with users, eight
+    /// more with functions. Older programs, which don't know of these, never see such.
     private static var format: UInt8 { 2 }
     private static var scriptsInFormat: UInt8 { 1 }
     private static var secretInFormat: UInt8 { 2 }
     private static var usersInFormat: UInt8 { 4 }
+    private static var librariesInFormat: UInt8 { 8 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -56,7 +57,8 @@ extension KVStore {
         writer.write(
             Self.format + (scripts.isEmpty ? 0 : Self.scriptsInFormat)
                 + (secret == .none ? 0 : Self.secretInFormat)
-                + (users.isEmpty ? 0 : Self.usersInFormat))
+                + (users.isEmpty ? 0 : Self.usersInFormat)
+                + (libraries.all.isEmpty ? 0 : Self.librariesInFormat))
         writer.write(clusterTime.milliseconds)
         writer.write(index.rawValue)
         if secret != .none { writer.write(secret.rawValue) }
@@ -72,6 +74,7 @@ extension KVStore {
         }
         if !scripts.isEmpty { scripts.write(to: &writer) }
         if !users.isEmpty { users.write(to: &writer) }
+        if !libraries.all.isEmpty { libraries.write(to: &writer) }
         writer.write(stateHash ?? 0)
         return outline + [writer.bytes]
     }
@@ -80,7 +83,7 @@ extension KVStore {
     ///
     /// | bytes | |
     /// | --- | --- |
-    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users |
+    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions |
     /// | 8 | cluster time |
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
@@ -89,6 +92,7 @@ extension KVStore {
     /// | … | for each its number in 1 and its keys |
     /// | … | the scripts, if there are any (``ScriptCache/write(to:)``) |
     /// | … | the users, if there are any (``UserTable/write(to:)``) |
+    /// | … | the libraries of functions, if there are any (``FunctionLibraries/write(to:)``) |
     /// | 8 | the state's hash |
     ///
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the
@@ -118,6 +122,9 @@ extension KVStore {
         }
         if parts & Self.scriptsInFormat != 0 { scripts = try ScriptCache(restoring: &reader) }
         if parts & Self.usersInFormat != 0 { users = try UserTable(restoring: &reader) }
+        if parts & Self.librariesInFormat != 0 {
+            libraries = try FunctionLibraries(restoring: &reader)
+        }
         let hash = try reader.read(UInt64.self)
         guard hash == stateHash else {
             throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)
@@ -133,6 +140,7 @@ extension KVStore {
         let format = try reader.read(UInt8.self)
         let newest =
             Self.format + Self.scriptsInFormat + Self.secretInFormat + Self.usersInFormat
+            + Self.librariesInFormat
         guard (Self.format...newest).contains(format) else {
             throw DecodingFailure("capture format \(Self.format), not \(format)", at: start)
         }

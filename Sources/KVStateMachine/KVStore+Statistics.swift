@@ -90,7 +90,7 @@ extension KVStore {
     /// tells members apart that went different ways; it is no defence against forgers.
     /// - Complexity: O(1): the digests of the keys are summed up as they come and go.
     public var stateHash: UInt64? {
-        var sum = ownDigest &+ scripts.digest &+ users.digest &+ secret.digest
+        var sum = ownDigest &+ scripts.digest &+ libraries.digest &+ users.digest &+ secret.digest
         for number in databases.indices {
             // Odd factors, which differ, tell databases apart.
             sum &+= (databases[number]?.store.ownDigest ?? 0) &* UInt64(2 * number + 1)

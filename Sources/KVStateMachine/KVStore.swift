@@ -53,6 +53,8 @@ public struct KVStore: StateMachine, ~Copyable {
     var remains: [RemovedShards] = []
     /// The scripts that clients may name; those of database 0 are for all.
     var scripts = ScriptCache()
+    /// The functions that clients may call; those of database 0 are for all.
+    var libraries = FunctionLibraries()
     /// Who may use the store, and what for; those of database 0 are all.
     package internal(set) var users = UserTable.empty
     /// What runs scripts, since there was one.

@@ -9,6 +9,7 @@
 ///     while true {
 ///         switch machine.run(steps: 100_000) {
 ///         case .call(let command): machine.answer(execute(command))
+///         case .mayCall(let command): machine.answer(.boolean(allows(command)))
 ///         case .log, .paused: continue
 ///         case .finished(let reply): return reply
 ///         }
@@ -43,7 +44,8 @@ public struct LuaMachine: ~Copyable {
     /// An error that came up between two runs.
     var waitingFault: Fault?
     var isRunning = false
-    var digest = ""
+    /// What errors call the script.
+    var name = ""
 
     /// Which version of RESP the script has chosen for the replies to its commands: 2 or 3.
     public internal(set) var protocolVersion = 2
@@ -77,25 +79,35 @@ public struct LuaMachine: ~Copyable {
         _ script: LuaScript, keys: [[UInt8]], arguments: [[UInt8]], random: UInt64 = 0,
         spent: Int = 0
     ) {
+        start(named: script.digest, random: random, spent: spent) { machine throws(Fault) in
+            let world = machine.world
+            try machine.heap.set(world.globals, world.keys, machine.list(keys))
+            try machine.heap.set(world.globals, world.arguments, machine.list(arguments))
+            try machine.push(machine.load(script.program))
+        }
+    }
+
+    /// - Parameter prepare: Pushes what is to be called, and its arguments.
+    mutating func start(
+        named name: String, random: UInt64, spent: Int,
+        _ prepare: (inout LuaMachine) throws(Fault) -> Void
+    ) {
         if isRunning { reset() }
         stepsLeft = limits.steps - min(spent, limits.steps)
-        digest = script.digest
+        self.name = name
         self.random = Random(seed: random)
         isRunning = true
         do throws(Fault) {
             if stepsLeft == 0 { throw .outOfSteps }
             try prepareStack(64)
-            try heap.set(world.globals, world.keys, list(keys))
-            try heap.set(world.globals, world.arguments, list(arguments))
-            stack[0] = try load(script.program)
-            top = 1
-            _ = try call(at: 0, count: 0, Continuation(kind: .host, target: 0))
+            try prepare(&self)
+            _ = try call(at: 0, count: top - 1, Continuation(kind: .host, target: 0))
         } catch {
             waitingFault = error
         }
     }
 
-    private mutating func list(_ items: [[UInt8]]) throws(Fault) -> Value {
+    mutating func list(_ items: [[UInt8]]) throws(Fault) -> Value {
         let table = try heap.table()
         for (index, item) in items.enumerated() {
             try heap.set(table, at: index + 1, heap.string(item))
@@ -129,7 +141,7 @@ public struct LuaMachine: ~Copyable {
     }
 
     /// Gives the script the reply to the command that it has called.
-    /// - Precondition: The last event was ``LuaEvent/call(_:)``.
+    /// - Precondition: The last event was ``LuaEvent/call(_:)`` or ``LuaEvent/mayCall(_:)``.
     public mutating func answer(_ reply: LuaReply) {
         guard let request else { preconditionFailure("an answer that nobody waits for") }
         self.request = nil
@@ -164,6 +176,8 @@ public struct LuaMachine: ~Copyable {
 public enum LuaEvent: Sendable, Equatable {
     /// The script calls a command with arguments; go on with ``LuaMachine/answer(_:)``.
     case call([[UInt8]])
+    /// The script asks whether its user may call a command; the answer is a boolean.
+    case mayCall([[UInt8]])
     /// The script has something for the log; the levels are 0 for debug to 3 for warning.
     case log(level: Int, [UInt8])
     /// The steps of this turn are made.

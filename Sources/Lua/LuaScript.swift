@@ -27,10 +27,20 @@ public struct LuaScript: Sendable {
         /// It may use keys of several slots.
         public static let allowCrossSlotKeys = Flags(rawValue: 16)
 
-        fileprivate static let names: [String: Flags] = [
-            "no-writes": .noWrites, "allow-oom": .allowOOM, "allow-stale": .allowStale,
-            "no-cluster": .noCluster, "allow-cross-slot-keys": .allowCrossSlotKeys,
+        /// In the order of their bits.
+        private static let names = [
+            "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys",
         ]
+
+        init?(named name: String) {
+            guard let bit = Self.names.firstIndex(of: name) else { return nil }
+            rawValue = 1 << bit
+        }
+
+        /// The names of those that are set.
+        public var words: [String] {
+            Self.names.indices.filter { rawValue >> $0 & 1 == 1 }.map { Self.names[$0] }
+        }
     }
 
     /// Compiles a text.
@@ -49,24 +59,21 @@ public struct LuaScript: Sendable {
 
     private static func flags(of text: [UInt8]) throws(LuaSyntaxError) -> Flags? {
         guard text.starts(with: "#!".utf8) else { return nil }
-        func error(_ reason: String) -> LuaSyntaxError {
-            LuaSyntaxError(message: Array("ERR \(reason)".utf8))
-        }
         guard let end = text.firstIndex(of: ASCII.lineFeed) else {
-            throw error("Invalid script shebang")
+            throw LuaSyntaxError("Invalid script shebang")
         }
         let words = String(decoding: text[..<end], as: UTF8.self).split { $0.isWhitespace }
         guard words.first == "#!lua" else {
-            throw error("Unexpected engine in script shebang: \(words.first ?? "")")
+            throw LuaSyntaxError("Unexpected engine in script shebang: \(words.first ?? "")")
         }
         var flags: Flags = []
         for word in words.dropFirst() {
             guard word.hasPrefix("flags=") else {
-                throw error("Unknown lua shebang option: \(word)")
+                throw LuaSyntaxError("Unknown lua shebang option: \(word)")
             }
             for name in word.dropFirst(6).split(separator: ",") {
-                guard let flag = Flags.names[String(name)] else {
-                    throw error("Unexpected flag in script shebang: \(name)")
+                guard let flag = Flags(named: String(name)) else {
+                    throw LuaSyntaxError("Unexpected flag in script shebang: \(name)")
                 }
                 flags.insert(flag)
             }
@@ -79,4 +86,8 @@ public struct LuaScript: Sendable {
 public struct LuaSyntaxError: Error, Sendable, Equatable {
     /// What is wrong, as Redis tells its client: `ERR Error compiling script (new function): …`.
     public let message: [UInt8]
+}
+
+extension LuaSyntaxError {
+    init(_ reason: String) { message = Array("ERR \(reason)".utf8) }
 }

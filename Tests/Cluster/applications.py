@@ -79,8 +79,6 @@ taskiq_pubsub        taskiq_basic.py pubsub
 taskiq_stream        taskiq_basic.py stream
 """.strip().split("\n"))}
 
-#: Those that can't work yet, and why. It is noticed when they do.
-LACKING = {"streaq": "lacks FUNCTION and FCALL"}
 
 
 def interpreter(name):
@@ -99,8 +97,7 @@ def table():
     for program in dict.fromkeys(command[0] for command in USES.values()):
         text = (FLOWS / program).read_text()
         name, what = re.search(r'^(?:"""|// |# )(?!SPDX)([^:\n]+): (.*?)\.?(?:""")?$', text, re.MULTILINE).groups()
-        lacking = [reason for use, reason in LACKING.items() if USES[use][0] == program]
-        lines.append(f"| {name} | {what}{''.join(f' · **not yet**: {reason}' for reason in lacking)} |")
+        lines.append(f"| {name} | {what} |")
     return "\n".join(lines)
 
 
@@ -157,9 +154,6 @@ def body(options):
             seconds = time.monotonic() - start
             if works:
                 say(f"{name:20} works, {seconds:.1f} s")
-                expect(name not in LACKING, f"{name} works: take it from those that can't")
-            elif name in LACKING:
-                say(f"{name:20} {LACKING[name]}")
             else:
                 say(f"{name:20} FAILS after {seconds:.0f} s: {text}")
                 failures.append(name)
@@ -167,7 +161,7 @@ def body(options):
             client.script_flush()
         cluster.wait_equal()
     expect(not failures, f"{len(failures)} of {len(chosen)} do not work: {' '.join(failures)}")
-    say(f"{len(set(chosen) - set(LACKING))} of {len(chosen)} uses of applications work as they are")
+    say(f"all {len(chosen)} uses of applications work as they are")
 
 
 def add_options(parser):

@@ -38,9 +38,8 @@ LEAST_SHARE = 0.95
 NOT_COUNTED = ["needs:debug", "needs:pfdebug", "needs:repl"]
 LEFT_OUT = ["needs:save", "needs:local-process"]
 
-# Between its tests the suite says how Redis is to keep values, which means nothing here, and forgets functions.
+# Between its tests the suite says how Redis is to keep values, which means nothing here.
 ADAPTED_CLIENT = """
-proc ::redis::__method__function {id fd args} {}
 proc ::redis::__method__config {id fd action args} {
     foreach pattern {*-max-listpack-* *-max-ziplist-* *-max-intset-* list-compress-depth save appendonly} {
         if {[string equal -nocase $action set] && [string match $pattern [lindex $args 0]]} {
@@ -75,11 +74,6 @@ def adapt(folder):
     shutil.copytree(fetch_source() / "tests", folder / "tests")
     with open(folder / "tests/support/redis.tcl", "a") as client:
         client.write(ADAPTED_CLIENT)
-    # Each test of scripts is there for EVAL and once more for functions, which kvd does not have.
-    scripting = folder / "tests/unit/scripting.tcl"
-    text = scripting.read_text()
-    expect(text.startswith("foreach is_eval {0 1} {"), "the tests of scripts begin in another way")
-    scripting.write_text(text.replace("{0 1}", "{1}", 1))
     # What stands behind the first server is about files with users, which kvd does not have.
     for unit in ["acl", "acl-v2"]:
         path = folder / f"tests/unit/{unit}.tcl"

@@ -22,7 +22,7 @@ final class GatewayHarness {
     /// Whether the status the gateway has is that of the stand-in whenever a round asks for it.
     var tellsStatus = true
     /// The machine version that the gateway takes to be in force.
-    var machineVersion: MachineVersion = 6 {
+    var machineVersion = KVStore.machineVersions.upperBound {
         didSet { gateway.status = status }
     }
     private var lastSequence: UInt64 = 0
@@ -65,18 +65,22 @@ final class GatewayHarness {
         }
 
         /// Sends bytes as they are.
-        func send(_ text: String) {
-            Array(text.utf8).withUnsafeBytes { harness.gateway.received(id, $0) }
+        func send(_ text: String) { send(Array(text.utf8)) }
+
+        func send(_ bytes: [UInt8]) {
+            bytes.withUnsafeBytes { harness.gateway.received(id, $0) }
         }
 
         /// Sends commands, each a line of words, in one piece.
         func ask(_ lines: String...) { send(lines.map { $0 + "\r\n" }.joined()) }
 
         /// What arrived since it was last asked for.
-        var received: String {
+        var received: String { String(decoding: receivedBytes, as: UTF8.self) }
+
+        var receivedBytes: [UInt8] {
             let all = harness.sink.received[id] ?? []
             defer { seen = all.count }
-            return String(decoding: all[seen...], as: UTF8.self)
+            return Array(all[seen...])
         }
 
         /// What arrived since it was last asked for, with `|` for line breaks.
@@ -231,7 +235,8 @@ final class GatewayHarness {
             stateHash: applier.stateHash, lastIndex: applier.index, snapshotIndex: .zero,
             isTakingSnapshot: false,
             logBytes: 0, voters: [], learners: [], clusterTime: applier.now, wallClockOffset: nil,
-            clockAlarm: nil, machineVersion: machineVersion, machineVersions: 1...6)
+            clockAlarm: nil, machineVersion: machineVersion,
+            machineVersions: KVStore.machineVersions)
     }
 
     func fail(_ error: ReadError) { gateway.failReads(reads.removeFirst().number, error) }

@@ -13,6 +13,7 @@ final class StoreBench {
     var index: UInt64 = 0
     /// Whether every entry has an index of its own, as in a log: else keys have equal revisions.
     var countsEntries = true
+    var version = MachineVersion.first
 
     init() { store = KVStore() }
 
@@ -31,13 +32,21 @@ final class StoreBench {
         tick()
     }
 
-    func apply(_ command: KVCommand) -> KVReply {
+    /// - Parameter steps: How much is done at a time, if not all in one go.
+    func apply(_ command: KVCommand, steps: Int? = nil) -> KVReply {
         if countsEntries { index += 1 }
         tick()
         let context = ApplyContext(
-            index: LogIndex(index), term: Term(1), now: ClusterTime(milliseconds: now))
-        return store.apply(command, context)
+            index: LogIndex(index), term: Term(1), now: ClusterTime(milliseconds: now),
+            version: version, steps: steps ?? 256)
+        guard let steps else { return store.apply(command, context) }
+        if let reply = store.begin(command, context) { return reply }
+        while true {
+            if let reply = store.proceed(steps) { return reply }
+        }
     }
+
+    var stateHash: UInt64? { store.stateHash }
 
     /// Carries a command out.
     /// - Parameters:

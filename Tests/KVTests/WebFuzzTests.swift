@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import HTTP
 import KVServer
 import KVWeb
-import Platform
 import Raft
 import Testing
 
@@ -45,19 +45,6 @@ import Testing
             [0], [0xFF], [0x88, 0x80, 0, 0, 0, 0], [0x81, 0xFF], [0x89, 0x80],
         ]
 
-    private static func alter(_ bytes: inout [UInt8], _ random: inout SplitMix64) {
-        let place = Int.random(in: 0..<bytes.count, using: &random)
-        let end = min(bytes.count, place + Int.random(in: 1...20, using: &random))
-        switch Int.random(in: 0..<5, using: &random) {
-        case 0: bytes[place] = .random(in: 0...255, using: &random)
-        case 1: bytes[place] ^= 1 << UInt8.random(in: 0..<8, using: &random)
-        case 2: if end - place < bytes.count { bytes.removeSubrange(place..<end) }
-        case 3: bytes.insert(contentsOf: bytes[place..<end], at: place)
-        default:
-            bytes.insert(contentsOf: tokens.randomElement(using: &random) ?? [], at: place)
-        }
-    }
-
     /// Has a client send bytes in pieces, and returns all that it gets.
     private static func answer(
         to bytes: [UInt8], cutAt cuts: [Int], by gateway: GatewayHarness, _ report: MemberReport
@@ -72,21 +59,20 @@ import Testing
         return answer
     }
 
-    /// `KVD_FUZZ_ROUNDS` asks for more than a moment's worth, `KVD_FUZZ_SEED` for others.
     @Test func `is answered in whole responses, the same however it is cut`() throws {
-        let environment = Process.environment
-        let rounds = environment["KVD_FUZZ_ROUNDS"].flatMap { Int($0) } ?? 500
-        var random = SplitMix64(seed: environment["KVD_FUZZ_SEED"].flatMap { UInt64($0) } ?? 7)
         let report = try `What a member tells by HTTP`().report()
         let gateways = (GatewayHarness(), GatewayHarness())
         for gateway in [gateways.0, gateways.1] {
             gateway.gateway.applied(gateway.applier.machine, at: .zero)
         }
-        for round in 0..<rounds {
+        for round in FuzzingRounds(500) {
+            var random = SplitMix64(seed: round)
             var bytes = (0..<Int.random(in: 1...3, using: &random)).flatMap { _ in
                 Self.requests.randomElement(using: &random) ?? []
             }
-            for _ in 0..<Int.random(in: 0...4, using: &random) { Self.alter(&bytes, &random) }
+            for _ in 0..<Int.random(in: 0...4, using: &random) {
+                bytes.alter(with: Self.tokens, using: &random)
+            }
             let cuts = (0..<Int.random(in: 0...4, using: &random)).map { _ in
                 Int.random(in: 0...bytes.count, using: &random)
             }.sorted()

@@ -46,6 +46,7 @@ struct ScriptRun {
                 commands.append(words.joined(separator: " "))
                 machine.answer(answer(words))
             case .log(_, let text): log.append(String(decoding: text, as: UTF8.self))
+            case .mayCall: machine.answer(.boolean(true))
             case .paused: pauses += 1
             case .finished(let reply):
                 self.reply = reply

@@ -107,6 +107,10 @@ extension CommandSpec {
             ("create setid destroy createconsumer delconsumer", [.stream, .write, .slow])
         ],
         "script": [("load exists flush kill help", [.scripting, .slow])],
+        "function": [
+            ("load delete flush", [.scripting, .write, .slow]),
+            ("list stats kill", [.scripting, .slow]),
+        ],
         "pubsub": [("channels numsub numpat", [.pubsub, .slow]), ("help", .slow)],
         "client": [
             ("id info getname setname setinfo no-touch help", [.connection, .slow]),

@@ -73,6 +73,9 @@ package struct CommandID: Sendable {
     /// Whether it runs a script: then what it does depends on who has said it.
     package var isScript: Bool { CommandSpec.scripted[Int(place)] }
 
+    /// Whether it runs or loads Lua, and may take much longer than its words suggest.
+    package var isScripting: Bool { CommandSpec.groups[Int(place)] == .scripting }
+
     /// Whether it runs a script that may write.
     package var isWritingScript: Bool { isScript && makesDataGrow }
 

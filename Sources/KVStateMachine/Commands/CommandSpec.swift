@@ -139,7 +139,7 @@ extension CommandSpec {
         + lists + sets + setOperations + sortedSets + sortedSetRanges + sortedSetOperations
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages
-        + scripts + users + transactions + gateway
+        + scripts + functions + users + transactions + gateway
 
     /// What they do, by place, apart from all else, which would be copied with it.
     static let actions = all.map(\.action)
@@ -158,9 +158,11 @@ extension CommandSpec {
     /// Which may make the data grow, by place.
     fileprivate static let growing = all.map { $0.flags.contains(.denyoom) }
 
+    static let groups = all.map(\.group)
+
     /// Which run scripts, by place.
     static let scripted = all.map {
-        $0.group == .scripting && $0.name.description.hasPrefix("eval")
+        $0.group == .scripting && subcommands[$0.name.description] == nil
     }
 
     /// An entry for a command that leaves everything as it is.

@@ -47,27 +47,30 @@ extension CommandSpec {
         }.spanning,
     ]
 
-    /// Finds the script that the first argument means.
-    private typealias Find =
-        @Sendable (inout ScriptCache, ByteView) throws(KVError) -> LuaScript
+    /// Finds what the first argument means.
+    typealias Find = @Sendable (inout KVStore, ByteView) throws(KVError) -> ScriptMachine.Program
 
-    private static let sent: Find = { cache, text throws(KVError) in try cache.use(text.bytes) }
-
-    private static let named: Find = { cache, name throws(KVError) in
-        guard let script = cache.use(named: name.text.lowercased()) else {
-            throw KVError("NOSCRIPT No matching script. Please use EVAL.")
-        }
-        return script
+    private static let sent: Find = { store, text throws(KVError) in
+        .script(try store.scripts.use(text.bytes))
     }
 
-    private static func run(
+    private static let named: Find = { store, name throws(KVError) in
+        guard let script = store.scripts.use(named: name.text.lowercased()) else {
+            throw KVError("NOSCRIPT No matching script. Please use EVAL.")
+        }
+        return .script(script)
+    }
+
+    /// An entry for a command that runs a script or a function.
+    static func run(
         _ number: UInt16, _ name: StaticString, mayWrite: Bool = true, since: StaticString,
-        _ summary: StaticString, _ find: @escaping Find
+        _ summary: StaticString, from version: MachineVersion = KVStore.scriptVersion,
+        _ find: @escaping Find
     ) -> CommandSpec {
         .longWrite(
             number, name, -3, mayWrite ? [.noscript, .denyoom] : .noscript, .scripting,
             since: since, summary, keys: .none, complexity: "Depends on the script.",
-            from: KVStore.scriptVersion,
+            from: version,
             check: { call throws(KVError) in
                 guard call.next().count <= ScriptCache.longestText else { throw .scriptTooLong }
                 _ = try call.keyCount()
@@ -80,14 +83,13 @@ extension CommandSpec {
             while !call.isEmpty { words.append(call.next().bytes) }
             let caller = try store.caller(of: call.command, &words)
             guard keyCount <= words.count else { throw .syntax }
-            let script = try find(&store.scripts, text)
+            let script = try find(&store, text)
             let rights = try ScriptRun.Rights(
                 script.flags, mayWrite: mayWrite, lacksRoom: call.command.lacksRoom)
-            let machine = store.scriptMachine ?? ScriptMachine()
-            store.scriptMachine = machine
-            machine.lua.start(
+            let machine = store.machineForScripts()
+            machine.start(
                 script, keys: Array(words[..<keyCount]), arguments: Array(words[keyCount...]),
-                random: machine.seed(at: store.index), spent: store.scriptSteps ?? 0)
+                at: store.index, spent: store.scriptSteps ?? 0)
             return ScriptRun(
                 on: machine, rights, for: caller, database: call.command.database)
         }.spanning
@@ -126,8 +128,7 @@ extension CommandCall {
                 throw KVError("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
             }
             return .flush
-        // Whoever asks is only heard when no script runs.
-        case "kill" where isEmpty: throw KVError("NOTBUSY No scripts in execution right now.")
+        case "kill" where isEmpty: throw .noScriptRuns
         case "load", "exists", "kill":
             throw KVError(
                 "ERR wrong number of arguments for 'script|\(word.lowercased())' command")
@@ -151,6 +152,20 @@ extension KVStore {
             throw KVError("NOPERM the user was deleted; not executed")
         }
         return user
+    }
+
+    mutating func machineForScripts() -> ScriptMachine {
+        let machine = scriptMachine ?? ScriptMachine()
+        scriptMachine = machine
+        return machine
+    }
+
+    /// Counts work among that of the transaction's scripts, if one is in hand.
+    mutating func chargeTransaction(microseconds: Int) throws(KVError) {
+        scriptSteps? += microseconds * ScriptRun.stepsOfMicrosecond
+        guard scriptSteps ?? 0 <= LuaLimits().steps else {
+            throw KVError("ERR the scripts and libraries of this transaction have taken too long")
+        }
     }
 
     /// Microseconds that the next script may take, going by those of late.

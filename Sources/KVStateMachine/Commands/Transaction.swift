@@ -57,7 +57,7 @@ package struct Transaction: Sendable {
         items.write(counted: bytes)
         count += 1
         if command.kind != .read { onlyReads = false }
-        if command.isScript { hasScripts = true }
+        if command.isScripting { hasScripts = true }
         if command.makesDataGrow { makesDataGrow = true }
     }
 }

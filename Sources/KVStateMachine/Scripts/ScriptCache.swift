@@ -129,6 +129,8 @@ extension ScriptCache {
 }
 
 extension KVError {
+    /// Whoever wants one ended is only heard when none runs.
+    static let noScriptRuns = KVError("NOTBUSY No scripts in execution right now.")
     static let scriptTooLong = KVError(
         "TOOLARGE a script may have \(ScriptCache.longestText) bytes")
 }

@@ -5,6 +5,19 @@ internal import Raft
 
 /// What scripts run on, one after the other; no part of the state.
 final class ScriptMachine {
+    /// What a client wants to be run.
+    enum Program {
+        case script(LuaScript)
+        case function(LuaLibrary.Function, of: LuaLibrary)
+
+        var flags: LuaScript.Flags? {
+            switch self {
+            case .script(let script): script.flags
+            case .function(let function, _): function.flags
+            }
+        }
+    }
+
     var lua: LuaMachine
     /// The newest entry with a script, and how many others it has had before.
     private var latest = (index: LogIndex.zero, place: UInt64(0))
@@ -19,6 +32,21 @@ final class ScriptMachine {
 
     init(_ limits: LuaLimits = LuaLimits()) { lua = LuaMachine(limits: limits) }
 
+    /// - Parameter spent: Steps that other scripts of its transaction have taken.
+    func start(
+        _ program: Program, keys: [[UInt8]], arguments: [[UInt8]], at index: LogIndex, spent: Int
+    ) {
+        let random = seed(at: index)
+        switch program {
+        case .script(let script):
+            lua.start(script, keys: keys, arguments: arguments, random: random, spent: spent)
+        case .function(let function, let library):
+            lua.start(
+                function, of: library, keys: keys, arguments: arguments, random: random,
+                spent: spent)
+        }
+    }
+
     /// Notes how many steps a script has taken.
     func ended(after steps: Int) {
         let time = steps / ScriptRun.stepsOfMicrosecond
@@ -26,7 +54,7 @@ final class ScriptMachine {
     }
 
     /// What the next script's random numbers follow from: another one each time, and the same on all members.
-    func seed(at index: LogIndex) -> UInt64 {
+    private func seed(at index: LogIndex) -> UInt64 {
         latest = (index, index == latest.index ? latest.place + 1 : 0)
         return ValueDigest.folded(
             index.rawValue ^ 0x9E37_79B9_7F4A_7C15, latest.place ^ 0xC2B2_AE3D_27D4_EB4F)
@@ -51,7 +79,7 @@ struct ScriptRun: LongWork {
 
     // In steps of Lua, of which the machine makes about 200 in a microsecond. What commands cost has to be counted, and the
     // same on all members: else scripts could take any time.
-    fileprivate static let stepsOfMicrosecond = 200
+    static let stepsOfMicrosecond = 200
     private static let stepsOfCommand = 300
     /// For one that writes, by what it writes to.
     private static func stepsOfWrite(to group: CommandSpec.Group) -> Int {
@@ -65,9 +93,9 @@ struct ScriptRun: LongWork {
     /// For one part of a command that takes long, in its own steps.
     private static let stepsOfPart = 256
     private static let stepsOfLongRead = 10
-    private static let stepsOfLongWrite = 200
+    private static let stepsOfLongWrite = 300
     /// For an element that is gone through, and for one that is answered.
-    private static let stepsOfElement = 4
+    private static let stepsOfElement = 8
     private static let stepsOfItem = 100
 
     /// The most bytes that a read may answer a script with: any value.
@@ -136,6 +164,7 @@ struct ScriptRun: LongWork {
                 } catch {
                     answer(.error(error))
                 }
+            case .mayCall(let words): machine.lua.answer(permission(for: words, in: store))
             case .log, .paused: continue
             case .finished(let reply):
                 let taken = self.steps - machine.lua.stepsLeft
@@ -155,6 +184,21 @@ struct ScriptRun: LongWork {
         machine.lua.answer(LuaReply(given, isRESP3: machine.lua.protocolVersion == 3))
     }
 
+    /// What `redis.acl_check_cmd` answers.
+    private func permission(for words: [[UInt8]], in store: borrowing KVStore) -> LuaReply {
+        guard store.version >= KVStore.functionVersion else { return .boolean(true) }
+        charge(for: words)
+        guard let command = CommandID(named: words[0]), store.knows(command),
+            command.spec.wordCounts.contains(words.count)
+        else { return .error(Array("ERR Invalid command passed to redis.acl_check_cmd()".utf8)) }
+        return .boolean(caller?.refusal(of: command, words) == nil)
+    }
+
+    private func charge(for words: [[UInt8]]) {
+        let bytes = words.reduce(0) { $0 + $1.count }
+        machine.lua.charge(Self.stepsOfCommand + bytes / 16 * Self.stepsOfElement)
+    }
+
     /// Carries out a command that the script has called.
     /// - Returns: Its reply; nil if it has only begun.
     /// - Throws: If it may not be called so, in the words of Redis' `scriptCall`.
@@ -162,8 +206,7 @@ struct ScriptRun: LongWork {
         _ words: [[UInt8]], on store: inout KVStore
     ) throws(KVError) -> KVReply? {
         callCount &+= 1
-        let bytes = words.reduce(0) { $0 + $1.count }
-        machine.lua.charge(Self.stepsOfCommand + bytes / 16 * Self.stepsOfElement)
+        charge(for: words)
         guard var command = CommandID(named: words[0]), store.knows(command) else {
             throw KVError("ERR Unknown Redis command called from script")
         }

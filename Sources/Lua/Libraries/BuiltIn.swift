@@ -6,13 +6,7 @@ enum BuiltIn: Int, CaseIterable {
     case concatenate, sort, gsub, gmatch, load, foreach, foreachi, wrap
 
     /// Compiled once for all machines.
-    static let programs: [Program] = allCases.map { function in
-        do throws(SyntaxFault) {
-            return try Program(Array(function.text.utf8), name: "\(function)")
-        } catch {
-            preconditionFailure(String(decoding: error.message, as: UTF8.self))
-        }
-    }
+    static let programs: [Program] = allCases.map { Program(builtIn: $0.text, name: "\($0)") }
 
     /// The whole text is the function; its arguments are `...`.
     private var text: String {

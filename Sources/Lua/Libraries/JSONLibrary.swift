@@ -85,7 +85,7 @@ extension LuaMachine {
     }
 
     private mutating func encode(_ value: Value, depth: Int) throws(Fault) {
-        try spend(5)
+        try spend(15)
         try reserveOutput(32)
         switch value.kind {
         case .string: try encodeString(heap.bytes(of: value))

@@ -14,18 +14,18 @@ enum RedisFunction: UInt8, CaseIterable {
 extension LuaMachine {
     mutating func redis(_ function: RedisFunction, _ call: Call) throws(Fault) -> Outcome {
         switch function {
-        case .call, .pcall:
+        case .call, .pcall, .aclCheckCmd:
             guard let command = try command(call) else {
                 let message =
                     call.count == 0
                     ? "Please specify at least one argument for this redis lib call"
                     : "Lua redis lib command arguments must be strings or integers"
                 let error = try errorTable(Array("ERR \(message)".utf8))
-                if function == .call { throw .error(error) }
+                if function != .pcall { throw .error(error) }
                 return try one(error)
             }
-            request = (call.then, function == .call)
-            return .question(.call(command))
+            request = (call.then, function != .pcall)
+            return .question(function == .aclCheckCmd ? .mayCall(command) : .call(command))
         case .log:
             guard call.count >= 2 else {
                 throw try raised("redis.log() requires two arguments or more.")
@@ -77,7 +77,7 @@ extension LuaMachine {
                     "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
             }
             return .results(0)
-        case .aclCheckCmd, .replicateCommands: return try one(.true)
+        case .replicateCommands: return try one(.true)
         case .breakpoint: return try one(.false)
         case .debug: return .results(0)
         }

@@ -77,7 +77,7 @@ extension LuaMachine {
         var reply =
             error.isTable && inner.isString
             ? heap.bytes(of: inner).array : Array("ERR ".utf8) + text(of: error)
-        if let place { reply += Array(" script: \(digest), on @\(place).".utf8) }
+        if let place { reply += Array(" script: \(name), on @\(place).".utf8) }
         return reply.map { $0 == ASCII.lineFeed || $0 == ASCII.carriageReturn ? 32 : $0 }
     }
 

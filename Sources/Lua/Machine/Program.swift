@@ -27,6 +27,15 @@
         self.starts = starts
     }
 
+    /// Compiles a text of this module's own.
+    convenience init(builtIn text: String, name: String) {
+        do throws(SyntaxFault) {
+            try self.init(Array(text.utf8), name: name)
+        } catch {
+            preconditionFailure(String(decoding: error.message, as: UTF8.self))
+        }
+    }
+
     deinit { unsafe instructions.deallocate() }
 
     /// What it takes in memory, about.

@@ -5,12 +5,12 @@
 /// Words in capitals stand for themselves, others for what is to be given. One of several is taken of `<a | b>`, one or
 /// none of `[a | b]`; what ends in `...` may come again.
 struct CommandSyntax {
-    private indirect enum Part {
+    indirect enum Part {
         case word(String)
         case choice([[Part]], isOptional: Bool)
     }
 
-    private let parts: [Part]
+    let parts: [Part]
 
     private init(_ parts: [Part]) { self.parts = parts }
 

@@ -201,6 +201,13 @@ extension CommandTable {
         SCRIPT LOAD script
         SCRIPT EXISTS sha1 [sha1 ...]
         SCRIPT FLUSH [ASYNC | SYNC]
+        FCALL function key-count [key ...] [argument ...]
+        FCALL_RO function key-count [key ...] [argument ...]
+        FUNCTION LOAD [REPLACE] code
+        FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]
+        FUNCTION STATS
+        FUNCTION DELETE library
+        FUNCTION FLUSH [ASYNC | SYNC]
         MULTI
         EXEC
         DISCARD

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Lua
+package import Raft
+
+extension CommandSpec {
+    static let functions: [CommandSpec] = [
+        run(
+            305, "fcall", since: "7.0.0", "Call a function: name numkeys [key …] [argument …]",
+            from: KVStore.functionVersion, registered),
+        run(
+            306, "fcall_ro", mayWrite: false, since: "7.0.0",
+            "Call a function that has the flag no-writes", from: KVStore.functionVersion, registered
+        ),
+        .longWrite(
+            307, "function", -2, .noscript, .scripting, since: "7.0.0",
+            "Keep libraries of functions for FCALL: LOAD [REPLACE] text, LIST, STATS, DELETE name, FLUSH",
+            keys: .none,
+            complexity: "O(N) where N is the length of the text or the number of functions.",
+            from: KVStore.functionVersion,
+            check: { call throws(KVError) in
+                _ = try FunctionRequest(&call)
+                return .values
+            }
+        ) { _, call throws(KVError) in FunctionWork(request: try FunctionRequest(&call)) }.spanning,
+    ]
+
+    private static let registered: Find = { store, name throws(KVError) in
+        guard let (function, library) = store.libraries.function(named: name.text) else {
+            throw KVError("ERR Function not found")
+        }
+        return .function(function, of: library)
+    }
+}
+
+extension KVStore {
+    /// The machine version that knows of functions.
+    package static let functionVersion: MachineVersion = 7
+}
+
+/// Few words can be a millisecond's work here: so each request has a part to itself, and counts like a script.
+private struct FunctionWork: LongWork {
+    let request: FunctionRequest
+    var hasWaited = false
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        // Who allows any number of steps wants all done at once.
+        guard hasWaited || steps == .max else {
+            hasWaited = true
+            return nil
+        }
+        do throws(KVError) {
+            try store.chargeTransaction(microseconds: 1000)
+            return try request.carryOut(on: &store)
+        } catch {
+            return .error(error)
+        }
+    }
+}
+
+private enum FunctionRequest {
+    case load([UInt8], mayReplace: Bool)
+    case delete(String)
+    case flush
+    case list(pattern: [UInt8]?, withCode: Bool)
+    case statistics
+
+    init(_ call: inout CommandCall) throws(KVError) {
+        guard call.arguments.count <= ScriptCache.longestText + 64 else { throw .scriptTooLong }
+        let word = call.next().text
+        switch word.lowercased() {
+        case "load" where !call.isEmpty:
+            let mayReplace = call.count > 1 && call.take("REPLACE")
+            let text = call.next()
+            guard call.isEmpty else { throw KVError("ERR Unknown option given: \(text.text)") }
+            self = .load(text.bytes, mayReplace: mayReplace)
+        case "delete" where call.count == 1: self = .delete(call.next().text)
+        case "flush":
+            guard call.isEmpty || call.take("ASYNC") || call.take("SYNC"), call.isEmpty else {
+                throw KVError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+            }
+            self = .flush
+        case "list":
+            let isCodeFirst = call.take("WITHCODE")
+            let hasPattern = call.take("LIBRARYNAME")
+            if hasPattern, call.isEmpty { throw KVError("ERR library name argument was not given") }
+            let pattern = hasPattern ? call.next().bytes : nil
+            self = .list(pattern: pattern, withCode: isCodeFirst || call.take("WITHCODE"))
+            guard call.isEmpty else { throw KVError("ERR Unknown argument \(call.next().text)") }
+        case "stats" where call.isEmpty: self = .statistics
+        case "kill" where call.isEmpty: throw .noScriptRuns
+        case "load", "delete", "stats", "kill":
+            throw KVError(
+                "ERR wrong number of arguments for 'function|\(word.lowercased())' command")
+        case _:
+            throw KVError(
+                "ERR unknown subcommand '\(word)'. Try FUNCTION LOAD, LIST, STATS, DELETE or FLUSH."
+            )
+        }
+    }
+
+    func carryOut(on store: inout KVStore) throws(KVError) -> KVReply {
+        switch self {
+        case .load(let text, let mayReplace):
+            let library = try FunctionLibraries.Library(text, on: store.machineForScripts())
+            try store.libraries.add(library, mayReplace: mayReplace)
+            return .bytes(Array(library.compiled.name.utf8))
+        case .delete(let name):
+            guard store.libraries.remove(name) else { throw KVError("ERR Library not found") }
+            return .ok
+        case .flush:
+            store.libraries = FunctionLibraries()
+            return .ok
+        case .list(let pattern, let withCode):
+            return .array(
+                try Self.choose(store.libraries.all, by: pattern ?? Array("*".utf8)).map {
+                    Self.describe($0, withCode: withCode)
+                })
+        case .statistics:
+            let counts = KVReply.fields([
+                ("libraries_count", .integer(Int64(store.libraries.all.count))),
+                ("functions_count", .integer(Int64(store.libraries.functionCount))),
+            ])
+            return .fields([("running_script", .null), ("engines", .fields([("LUA", counts)]))])
+        }
+    }
+
+    private static func choose(
+        _ libraries: [FunctionLibraries.Library], by pattern: [UInt8]
+    ) throws(KVError) -> [FunctionLibraries.Library] {
+        let letters = libraries.reduce(0) { $0 + $1.compiled.name.utf8.count }
+        guard letters * pattern.count <= 4 << 20 else {
+            throw KVError("TOOLARGE the pattern is too long for so many libraries")
+        }
+        return libraries.filter { GlobPattern.matches($0.compiled.name, pattern) }
+    }
+
+    private static func describe(_ library: FunctionLibraries.Library, withCode: Bool) -> KVReply {
+        let functions = library.compiled.functions.map { function in
+            KVReply.fields([
+                ("name", .bytes(Array(function.name.utf8))),
+                ("description", function.description.map(KVReply.bytes) ?? .null),
+                ("flags", .grouped(function.flags.words.map { .bytes(Array($0.utf8)) }, .set)),
+            ])
+        }
+        let fields: [(String, KVReply)] = [
+            ("library_name", .bytes(Array(library.compiled.name.utf8))),
+            ("engine", .bytes(Array("LUA".utf8))), ("functions", .array(functions)),
+        ]
+        return .fields(withCode ? fields + [("library_code", .bytes(library.text))] : fields)
+    }
+}
+
+extension KVReply {
+    fileprivate static func fields(_ fields: [(String, KVReply)]) -> KVReply {
+        .grouped(fields.flatMap { [.bytes(Array($0.utf8)), $1] }, .map)
+    }
+}

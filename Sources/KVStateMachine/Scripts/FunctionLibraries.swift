@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Lua
+internal import Raft
+
+/// What `FUNCTION LOAD` has brought: a part of the state. Unlike scripts, libraries stay until they are deleted.
+struct FunctionLibraries {
+    struct Library {
+        let compiled: LuaLibrary
+        let text: [UInt8]
+        fileprivate let size: Int
+        fileprivate let digest: UInt64
+
+        init(_ text: [UInt8], on machine: ScriptMachine) throws(KVError) {
+            guard text.count <= ScriptCache.longestText else { throw .scriptTooLong }
+            do throws(LuaSyntaxError) {
+                compiled = try LuaLibrary(text, on: &machine.lua)
+            } catch {
+                throw KVError(text: error.message)
+            }
+            self.text = text
+            size = compiled.functions.reduce(text.count) {
+                $0 + FunctionLibraries.overhead + $1.name.utf8.count + ($1.description?.count ?? 0)
+            }
+            digest = unsafe text.withUnsafeBytes { unsafe ValueDigest(ByteView($0)).rawValue }
+        }
+    }
+
+    /// In the order of their names.
+    private(set) var all: [Library] = []
+    /// By their names in small letters.
+    private var functions: [String: (LuaLibrary.Function, of: LuaLibrary)] = [:]
+    private var size = 0
+    /// The sum over all libraries; 0 if there is none.
+    private(set) var digest: UInt64 = 0
+
+    /// The most bytes of all texts, names and descriptions, with ``overhead`` for each function.
+    private static let mostBytes = 4 << 20
+    private static let overhead = 1 << 10
+
+    init() {}
+
+    var functionCount: Int { functions.count }
+
+    func function(named name: String) -> (LuaLibrary.Function, of: LuaLibrary)? {
+        functions[name.lowercased()]
+    }
+
+    /// Adds a library, or changes nothing.
+    mutating func add(_ library: Library, mayReplace: Bool) throws(KVError) {
+        let name = library.compiled.name
+        var next = self
+        if next.remove(name), !mayReplace { throw KVError("ERR Library '\(name)' already exists") }
+        for function in library.compiled.functions {
+            let other = next.functions.updateValue(
+                (function, library.compiled), forKey: function.name.lowercased())
+            guard other == nil else {
+                throw KVError("ERR Function \(function.name) already exists")
+            }
+        }
+        next.size += library.size
+        guard next.size <= Self.mostBytes else {
+            throw KVError(
+                "TOOLARGE all libraries together may have \(Self.mostBytes) bytes; FUNCTION DELETE makes room"
+            )
+        }
+        next.digest &+= library.digest
+        next.all.insert(library, at: next.all.count { $0.compiled.name < name })
+        self = next
+    }
+
+    /// - Returns: Whether there was such a library.
+    mutating func remove(_ name: String) -> Bool {
+        guard let place = all.firstIndex(where: { $0.compiled.name == name }) else { return false }
+        let library = all.remove(at: place)
+        for function in library.compiled.functions { functions[function.name.lowercased()] = nil }
+        size -= library.size
+        digest &-= library.digest
+        return true
+    }
+
+    /// Writes how many there are in 4 bytes, and their texts.
+    func write(to writer: inout ByteWriter) {
+        writer.write(UInt32(all.count))
+        for library in all { writer.write(counted: library.text) }
+    }
+
+    init(restoring reader: inout ByteReader) throws(DecodingFailure) {
+        let machine = ScriptMachine()
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            let start = reader.position
+            let text = try reader.readCounted()
+            do throws(KVError) {
+                try add(Library(text, on: machine), mayReplace: false)
+            } catch {
+                throw DecodingFailure("a library, not one with \(error.message)", at: start)
+            }
+        }
+    }
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A text that registers functions, as `FUNCTION LOAD` takes it.
+///
+/// The text is run anew before each call. So its variables keep nothing from one call to the next, which a machine
+/// that was started later could not know.
+public struct LuaLibrary: Sendable {
+    /// What the first line calls it: `#!lua name=…`.
+    public let name: String
+    /// In the order in which they were registered; at least one.
+    public let functions: [Function]
+    fileprivate let program: Program
+
+    /// What `redis.register_function` was told.
+    public struct Function: Sendable {
+        /// Letters, digits and underscores.
+        public let name: String
+        /// What its author says of it.
+        public let description: [UInt8]?
+        /// What it promises or asks for.
+        public let flags: LuaScript.Flags
+    }
+
+    /// How many steps a text may take to register its functions: about a millisecond, and made in one go.
+    private static let steps = 250_000
+
+    /// Compiles a text and has it register its functions.
+    /// - Parameter machine: Where it runs meanwhile.
+    /// - Throws: ``LuaSyntaxError`` if it is no program, fails, or registers nothing.
+    /// - Complexity: O(*n*) in the length of the text.
+    public init(_ text: [UInt8], on machine: inout LuaMachine) throws(LuaSyntaxError) {
+        let head = text.prefix { $0 != ASCII.lineFeed }
+        name = try Self.name(in: String(decoding: head, as: UTF8.self))
+        do throws(SyntaxFault) {
+            // In the place of the first line, so that the others keep their numbers.
+            program = try Program(
+                Array("local redis = ...;".utf8) + text[head.endIndex...], name: "user_function")
+        } catch {
+            throw LuaSyntaxError(
+                message: Array("ERR Error compiling function: ".utf8) + error.message)
+        }
+        machine.start(named: name, random: 0, spent: max(0, machine.limits.steps - Self.steps)) {
+            [program] machine throws(Fault) in try machine.pushRegistrar(of: program)
+        }
+        functions = try Self.registered(on: &machine).map(Function.init)
+        guard !functions.isEmpty else { throw LuaSyntaxError("No functions registered") }
+    }
+
+    private static func name(in head: String) throws(LuaSyntaxError) -> String {
+        let words = head.split { $0.isWhitespace }
+        guard head.hasPrefix("#!") else { throw LuaSyntaxError("Missing library metadata") }
+        guard words[0].lowercased() == "#!lua" else {
+            throw LuaSyntaxError("Engine '\(words[0].dropFirst(2))' not found")
+        }
+        if let other = words.dropFirst().first(where: { !$0.hasPrefix("name=") }) {
+            throw LuaSyntaxError("Invalid metadata value given: \(other)")
+        }
+        guard words.count > 1 else { throw LuaSyntaxError("Library name was not given") }
+        guard words.count == 2 else {
+            throw LuaSyntaxError("Invalid metadata value, name argument was given multiple times")
+        }
+        return try name(
+            words[1].utf8.dropFirst(5).filter { $0 != UInt8(ascii: "\"") }, of: "Library")
+    }
+
+    fileprivate static func name(_ bytes: [UInt8], of kind: String) throws(LuaSyntaxError) -> String
+    {
+        let name = String(decoding: bytes, as: UTF8.self)
+        guard !name.isEmpty,
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
+        else {
+            throw LuaSyntaxError(
+                "\(kind) names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+            )
+        }
+        return name
+    }
+
+    private static func registered(on machine: inout LuaMachine) throws(LuaSyntaxError)
+        -> [LuaReply]
+    {
+        while true {
+            switch machine.run() {
+            case .log, .paused: continue
+            case .call, .mayCall:
+                machine.answer(.error(Array("ERR only functions can call commands".utf8)))
+            case .finished(.array(let functions)): return functions
+            case .finished(.error(LuaMachine.outOfSteps)):
+                throw LuaSyntaxError(
+                    "FUNCTION LOAD timeout: a library has \(steps) steps to register its functions")
+            case .finished(.error(let message)):
+                throw LuaSyntaxError(
+                    message: Array("ERR Error registering functions: ".utf8) + message)
+            case .finished: return []
+            }
+        }
+    }
+
+    /// Runs a library. Then it calls one of its functions, or lists for each the name, the description and the flags.
+    fileprivate static let registrar = Program(
+        builtIn: """
+            local library, wanted, keys, arguments = ...
+            local callbacks, list, room = {}, {}, 262144
+            local own = {
+              log = redis.log, LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
+              REDIS_VERSION = redis.REDIS_VERSION, REDIS_VERSION_NUM = redis.REDIS_VERSION_NUM}
+            local function check(value, kind, what)
+              if type(value) ~= kind then
+                error(what .. ' argument given to redis.register_function must be a ' .. kind)
+              end
+              if kind == 'string' then room = room - #value end
+              if room < 0 then error('names and descriptions of functions are too long') end
+              return value
+            end
+            function own.register_function(name, callback)
+              local description, flags = false, {}
+              if type(name) == 'table' then
+                local named = name
+                for key, value in next, named do
+                  if key == 'function_name' then name = value
+                  elseif key == 'callback' then callback = value
+                  elseif key == 'description' then description = check(value, 'string', key)
+                  elseif key == 'flags' then
+                    for i, flag in ipairs(check(value, 'table', key)) do
+                      flags[i] = check(flag, 'string', 'flag')
+                    end
+                  else error('unknown argument given to redis.register_function') end
+                end
+              end
+              if callbacks[check(name, 'string', 'function_name')] then
+                error('Function already exists in the library')
+              end
+              callbacks[name] = check(callback, 'function', 'callback')
+              list[#list + 1] = {name, description, flags}
+            end
+            library(own)
+            if not wanted then return list end
+            own.register_function, own.call = nil, redis.call
+            setmetatable(own, {__index = redis})
+            return callbacks[wanted](keys, arguments)
+            """, name: "registrar")
+}
+
+extension LuaLibrary.Function {
+    fileprivate init(_ listed: LuaReply) throws(LuaSyntaxError) {
+        guard case .array(let parts) = listed, case .bulk(let name) = parts[0],
+            case .array(let words) = parts[2]
+        else { preconditionFailure("the registrar has listed \(listed)") }
+        self.name = try LuaLibrary.name(name, of: "Function")
+        description = if case .bulk(let text) = parts[1] { text } else { nil }
+        var flags: LuaScript.Flags = []
+        for case .bulk(let word) in words {
+            guard let flag = LuaScript.Flags(named: String(decoding: word, as: UTF8.self)) else {
+                throw LuaSyntaxError("unknown flag given")
+            }
+            flags.insert(flag)
+        }
+        self.flags = flags
+    }
+}
+
+extension LuaMachine {
+    /// Makes a function ready to run, as ``start(_:keys:arguments:random:spent:)`` does a script.
+    /// - Parameters:
+    ///   - library: The one that has registered it.
+    ///   - keys: Its first argument.
+    ///   - arguments: Its second.
+    ///   - random: Where `math.random` begins.
+    ///   - spent: How many of its steps others have taken that it has to share them with.
+    public mutating func start(
+        _ function: LuaLibrary.Function, of library: LuaLibrary, keys: [[UInt8]],
+        arguments: [[UInt8]], random: UInt64 = 0, spent: Int = 0
+    ) {
+        start(named: function.name, random: random, spent: spent) { machine throws(Fault) in
+            try machine.pushRegistrar(of: library.program)
+            try machine.push(machine.heap.string(function.name))
+            try machine.push(machine.list(keys))
+            try machine.push(machine.list(arguments))
+        }
+    }
+
+    fileprivate mutating func pushRegistrar(of program: Program) throws(Fault) {
+        try push(load(LuaLibrary.registrar, isBuiltIn: true))
+        try push(load(program))
+    }
+}
