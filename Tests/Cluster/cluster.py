@@ -75,6 +75,13 @@ def compile_with_library(program, *sources, flags=()):
     expect(done.returncode == 0, f"{Path(program).name} does not compile:\n{done.stdout[-3000:]}")
 
 
+def resident_megabytes(server):
+    """The memory that the process of a member or of a Redis has now."""
+    with open(f"/proc/{server.process.pid}/status") as status:
+        line = next(line for line in status if line.startswith("VmRSS"))
+    return int(line.split()[1]) * 1024 / 1_000_000
+
+
 def clean_environment(**more):
     """This environment without KVD_…, each of which would be an option to kvd."""
     kept = {key: value for key, value in os.environ.items() if not key.startswith("KVD")}

@@ -13,7 +13,7 @@ import urllib.request
 
 import environment
 import wire
-from cluster import Cluster, expect, free_ports, wait_until
+from cluster import Cluster, expect, free_ports, resident_megabytes, wait_until
 from load import Stream
 from redis_server import Redis
 from script import plural, run, say
@@ -21,13 +21,7 @@ from script import plural, run, say
 environment.require_tools("redis-benchmark")
 
 
-def memory(member):
-    with open(f"/proc/{member.process.pid}/status") as status:
-        line = next(line for line in status if line.startswith("VmRSS"))
-    return int(line.split()[1]) * 1024 / 1_000_000
-
-
-def write(member, count, keys, rate=None):
+def write(member, count, keys):
     """SETs of 100 bytes to random keys, as fast as they go; the seconds they took."""
     start = time.monotonic()
     subprocess.run(
@@ -197,7 +191,7 @@ def turns(options):
         fill(leader, options.keys)
         count = min(300_000, 3 * options.keys)
         rate = int(count / write(leader, count, options.keys) / 2)
-        before = memory(leader)
+        before = resident_megabytes(leader)
         without = Phase(leader, options, rate, lambda end: None)
         say(f"{rate:,} writes a second to {plural(options.keys, 'key')}, without a snapshot: {without}")
         taken = []
@@ -207,7 +201,7 @@ def turns(options):
                 taken.append(take_snapshot(leader))
         beside = Phase(leader, options, rate, take_one_after_the_other)
         say(f"beside {plural(len(taken), 'snapshot')} of {max(taken, default=0):.1f} s: {beside}")
-        say(f"memory {before:.0f} MB, then {memory(leader):.0f} MB")
+        say(f"memory {before:.0f} MB, then {resident_megabytes(leader):.0f} MB")
         expect(taken, "no snapshot was taken")
         expect(cluster.leader() is leader, "the leader changed")
         expect(beside.p999 < without.p999 + 10, "snapshots add more than 10 ms to p99.9")

@@ -14,7 +14,7 @@ import time
 
 import environment
 import wire
-from cluster import Cluster, expect, wait_until
+from cluster import Cluster, expect, resident_megabytes, wait_until
 from load import Stream
 from script import plural, run, say
 
@@ -34,13 +34,7 @@ def folder_size(member):
     return size / MEGABYTE
 
 
-def memory(member):
-    with open(f"/proc/{member.process.pid}/status") as status:
-        line = next(line for line in status if line.startswith("VmRSS"))
-    return int(line.split()[1]) * 1024 / MEGABYTE
-
-
-def write(member, count, keys, rate=None):
+def write(member, count, keys):
     """SETs of 100 bytes to random keys, as fast as they go; the seconds they took."""
     start = time.monotonic()
     subprocess.run(
@@ -58,7 +52,7 @@ def bounded(options):
         for _ in range(10):
             seconds += write(cluster.leader(), options.writes // 10, 10_000)
             sizes.append(max(folder_size(member) for member in cluster.members))
-            memories.append(max(memory(member) for member in cluster.members))
+            memories.append(max(resident_megabytes(member) for member in cluster.members))
         say(f"{plural(options.writes, 'SET')} of 10,000 keys, {options.writes / seconds:,.0f}/s: "
             f"folders of at most {max(sizes):.0f} MB, {max(memories):.0f} MB of memory")
         expect(max(sizes) < 300, f"a folder has {max(sizes):.0f} MB")

@@ -44,33 +44,13 @@ def benchmark(member, test, connections, requests, pipeline, size=256):
     return values[0], values[3], values[5]
 
 
-def benchmark_all(member, requests, pipeline):
-    """Requests per second of every test that redis-benchmark has, by name.
-
-    With random keys and elements: else Redis has nothing to write for most of them.
-    """
-    done = subprocess.run(
-        ["redis-benchmark", "-p", str(member.client_port), "-n", str(requests), "-P", str(pipeline),
-         "-r", "100000", "--csv"],
-        capture_output=True, text=True, timeout=300)
-    rows = dict(re.findall(r'^"([^"]+)","([\d.]+)"', done.stdout, re.MULTILINE))
-    expect(done.returncode == 0 and len(rows) > 15,
-           f"redis-benchmark: exit code {done.returncode}, {done.stdout[-300:] + done.stderr[-300:]}")
-    return {name: float(rate) for name, rate in rows.items()}
-
-
-def measure_all(cluster, redis, requests, pipeline, repeats):
-    """The ratios to Redis of all tests."""
-    turns = [(benchmark_all(redis, requests, pipeline),
-              benchmark_all(cluster.leader(), requests, pipeline)) for _ in range(repeats)]
-    say(f"\nall of redis-benchmark, 50 connections, pipelines of {pipeline}, {requests:,} requests: "
-        "requests/s of Redis and the leader")
-    ratios = []
-    for name in turns[0][0]:
-        ratios.append(statistics.median(mine[name] / theirs[name] for theirs, mine in turns))
-        rates = [statistics.median(turn[side][name] for turn in turns) for side in (0, 1)]
-        say(f"{name[:40]:<40} {rates[0]:>10,.0f} {rates[1]:>10,.0f} {ratios[-1]:>6.2f}")
-    say(f"median {statistics.median(ratios):.2f}, lowest {min(ratios):.2f}")
+def measure_leases(cluster, redis):
+    """A read that asks nobody takes about as long as one of Redis."""
+    turns = [[benchmark(server, "get", 1, 10_000, 1) for server in (redis, cluster.leader())] for _ in range(15)]
+    ratio = statistics.median(mine[1] / theirs[1] for theirs, mine in turns)
+    rates = statistics.median(mine[0] / theirs[0] for theirs, mine in turns)
+    say(f"GET at one connection with leases: p50 is {ratio:.2f} times that of Redis, requests/s {rates:.2f} times")
+    expect(ratio <= 1.2, "wanted: at most 1.2 times")
 
 
 def cpu_seconds(members):
@@ -119,12 +99,12 @@ def body(options):
             secret.write_text("of members who trust each other\n")
             for member in cluster.members:
                 member.environment = {"KVD_CLUSTER_SECRET_FILE": str(secret)}
+        for member in cluster.members:
+            member.environment["KVD_LEASES"] = str(options.leases).lower()
         cluster.start()
         with Redis(cluster.folder) as redis:
-            if options.all:
-                measure_all(cluster, redis, 50_000, 1, options.repeats)
-                measure_all(cluster, redis, 200_000, 16, options.repeats)
-                return
+            if options.leases:
+                return measure_leases(cluster, redis)
             say(f"values of 256 bytes, medians of {options.repeats}; requests/s, p50 and p99 in ms; "
                 "ratios to Redis; CPU µs per request on all members at the leader's turn")
             say(f"{'':<14}{'Redis, appendfsync always':>25} {'leader':>25} {'follower':>25} "
@@ -138,7 +118,7 @@ def body(options):
 def options(parser):
     parser.add_argument("--repeats", type=int, default=3)
     parser.add_argument("--secret", action="store_true", help="members know each other by a secret")
-    parser.add_argument("--all", action="store_true", help="everything that redis-benchmark has")
+    parser.add_argument("--leases", action="store_true", help="only reads at one connection, with leases")
     parser.add_argument("--only", action="append", help='a row, such as "SET c=50"')
 
 
