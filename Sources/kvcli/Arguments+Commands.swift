@@ -50,6 +50,11 @@ extension Arguments {
                 return .completion(shell)
             }
         case "watch" where !isAtPrompt: try takeWatch(from: &rest)
+        case "import" where !isAtPrompt:
+            let count = rest.contains("--finish".word) ? 0 : 1
+            try takeOwn(count, ImportCommand.options, ImportCommand.usage, from: &rest) {
+                .importData(ImportCommand(origin: $0.first, values: $1))
+            }
         default: action = .command(Array(words))
         }
     }

@@ -30,6 +30,7 @@ struct Arguments: Equatable {
         case moveLeader(String?)
         case member(MemberCommand)
         case watch(WatchCommand)
+        case importData(ImportCommand)
         case bench(BenchCommand)
         case checkPerformance(PerformanceCheck)
         case checkConsistency(ConsistencyCheck)
@@ -122,6 +123,9 @@ struct Arguments: Equatable {
             case "--exec" where ownOptions.contains(name):
                 program = try [value()] + rest.map { String(decoding: $0, as: UTF8.self) }
                 rest = []
+            case _ where ownOptions.contains(name) && ImportCommand.flags.contains(name):
+                if isAssigned { throw Self.usage("\(name) takes no value") }
+                ownValues[name] = ""
             case _ where ownOptions.contains(name): ownValues[name] = try value()
             case "-h", "-p":
                 throw Self.usage(

@@ -46,6 +46,15 @@ enum Help {
             "  [--exec PROGRAM...]",
             "start it for each, with $KVCLI_EVENT, _KEY, _VALUE and _REVISION"
         ),
+        ("import FILE", "take over the data of an RDB file"),
+        (
+            "import redis[s]://[USER:PASSWORD@]HOST[:PORT]",
+            "or of a running Redis, and follow it; Ctrl-C catches up and ends"
+        ),
+        ("  [--replace]", "delete all that kvd has first"),
+        ("  [--skip-unsupported]", "leave out what kvd can't take, and name it"),
+        ("  [--source-cacert FILE]", "Redis' CA; also --source-cert, --source-key"),
+        ("import --finish", "let keys expire after an import was killed"),
         ("completion bash|zsh|fish", "for the shell: source <(kvcli completion bash)"),
         ("help [COMMAND]", "this; what a command takes; commands @of-a-group"),
     ]

@@ -27,6 +27,9 @@ import Raft
                     Console.write("\n", to: .standardError)
                     continue
                 }
+                if signal == .interrupt || signal == .terminate, ImportCommand.tellToSwitch() {
+                    continue
+                }
                 Keyboard.rest()
                 if let signal, signal != .interrupt { Process.exit(128 + signal.rawValue) }
                 Console.write("\n", to: .standardError)
@@ -105,6 +108,9 @@ import Raft
             }
         case .bundle(let bundle):
             try await bundle.write(try await Runner(arguments, .none).everybody(), arguments)
+            return .success
+        case .importData(let command):
+            try await command.run(arguments)
             return .success
         case .completion(let shell):
             Console.write(shell.script, to: .standardOutput)

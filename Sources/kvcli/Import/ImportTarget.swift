@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVClient
+import Platform
+import RESP
+
+/// Writes commands to kvd in order, and each once.
+///
+/// They go in transactions that carry a session's number, and only one is under way: so it can be sent again to any
+/// member, and nothing overtakes it.
+final class ImportTarget {
+    /// Called while members are tried in turn.
+    var whileWaiting: () -> Void = {}
+    private let report: ImportReport
+    private let timeout: Duration
+    private var members: [ServerLink.Server]
+    private var link: ServerLink?
+    private var session = (id: "", number: 0, used: ContinuousClock.now)
+    private var batch: [UInt8] = []
+    /// The beginning of each command of the batch, to name it by.
+    private var heads: [[[UInt8]]] = []
+    private var selected: Int?
+
+    init(_ arguments: Arguments, _ report: ImportReport) throws {
+        let tls = try arguments.tlsContext()
+        func member(_ place: String) -> ServerLink.Server {
+            .init(place: place, tls: tls, user: arguments.user, password: arguments.password)
+        }
+        (self.report, timeout) = (report, arguments.timeout)
+        members = arguments.endpoints.map(member)
+        let all = try exchange(["KV.MEMBER".word, "LIST".word].request, 1, within: timeout)[0]
+        members += all.clientAddresses.filter { !arguments.endpoints.contains($0) }.map(member)
+        try openSession()
+    }
+
+    func keyCount() throws -> Int64 {
+        try RDBReader.databases.reduce(0) { $0 + (try call(["DBSIZE"], database: $1).integer ?? 0) }
+    }
+
+    func add(_ command: [[UInt8]], database: Int) {
+        if selected != database {
+            selected = database
+            add(["SELECT".word, database.word], database: database)
+        }
+        RequestWriter.append(command, to: &batch)
+        heads.append(Array(command.prefix(2)))
+    }
+
+    /// Of more commands the replies would be too long for kvd to keep for a second attempt.
+    func commitIfFull() throws {
+        if heads.count >= 400 || batch.count >= 256 << 10 { try commit() }
+    }
+
+    func commit() throws {
+        if heads.isEmpty { return }
+        defer { (batch, heads, selected) = ([], [], nil) }
+        if .now - session.used > .seconds(60) { try openSession() }
+        session = (session.id, session.number + 1, .now)
+        let end = [
+            "KV.ONCE", session.id, "\(session.number)", "ACK", "\(session.number - 1)", "EXEC",
+        ]
+        let request = ["MULTI".word].request + batch + end.map(\.word).request
+        let replies = try exchange(request, heads.count + 2)
+        if let place = replies.firstIndex(where: { $0.errorText != nil }) {
+            let text = replies[place].text ?? ""
+            guard text.hasPrefix("REPLYGONE") else {
+                let what = 1...heads.count ~= place ? heads[place - 1].summary : "a transaction"
+                throw Complaint("kvd refuses \(what): \(text)", .failure)
+            }
+            report.say("\(heads.count) commands were run, but their replies were lost unchecked.")
+        }
+        for (head, result) in zip(heads, replies.last?.elements ?? []) {
+            if let text = result.errorText { try report.leaveOut("\(head.summary): \(text)") }
+        }
+    }
+
+    private func openSession() throws {
+        session = (try call(["KV.SESSION", "NEW", "TTL", "600"]).text ?? "", 0, .now)
+    }
+
+    /// Runs a command that may be sent twice.
+    func call(_ command: [String], database: Int = 0) throws -> Value {
+        let request = ["SELECT".word, database.word].request + command.map(\.word).request
+        let replies = try exchange(request, 2)
+        guard let text = replies.compactMap(\.errorText).first else { return replies[1] }
+        throw Complaint(
+            "\(members[0].place) answers \"\(text)\". --endpoints must name kvd, and --user"
+                + " somebody who may do everything there", .failure)
+    }
+
+    private func exchange(_ request: [UInt8], _ count: Int, within limit: Duration? = nil) throws
+        -> [Value]
+    {
+        let end = ContinuousClock.now + (limit ?? max(timeout, .seconds(120)))
+        while true {
+            do {
+                let link = try link ?? ServerLink(members[0], patience: timeout)
+                self.link = link
+                try link.send(request)
+                let replies = try link.replies(count)
+                guard let error = replies.first(where: \.isPassingError) else { return replies }
+                throw ServerLink.Broken(reason: error.text ?? "")
+            } catch let error as ServerLink.Broken {
+                link = nil
+                guard .now < end else {
+                    throw Complaint(
+                        "cannot write to kvd at \(members[0].place): \(error.reason)."
+                            + " See: kvcli endpoint status", .cannotConnect)
+                }
+                members.append(members.removeFirst())
+                report.progress("Waiting for kvd")
+                whileWaiting()
+                ImportCommand.pause()
+            }
+        }
+    }
+}
+
+extension [[UInt8]] {
+    /// The name of a command and its first argument.
+    var summary: String {
+        (prefix(1).map { $0.text.uppercased() } + dropFirst().prefix(1).map(\.quoted))
+            .joined(separator: " ")
+    }
+}

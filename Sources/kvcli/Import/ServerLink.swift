@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Platform
+import RESP
+
+/// A connection that blocks, and lets its user see the bytes: not all that Redis sends a replica is a reply.
+final class ServerLink {
+    struct Server {
+        var place: String
+        var tls: TLSContext?
+        var user: String
+        var password: [UInt8]?
+    }
+
+    /// A failure that another connection may not have.
+    struct Broken: Error { let reason: String }
+
+    var received: [UInt8] = []
+    private let socket: Socket
+    private let patience: Duration
+    private var lastProgress = ContinuousClock.now
+
+    /// - Parameter patience: For how long the server may be silent.
+    init(_ server: Server, patience: Duration) throws {
+        self.patience = patience
+        socket = try Self.connect(server)
+        guard let password = server.password else { return }
+        let reply = try call(["AUTH".word, server.user.word, password])
+        guard case .error(let text) = reply else { return }
+        if reply.isPassingError { throw Broken(reason: text) }
+        throw Complaint("\(server.place) refuses the user or the password: \(text)", .failure)
+    }
+
+    deinit { socket.close() }
+
+    private static func connect(_ server: Server) throws -> Socket {
+        var reason = "no such host"
+        for address in (try? SocketAddress.all(parsing: server.place)) ?? [] {
+            do {
+                return try .connected(
+                    to: address, at: server.place, server.tls, timeoutMilliseconds: 3000)
+            } catch { reason = "\(error)" }
+        }
+        throw Broken(reason: reason)
+    }
+
+    func call(_ command: [[UInt8]]) throws -> Value {
+        try send(command.request)
+        return try replies(1)[0]
+    }
+
+    func replies(_ count: Int) throws -> [Value] {
+        var (parser, replies) = (ReplyParser(), [Value]())
+        lastProgress = .now
+        while true {
+            parser.append(received)
+            received = []
+            do { while let reply = try parser.next() { replies.append(reply) } } catch {
+                throw Broken(reason: "it does not answer as Redis does")
+            }
+            if replies.count >= count { return replies }
+            try receive()
+        }
+    }
+
+    func send(_ bytes: [UInt8]) throws {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let result: WriteResult
+            do { result = try rest.withUnsafeBytes { try socket.write($0) } } catch {
+                throw Broken(reason: "\(error)")
+            }
+            guard case .bytes(let count) = result else {
+                // The server may be waiting for its replies to be taken.
+                try receive(or: .write)
+                continue
+            }
+            rest = rest.dropFirst(count)
+            if !rest.isEmpty { lastProgress = .now }
+        }
+    }
+
+    /// Takes what has come, or else waits for a moment.
+    func receive(or other: Interest = []) throws {
+        do {
+            switch try socket.read(appendingTo: &received) {
+            case .bytes: lastProgress = .now
+            case .endOfFile, .bufferFull: throw Broken(reason: "it has closed the connection")
+            case .wouldBlock:
+                guard .now - lastProgress < patience else { throw Broken(reason: "it is silent") }
+                _ = try socket.descriptor.wait(for: other.union(.read), timeoutMilliseconds: 100)
+            }
+        } catch let error as SystemError {
+            throw Broken(reason: socket.failure?.description ?? "\(error)")
+        }
+    }
+
+    /// The next line that is not empty: with empty ones Redis shows that it is at work.
+    func line() throws -> String {
+        while true {
+            received = Array(received.drop { $0 == 10 })
+            if let end = received.firstIndex(of: 10) {
+                defer { received.removeFirst(end + 1) }
+                return Array(received[..<(end - 1)]).text
+            }
+            guard received.count < 4096 else { throw Broken(reason: "a line has no end") }
+            try receive()
+        }
+    }
+}
+
+extension [[UInt8]] {
+    var request: [UInt8] {
+        var bytes: [UInt8] = []
+        RequestWriter.append(self, to: &bytes)
+        return bytes
+    }
+}
+
+extension Value {
+    var errorText: String? { if case .error(let text) = self { text } else { nil } }
+
+    /// Whether it is an error that asking again may get past.
+    var isPassingError: Bool {
+        guard let text = errorText, !text.hasPrefix("INDOUBT the session") else { return false }
+        return ["CLUSTERDOWN", "INDOUBT", "LOADING", "BUSY ", "NOMASTERLINK"].contains {
+            text.hasPrefix($0)
+        }
+    }
+}
