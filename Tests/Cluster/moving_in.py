@@ -66,6 +66,8 @@ def fill(source, name, size):
                 *(part for number, word in enumerate(words) for part in (number / 3 - 2, word)))
     for bits in (10, 20, 40):
         source.call("SADD", f"{name}:numbers{bits}", 1, -(1 << bits))
+    if b"redis_version:6" not in source.call("INFO"):
+        source.call("FUNCTION", "LOAD", "REPLACE", f"#!lua name=l{size}\nredis.register_function('f{size}', function() end)")
     key = f"{name}:stream"
     for number, word in enumerate(words[:300], 1):
         source.call("XADD", key, f"{number}-{number % 2}", "a", word, *([] if number % 3 else ["b", 1]))
@@ -104,6 +106,9 @@ def compare(redis, cluster):
     count = 0
     with wire.Wire(redis.client_port, 30) as source, cluster.leader().connect(30) as target:
         is_recent = b"redis_version:6" not in source.call("INFO")
+        if is_recent:
+            libraries = [{entry[-1] for entry in side.call("FUNCTION", "LIST", "WITHCODE")} for side in (source, target)]
+            expect(libraries[0] <= libraries[1], f"libraries of functions are missing: {libraries}")
         for database in range(16):
             source.call("SELECT", database)
             target.call("SELECT", database)

@@ -47,8 +47,8 @@ struct RDBReader {
             switch code {
             case 0xF4: for _ in 0..<3 { _ = try input.number() }  // The sizes of a slot.
             case 0xF5:
-                let line = Array((try input.string() ?? []).prefix { $0 != 10 })
-                try take(.unsupported("the library of functions \(line.quoted)"))
+                let text = try input.string()
+                try load(text, "a library of functions", by: ["FUNCTION", "LOAD", "REPLACE"])
             case 0xF7:
                 try passModule()
                 try take(.unsupported("the state of a module"))
@@ -72,11 +72,14 @@ struct RDBReader {
     private mutating func readField() throws {
         let (name, value) = (try input.string()?.text, try input.string())
         if name == "repl-stream-db" { selectedDatabase = max(0, Int(value?.text ?? "") ?? 0) }
-        guard name == "lua" else { return }
-        guard let value, value.count <= 256 << 10 else {
-            return try take(.unsupported("a script of more than 256 KiB"))
+        if name == "lua" { try load(value, "a script", by: ["SCRIPT", "LOAD"]) }
+    }
+
+    private func load(_ text: [UInt8]?, _ what: String, by command: [String]) throws {
+        guard let text, text.count <= 256 << 10 else {
+            return try take(.unsupported("\(what) of more than 256 KiB"))
         }
-        try take(.command(["SCRIPT".word, "LOAD".word, value], database: 0))
+        try take(.command(command.map(\.word) + [text], database: 0))
     }
 
     mutating func readKey(_ name: [UInt8], in number: Int, type: Int, deadline: Int?) throws {

@@ -64,7 +64,7 @@ struct RedisFollower {
         count += 1
         let isKnown = RDBReader.databases.contains(database)
         if name.hasPrefix("RESTORE"), command.count > 3, isKnown { return try restore(command) }
-        guard isKnown || ["FLUSHALL", "SWAPDB", "PUBLISH", "SCRIPT"].contains(name),
+        guard isKnown || ["FLUSHALL", "SWAPDB", "PUBLISH", "SCRIPT", "FUNCTION"].contains(name),
             CommandID(named: command[0]) != nil
         else { return try report.leaveOut("\(command.summary) in database \(database)") }
         guard command.allSatisfy({ $0.count <= KVStore.maximumValueBytes }) else {
