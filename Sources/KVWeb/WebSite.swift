@@ -31,7 +31,18 @@ public struct WebSite: Sendable {
             return WebError(
                 .forbidden, "FOREIGNORIGIN", "pages of \(origin) may not speak to this member")
         }
+        if Self.isEmbeddedElsewhere(head) {
+            return WebError(
+                .forbidden, "FOREIGNORIGIN", "pages of other sites may not speak to this member")
+        }
         return nil
+    }
+
+    /// Whether another site asks for something of the API as a picture, a frame or a link: those come without `Origin`.
+    private static func isEmbeddedElsewhere(_ head: HTTPRequestHead) -> Bool {
+        guard let site = head["sec-fetch-site"], head["origin"] == nil else { return false }
+        return head.target.path.starts(with: "/v1/".utf8)
+            && !site.elementsEqual("same-origin".utf8) && !site.elementsEqual("none".utf8)
     }
 
     /// Where the page is from that has sent a request, if one has.

@@ -11,6 +11,8 @@ package struct WebError: Error, Equatable {
     package let message: String
     /// Whether a change that was asked for may have taken effect all the same.
     package var isDoubtful = false
+    /// What can be done instead, if it is the method that is wrong.
+    var allowedMethods: String?
 
     package init(_ status: HTTPStatus, _ code: String, _ message: String) {
         self.status = status

@@ -42,6 +42,8 @@ struct WebExchange {
 
     /// What a reply of the gateway is about.
     enum Awaited {
+        /// Whether the client is who it says.
+        case signIn
         /// Whether the client may ask at all.
         case permit
         case lifetime

@@ -58,6 +58,12 @@ extension WebRoute {
         of key: [UInt8], _ head: HTTPRequestHead, _ query: [(name: String, value: [UInt8])],
         options: [String] = []
     ) throws(WebError) -> KeyChange {
+        // A condition must not be passed over.
+        guard head["if-match"] == nil, head["if-none-match"] == nil else {
+            throw WebError(
+                .badRequest, "BADREQUEST",
+                "If-Match and If-None-Match are not understood: say ?if-revision=… or ?nx")
+        }
         var change = KeyChange(key: key)
         if let token = head["idempotency-key"] {
             guard CommandToken.lengths.contains(token.count) else {
@@ -75,7 +81,11 @@ extension WebRoute {
                         "if-revision is not what X-KV-Revision has told, or 0 for no key")
                 }
                 change.revision = String(revision)
-            case "nx" where options.contains(name): change.isNew = true
+            case "nx" where options.contains(name):
+                guard ["", "1", "true"].contains(text) else {
+                    throw WebError(.badRequest, "BADREQUEST", "say ?nx, or leave it out")
+                }
+                change.isNew = true
             case "ttl" where options.contains(name):
                 guard let seconds = Int64(text), seconds > 0 else {
                     throw WebError(

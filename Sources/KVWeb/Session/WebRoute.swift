@@ -145,9 +145,10 @@ enum WebRoute: Equatable {
     }
 
     static func notAllowed(_ methods: [HTTPMethod]) -> WebError {
-        WebError(
-            .methodNotAllowed, "BADREQUEST",
-            "only " + methods.map(\.rawValue).joined(separator: ", ") + " can be done here")
+        let names = methods.map(\.rawValue).joined(separator: ", ")
+        var error = WebError(.methodNotAllowed, "BADREQUEST", "only \(names) can be done here")
+        error.allowedMethods = names
+        return error
     }
 
     /// Whether it may change something.

@@ -11,6 +11,9 @@ extension WebSession {
         switch part {
         case .error(let text):
             exchange?.awaited.removeFirst()
+            if socket != nil { return endSocket(.goingAway) }
+            // Who may not ask at all has been told so.
+            if exchange?.isAnswered ?? false { return concludeExchange() }
             fail(WebError(reply: text))
         case .status:
             if case .events(_, let handshake?) = exchange?.route {

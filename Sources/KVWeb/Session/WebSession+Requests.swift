@@ -67,7 +67,8 @@ extension WebSession {
             if let credentials {
                 RequestWriter.append(
                     [Array("AUTH".utf8), credentials.user, credentials.password], to: &commands)
-                exchange?.awaited.append(.permit)
+                exchange?.awaited.append(.signIn)
+                (signIn, commands) = (commands, [])
             }
             self.credentials = credentials
         }

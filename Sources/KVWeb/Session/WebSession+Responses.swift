@@ -10,6 +10,10 @@ extension WebSession {
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }
         switch (part, awaited) {
+        case (.error, .signIn):
+            (signIn, commands, credentials) = (nil, [], nil)
+            self.exchange?.awaited = [.signIn]
+        case (_, .signIn): signIn = nil
         case (.error, _): if awaited == .condition { self.exchange?.awaited.removeLast() }
         case (_, .keys):
             guard self.exchange?.listing.take(part) ?? false else { return }
@@ -28,6 +32,7 @@ extension WebSession {
         guard !exchange.isAnswered else { return concludeExchange() }
         switch (part, awaited) {
         case (.error(let text), _): fail(WebError(reply: text))
+        case (_, .signIn): break
         case (_, .permit):
             if self.exchange?.awaited.isEmpty ?? false,
                 case .question(let question) = exchange.route
@@ -106,6 +111,7 @@ extension WebSession {
         if error.status == .unauthorized {
             fields.append(("WWW-Authenticate", "Basic realm=\"kvd\", charset=\"UTF-8\""))
         }
+        if let methods = error.allowedMethods { fields.append(("Allow", methods)) }
         if error.status == .upgradeRequired { fields.append(WebSocketHandshake.versionField) }
         respond(error.status, "application/json", error.json, fields)
         if closes { isClosing = true }

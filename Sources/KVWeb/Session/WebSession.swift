@@ -25,6 +25,9 @@ package struct WebSession {
     var socket: WebSocketParser?
     /// What the gateway was told last of who the client is.
     var credentials: Credentials?
+    /// What the gateway has yet to be given of that; nil once it has answered. Until then `commands` are held back:
+    /// behind a wrong password they would be carried out for the user `default`, if that needs none.
+    var signIn: [UInt8]?
 
     var commands: [UInt8] = []
     var question: WebQuestion?
@@ -50,7 +53,14 @@ package struct WebSession {
     package var wantsInput: Bool {
         if isClosing { return hasRefusedInput }
         if socket != nil { return takesReplies }
-        return !hasInputEnded && exchange.map { !$0.isWhole } ?? true
+        // Of who gets events nothing is wanted but to learn that it is gone.
+        return !hasInputEnded && signIn == nil && (goesOnReading || isWatching && unread.isEmpty)
+    }
+    /// Whether a request is under way, or the next may begin: not while the client leaves responses lying.
+    private var goesOnReading: Bool { exchange.map { !$0.isWhole } ?? takesReplies }
+    /// Whether the client gets events.
+    package var isWatching: Bool {
+        exchange.map { $0.isAnswered && $0.awaited.first == .events } ?? false
     }
     /// Whether the gateway's replies can be taken.
     package var takesReplies: Bool { output.count < WebOutput.limit }
@@ -68,24 +78,33 @@ package struct WebSession {
     /// Whether the client is in the middle of a request.
     package var isReceiving: Bool { exchange.map { !$0.isWhole } ?? parser.isInside }
     /// Whether there is something to hand over.
-    package var hasCommands: Bool { !commands.isEmpty || question != nil }
+    package var hasCommands: Bool { !(signIn ?? commands).isEmpty || question != nil }
 
     /// The client will send nothing more.
     /// - Returns: Whether nothing is owed to it: the connection is over.
     package mutating func inputEnded() -> Bool {
         hasInputEnded = true
         if socket != nil { return !isClosing || !hasOutput }
-        guard let exchange, exchange.isWhole else { return !hasOutput }
+        guard let exchange, exchange.isWhole, !isWatching else { return !hasOutput }
         self.exchange?.closes = true
         return false
     }
 
     /// The response to a client that is one too many; send it and close.
     package static var tooManyClients: [UInt8] {
+        response(WebError(.unavailable, "BUSY", "this member has as many clients as it takes"))
+    }
+
+    /// The response to a client that is overdue in the middle of a request; nil if none is owed. Send it and close.
+    package var tooSlow: [UInt8]? {
+        guard isReceiving, !isClosing, !hasOutput else { return nil }
+        return Self.response(
+            WebError(.requestTimeout, "TIMEOUT", "the rest of the request did not come in time"))
+    }
+
+    private static func response(_ error: WebError) -> [UInt8] {
         var session = WebSession(maximumValueBytes: 1)
-        session.fail(
-            WebError(.unavailable, "BUSY", "this member has as many clients as it takes"),
-            closes: true)
+        session.fail(error, closes: true)
         var bytes: [UInt8] = []
         _ = unsafe session.send {
             unsafe bytes.append(contentsOf: $0)
@@ -110,7 +129,7 @@ package struct WebSession {
         swap(&bytes, &unread)
         var offset = 0
         var isIncomplete = false
-        while !isIncomplete, !isClosing, exchange.map({ !$0.isWhole }) ?? true {
+        while !isIncomplete, !isClosing, goesOnReading {
             let result = parser.parse(bytes.span.extracting(offset...))
             switch result {
             case .head(let head, let consumed):
@@ -134,6 +153,10 @@ package struct WebSession {
 
     /// What the gateway is to be given; empty if there is nothing.
     package mutating func takeCommands() -> [UInt8] {
+        if let first = signIn {
+            signIn = []
+            return first
+        }
         defer { commands = [] }
         return commands
     }
@@ -252,8 +275,8 @@ extension WebSession {
     package mutating func isOverdue(at now: UInt64) -> Bool {
         // Drop by drop a head could take for ever.
         let moved = if case .head = stage { 0 } else { movedBytes }
-        if case .member = stage, exchange?.awaited.first == .events, exchange?.isAnswered ?? false,
-            let since = watch.since, moved == watch.moved, now - since >= Self.silenceSeconds
+        if case .member = stage, isWatching, let since = watch.since, moved == watch.moved,
+            now - since >= Self.silenceSeconds
         {
             giveSign()
         }

@@ -39,6 +39,8 @@ final class HTTPConnection: IOHandler, GatewayClient {
     var isIdle: Bool { session.isIdle }
     /// Whether its client has not finished a request that it began.
     var isReceiving: Bool { session.isReceiving }
+    /// Whether its client leaves a response lying, or gets events: with those it can go on where it was.
+    var isLasting: Bool { session.hasOutput || session.isWatching }
 
     func ready(_ events: ReadyEvents) {
         if !events.isDisjoint(with: [.hangup, .error]) { return close() }
@@ -126,6 +128,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
         if session.isOverdue(at: server.seconds)
             || lingersUntil.map({ $0 <= server.seconds }) ?? false
         {
+            if let response = session.tooSlow { _ = try? socket.write(response) }
             close()
         } else if session.hasOutput {
             server.lookAfter(self)

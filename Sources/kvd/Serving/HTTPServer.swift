@@ -54,7 +54,8 @@ final class HTTPServer: @unchecked Sendable {
         learnPages()
         if connections.count >= Self.maximumConnections {
             // Rather somebody who has long been about to ask than whoever comes now, perhaps to see whether all is well.
-            (connections.first { $0.isIdle } ?? connections.first { $0.isReceiving })?.close()
+            let waiting = connections.first { $0.isIdle } ?? connections.first { $0.isReceiving }
+            (waiting ?? connections.last { $0.isLasting })?.close()
         }
         let isTaken =
             connections.count < Self.maximumConnections
