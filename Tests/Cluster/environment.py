@@ -26,6 +26,8 @@ _PACKAGES = {
     "redis-server": "redis-server",
     "strace": "strace",
     "curl": "curl",
+    "chromium": "chromium",
+    "wrk": "wrk",
     "openssl": "openssl",
     "tclsh": "tcl",
     "faketime": "faketime",

@@ -4,13 +4,14 @@
 curl writes through one member and reads through another; what is malformed, too large or foreign does nothing.
 Prometheus' own parser reads the metrics, each of which docs/metrics.md describes. A member is added, made the leader and
 removed with the page. Then that is looked at while the leader is killed, the one that served it: it goes on through the
-others, and says within seconds who leads.
+others, and says within a second who leads.
 """
 
 import json
 import re
 import shutil
 import socket
+import statistics
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,7 @@ import environment
 
 import wire
 from cluster import Cluster, binary, expect, free_ports, wait_until
-from script import run, say
+from script import run, say, spread
 
 from playwright.sync_api import expect as playwright_expect, sync_playwright
 from prometheus_client.parser import text_string_to_metric_families
@@ -231,30 +232,80 @@ def check_members(cluster, page):
     say("members: one added, made the leader and removed with the page")
 
 
+def check_odd_keys(cluster, page):
+    """Names and values are shown as text, and what is no string does not get the value of the key before."""
+    key = "seen:<img src=x onerror=console.log(1)>"
+    with cluster.leader().connect() as connection:
+        connection.call("SET", key, key)
+        connection.call("HSET", "seen:hash", "field", 1)
+    for name, value in [(key, key), ("seen:hash", "")]:
+        page.locator("#change-list").get_by_role("button", name=name).click()
+        playwright_expect(page.get_by_label("Value", exact=True)).to_have_value(value)
+    expect(page.locator("img").count() == 0, "a key has become part of the page")
+
+
+def check_one_port(cluster, context):
+    """Behind a forwarded port the page reaches a follower alone: that is no outage."""
+    home = f"http://127.0.0.1:{cluster.followers()[0].http_port}/"
+    page = context.new_page()
+    page.route(lambda url: not url.startswith(home), lambda route: route.abort())
+    page.goto(home)
+    page.get_by_role("heading", name=re.compile(r"Member \d leads")).wait_for()
+    page.locator("#key-list").get_by_role("button", name="greeting").wait_for()
+    page.close()
+
+
+def check_looks(page, pictures, state):
+    for width in (360, 1024, 1920):
+        for scheme in ("dark", "light"):
+            page.set_viewport_size({"width": width, "height": 1080})
+            page.emulate_media(color_scheme=scheme)
+            overflow = page.evaluate("document.documentElement.scrollWidth - innerWidth")
+            expect(overflow <= 0, f"at {width}, {scheme}, the page is {overflow} pixels too wide")
+            if pictures:
+                page.screenshot(path=f"{pictures}/{state}-{width}-{scheme}.png", full_page=True)
+
+
+def take_over(cluster, page, member):
+    """Kills a member while it leads; the seconds until the page says that, and who leads now."""
+    cluster.start().wait_caught_up()
+    if cluster.leader() is not member:
+        with member.connect() as connection:
+            connection.call("KV.MOVELEADER", member.id)
+    page.get_by_role("heading", name=f"Member {member.id} leads, all are in step").wait_for()
+    # The page notes the time itself: to ask it takes long on a busy machine.
+    page.evaluate("""id => {
+        const verdict = document.getElementById('verdict')
+        window.told = new Promise(resolve => new MutationObserver(() => {
+            if (verdict.textContent.includes(`Member ${id} is away`)) resolve(Date.now())
+        }).observe(verdict, {subtree: true, childList: true}))
+    }""", member.id)
+    start = time.time()
+    member.kill()
+    page.get_by_role("heading", name=f"Member {member.id} is away").wait_for(timeout=10_000)
+    playwright_expect(page.locator("#verdict")).to_contain_text(f"Member {cluster.leader().id} leads")
+    return page.evaluate("told") / 1000 - start
+
+
 def check_page(cluster, pictures):
-    chromium = shutil.which("chromium")
-    if not chromium:
-        environment.install_packages(["chromium"])
-        chromium = shutil.which("chromium")
-    leader = cluster.leader()
+    environment.require_tools("chromium", "redis-cli")
+    playwright_expect.set_options(timeout=30_000)
     complaints = []
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
-        pages = []
-        for width, height, scheme in [(1920, 1080, "light"), (1280, 800, "dark"), (360, 780, "dark")]:
-            context = browser.new_context(
-                viewport={"width": width, "height": height}, color_scheme=scheme)
-            page = context.new_page()
-            page.on("console", lambda message: complaints.append(message.text))
-            page.on("pageerror", lambda error: complaints.append(str(error)))
+        browser = playwright.chromium.launch(
+            executable_path=shutil.which("chromium"), args=["--no-sandbox", "--disable-gpu"])
+        page = browser.new_context().new_page()
+        page.on("console", lambda message: complaints.append(message.text))
+        page.on("pageerror", lambda error: complaints.append(str(error)))
+        leader = cluster.leader()
+        with page.expect_response("**/v1/events?*"):
             page.goto(f"http://127.0.0.1:{leader.http_port}/")
-            pages.append((page, f"{width}-{scheme}"))
-        page = pages[0][0]
         page.get_by_role("heading", name=f"Member {leader.id} leads, all are in step").wait_for()
-        with wire.Wire(leader.client_port) as connection:
-            connection.call("SET", "seen:in:a:browser", "by Redis")
+        subprocess.run(["redis-cli", "-p", str(leader.client_port), "set", "seen:in:a:browser", "by Redis"],
+                       capture_output=True, check=True)
         page.locator("#change-list").get_by_role("button", name="seen:in:a:browser").wait_for()
-        page.get_by_label("Beginning with").fill("seen:")
+        with page.expect_response("**/v1/events?*"):
+            page.get_by_label("Beginning with").fill("seen:")
         page.locator("#key-list").get_by_role("button", name="seen:in:a:browser").click()
         # Not by a function that is polled: the page lets nobody evaluate text.
         playwright_expect(page.get_by_label("Value", exact=True)).to_have_value("by Redis")
@@ -273,28 +324,22 @@ def check_page(cluster, pictures):
         page.get_by_text("Saved: a majority has it on disk.").wait_for()
         check_changes(cluster, page.context)
         check_members(cluster, page)
-        # The one that serves the page is to die while it leads.
-        if cluster.leader() is not leader:
-            with wire.Wire(leader.client_port) as connection:
-                connection.call("KV.MOVELEADER", leader.id)
-        page.get_by_role("heading", name=f"Member {leader.id} leads, all are in step").wait_for()
-
-        leader.kill()
-        start = time.monotonic()
-        others = cluster.leader().id
-        page.get_by_role("heading", name=f"Member {leader.id} is away").wait_for(timeout=10_000)
-        expect(f"Member {others} leads" in page.locator("#verdict").inner_text(), "the page names no leader")
-        took = time.monotonic() - start
+        check_one_port(cluster, page.context)
+        check_looks(page, pictures, "healthy")
+        # The one that has served the page dies.
+        times = [take_over(cluster, page, leader) for _ in range(5)]
+        expect(statistics.median(times) <= 1, f"the page tells of another leader after {spread(times)}")
         page.get_by_label("Value", exact=True).fill("by the page alone")
         page.get_by_role("button", name="Save").click()
         page.get_by_text("Saved: a majority has it on disk.").wait_for()
-        for page, name in pages:
-            overflow = page.evaluate("document.documentElement.scrollWidth - innerWidth")
-            expect(overflow <= 0, f"at {name} the page is {overflow} pixels too wide")
-            if pictures:
-                page.screenshot(path=f"{pictures}/{name}.png", full_page=True)
+        check_odd_keys(cluster, page)
+        check_looks(page, pictures, "away")
+        # No page can keep the browser from noting a conflict, or a member that is dead.
+        unavoidable = r"Failed to load resource: (net::ERR_(CONNECTION_|EMPTY_RESPONSE|SOCKET_)|.* status of 409)"
+        complaints = [text for text in complaints if not re.match(unavoidable, text)]
+        expect(not complaints, f"the browser complains: {complaints}")
         browser.close()
-    say(f"dashboard: a key from Redis edited; its member killed, another leads, told after {took:.1f} s")
+    say(f"dashboard: a key from Redis edited; its member killed, another leads, told after {spread(times)}")
 
 
 def body(options):

@@ -5,32 +5,37 @@
 
 const PATIENCE = 1500
 const ROUND = 500
+/** How often members are asked in the first seconds without a leader: an election is over in less than a round. */
+const HASTE = 100
 /** So many entries are on their way to everybody when there is something to do. */
 const UNDER_WAY = 100
 /** How often a member is asked that nobody hears of: a browser complains about each attempt. */
 const RETRY = 15000
 
 export class Cluster extends EventTarget {
-  /** By id: `{id, http, client, peer, base, report, isReached, isAway, lag}`. */
+  /** By id: `{id, http, client, peer, base, report, isReached, isAway, isUnknown, lag}`. */
   members = new Map()
   /** What happened in the last two minutes, oldest first. */
   history = []
   needsPassword = false
   #home = location.origin
-  #password = sessionStorage.getItem('password')
+  #credentials = sessionStorage.getItem('credentials')
   #last = new Map()
+  #ledAt = 0
 
   start() {
     const round = async () => {
       if (!this.needsPassword && (!document.hidden || !this.history.length)) await this.#ask()
-      setTimeout(round, ROUND)
+      if (this.leader) this.#ledAt = performance.now()
+      setTimeout(round, !this.leader && performance.now() - this.#ledAt < 3000 ? HASTE : ROUND)
     }
     round()
   }
 
-  signIn(password) {
-    this.#password = password
-    sessionStorage.setItem('password', password)
+  signIn(user, password) {
+    this.#credentials = `${user}:${password}`
+    sessionStorage.setItem('credentials', this.#credentials)
+    for (const member of this.members.values()) member.retryAt = 0
     return this.#ask()
   }
 
@@ -41,6 +46,14 @@ export class Cluster extends EventTarget {
     const leading = reports.find(r => r.role === 'leader')
     // Who does not know of a newer term may still believe that it leads.
     return leading && leading.term === reports[0].term ? leading : null
+  }
+
+  /** Who leads according to those that answer: behind a proxy or a forwarded port, the page can't ask it. */
+  get leaderId() {
+    const reports = [...this.members.values()].filter(m => m.isReached).map(m => m.report)
+    const named = this.members.get(reports.sort((a, b) => b.term - a.term)[0]?.leader)
+    // One that has answered until just now may have died, and the others have yet to notice.
+    return this.leader?.id ?? (named && !(performance.now() - named.reachedAt < PATIENCE) ? named.id : null)
   }
 
   /** Sends a request to a member that answers. */
@@ -63,8 +76,8 @@ export class Cluster extends EventTarget {
 
   #fetch(url, options = {}) {
     const headers = {...options.headers}
-    if (this.#password) {
-      const bytes = new TextEncoder().encode('default:' + this.#password)
+    if (this.#credentials) {
+      const bytes = new TextEncoder().encode(this.#credentials)
       headers.Authorization = 'Basic ' + btoa(String.fromCharCode(...bytes))
     }
     return fetch(url, {
@@ -81,7 +94,8 @@ export class Cluster extends EventTarget {
     this.needsPassword = answers.includes(401)
     answers.forEach((report, index) => {
       if (report?.id) this.#learn(report, asked[index].base)
-      else if (asked[index].id) asked[index].retryAt = now + RETRY
+      // One that was there a moment ago may have been slow, or be starting again.
+      else if (asked[index].id) asked[index].retryAt = now + Math.min(RETRY, now - (asked[index].reachedAt ?? -RETRY))
     })
     this.#judge()
     this.#remember()
@@ -112,13 +126,13 @@ export class Cluster extends EventTarget {
       this.members.set(id, member)
     }
     const own = this.members.get(report.id)
-    Object.assign(own, {base, report, isReached: true})
+    Object.assign(own, {base, report, isReached: true, reachedAt: performance.now()})
     this.members = new Map([...this.members].sort(([a], [b]) => a - b))
   }
 
   /** Decides who is away and who is how far behind: by what it says itself, else by what the leader says of it. */
   #judge() {
-    const leader = this.leader
+    const {leader, leaderId} = this
     if (leader) {
       for (const id of this.members.keys()) if (!leader.members.some(m => m.id === id)) this.members.delete(id)
     }
@@ -126,7 +140,9 @@ export class Cluster extends EventTarget {
       const seen = leader?.members.find(m => m.id === member.id)
       // A leader knows nothing of a member before that has answered it.
       const isHeard = seen?.matchIndex > 0 && seen.silentMs < PATIENCE
-      const isAway = !member.isReached && !isHeard
+      // Only a leader can tell of those that the page has never reached.
+      member.isUnknown = !leader && !member.report && member.id !== leaderId
+      const isAway = !member.isReached && !isHeard && !member.isUnknown && member.id !== leaderId
       // Others hear of it again: so may the page.
       if (member.isAway && !isAway) member.retryAt = 0
       member.isAway = isAway
@@ -134,7 +150,8 @@ export class Cluster extends EventTarget {
       const lag = seen?.matchIndex > 0 ? seen.lag : (leader?.lastIndex ?? 0) - (member.report?.lastIndex ?? 0)
       member.lag = lag > UNDER_WAY ? lag : 0
       member.role = member.isAway ? 'away'
-        : member.id === leader?.id ? 'leader'
+        : member.isUnknown ? 'unknown'
+        : member.id === leaderId ? 'leader'
         : member.isReached && member.report.role !== 'leader' ? member.report.role : 'follower'
     }
   }
@@ -142,10 +159,11 @@ export class Cluster extends EventTarget {
   /** Adds what happened since the last round: commands are counted by the members that took them. */
   #remember() {
     const moment = {time: performance.now(), members: {}, writes: 0, reads: 0, slow: null}
+    const term = Math.max(...[...this.members.values()].map(m => m.report?.term ?? 0))
     let bounds = []
     let classes = []
     for (const {id, role, lag, isReached, report} of this.members.values()) {
-      moment.members[id] = {role, lag, term: report?.term}
+      moment.members[id] = {role, lag, term}
       if (!isReached) { this.#last.delete(id); continue }
       const before = this.#last.get(id)
       this.#last.set(id, {report, time: moment.time})

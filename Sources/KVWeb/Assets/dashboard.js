@@ -15,45 +15,71 @@ const keys = new Keys(cluster)
 const members = new Members(cluster)
 const changes = new Changes(cluster)
 
+/** What may be wrong with a member that answers, at the thresholds of deploy/alerts.yml. */
+const AILMENTS = [
+  [r => !r.leader && cluster.members.get(r.id).silentMs >= 1000,
+    who => `No leader reaches ${who}`, 'Look at the network between the members.'],
+  [r => r.diskFreeBytes !== null && r.diskFreeBytes < 2 * r.datasetBytes + 1e9,
+    who => `Disk space is short on ${who}`, 'Without room, writes that add data are refused: free some, or delete keys.'],
+  [r => r.datasetLimit && r.datasetBytes > .9 * r.datasetLimit,
+    () => 'The store is nearly full', 'At the limit, writes that add data are refused: delete keys, or raise --max-memory.'],
+  [r => r.clockAlarm,
+    who => `The clock is wrong on ${who}`, 'Keys may live shorter or longer than was asked: set it by NTP.'],
+]
+
 /** What somebody has to know first, and what that means. */
 function judge() {
   const members = [...cluster.members.values()]
   if (cluster.needsPassword) return ['Sign in to see this cluster', '', false]
   const away = members.filter(m => m.isAway)
-  const there = members.length - away.length
-  if (!there) return ['No member answers this page', 'It goes on asking all of those it knows.', true]
-  if (!cluster.leader) {
-    const majority = Math.floor(members.length / 2) + 1
-    return there < majority
-      ? [`${there} of ${members.length} members can’t decide anything`,
-        `${majority} have to be there: start ${list(away).toLowerCase()} again. Until then commands are refused, and`
-          + ' nothing is lost.', true]
+  const reached = members.filter(m => m.isReached)
+  if (!reached.length) return ['No member answers this page', 'It goes on asking all of those it knows.', true]
+  const voters = members.filter(m => m.voter !== false)
+  const there = voters.filter(m => !m.isAway).length
+  const majority = Math.floor(voters.length / 2) + 1
+  const spare = there - majority
+  if (spare < 0) {
+    return [`${there} of ${voters.length} members can’t decide anything`,
+      `${majority} have to be there: start ${list(away).toLowerCase()} again. Until then commands are refused, and`
+        + ' nothing is lost.', true]
+  }
+  if (!cluster.leaderId) {
+    const unknown = members.filter(m => m.isUnknown)
+    return unknown.length
+      ? ['No member leads', `${majority} have to run and reach each other: look at ${list(unknown).toLowerCase()}.`, true]
       : ['The members are electing a leader', 'Commands wait for it, a moment as a rule.', true]
   }
-  const leads = `Member ${cluster.leader.id} leads`
-  const silent = members.filter(m => m.isReached && m.report.diskSilentMs >= 1000)
+  const leads = `Member ${cluster.leaderId} leads`
+  const silent = reached.filter(m => m.report.diskSilentMs >= 1000)
   if (silent.length) {
     return [`The disk of ${list(silent).toLowerCase()} does not answer`, `${leads}.`, true]
   }
   if (away.length) {
-    const spare = there - Math.floor(members.length / 2) - 1
     return [`${list(away)} ${away.length > 1 ? 'are' : 'is'} away`,
       `${leads}, everything works. ` + (spare
         ? `${spare} more could be missing.` : 'No other may be missing: start it again soon.'), true]
   }
+  for (const [has, verdict, advice] of AILMENTS) {
+    const ailing = reached.filter(m => has(m.report))
+    if (ailing.length) return [verdict(list(ailing).toLowerCase()), `${leads}. ${advice}`, true]
+  }
+  if (!cluster.leader) return [leads, 'This page can’t reach it: only there can you see how far the others are.', false]
   const behind = members.filter(m => m.lag > 1000)
   if (behind.length) return [`${leads}, ${list(behind).toLowerCase()} is catching up`, 'Everything works.', false]
   if (members.length === 1) return [`${leads}, alone`, 'What is written survives as long as its disk does.', false]
-  return [`${leads}, all are in step`, `${Math.ceil(members.length / 2) - 1} of ${members.length} members could be`
-    + ' missing, and everything would still work.', false]
+  return [`${leads}, all are in step`, spare
+    ? `${spare} of ${voters.length} members could be missing, and everything would still work.`
+    : 'No voter may be missing: it takes three to bear the loss of one.', false]
 }
 
 function describe(member) {
-  if (member.isAway) return ['Away', member.silentMs ? `for ${duration(member.silentMs)}` : '']
-  if (member.role === 'leader') return ['Leads', `entry ${number(member.report.lastIndex)}`]
-  if (member.role === 'candidate') return ['Looks for a leader', '']
-  if (member.lag > 0) return [`${number(member.lag)} behind`, '']
-  return ['In step', member.isReached ? '' : 'not reached from here']
+  if (member.isAway) return ['Away', member.silentMs >= 1000 ? `for ${duration(member.silentMs)}` : '']
+  const note = !member.isReached ? 'not reached from here' : member.voter === false ? 'has no vote' : ''
+  if (member.isUnknown) return ['Unknown', note]
+  if (member.role === 'leader') return ['Leads', note || `term ${member.report.term}, entry ${number(member.report.lastIndex)}`]
+  if (!cluster.leaderId || member.isReached && !member.report.leader) return ['Looks for a leader', '']
+  if (member.lag > 0) return [`${number(member.lag)} behind`, note]
+  return [cluster.leader ? 'In step' : 'Follows', note]
 }
 
 function row(member) {
@@ -88,15 +114,19 @@ function showMembers() {
 function showTraffic() {
   write($('beginning'), `${duration(span(cluster.history))} ago`)
   const now = cluster.history.at(-1)
+  const time = ms => `${ms < 10 ? ms.toFixed(1) : number(ms)} ms`
   const texts = {
     writes: `${rate(now.writes)} a second`,
     reads: `${rate(now.reads)} a second`,
-    latency: now.slow === null ? 'none just now' : `${now.slow < 10 ? now.slow.toFixed(1) : number(now.slow)} ms`,
+    latency: now.slow === null ? 'none just now' : time(now.slow),
   }
   const values = {writes: m => m.writes, reads: m => m.reads, latency: m => m.slow}
   for (const element of document.querySelectorAll('[data-series]')) {
     const {series} = element.dataset
-    write(element.querySelector('p'), texts[series])
+    write(element.querySelector('p span'), texts[series])
+    // The scale of the picture.
+    const peak = Math.max(...cluster.history.map(values[series]))
+    write(element.querySelector('p small'), peak ? `peak ${(series === 'latency' ? time : rate)(peak)}` : '')
     const canvas = element.querySelector('canvas')
     canvas.setAttribute('aria-label', `${element.querySelector('h2').textContent}: ${texts[series]}`)
     drawSeries(canvas, cluster.history, values[series])
@@ -122,8 +152,8 @@ function show() {
 
 $('sign-in').addEventListener('submit', async event => {
   event.preventDefault()
-  await cluster.signIn($('password').value)
-  write($('sign-in').querySelector('.note'), cluster.needsPassword ? 'That is not the password.' : '')
+  await cluster.signIn($('user').value, $('password').value)
+  write($('sign-in').querySelector('.note'), cluster.needsPassword ? 'The name or the password is wrong.' : '')
 })
 
 keys.addEventListener('search', event => changes.follow(event.detail))
@@ -131,9 +161,12 @@ changes.addEventListener('change', event => keys.notice(event.detail))
 changes.addEventListener('open', event => keys.show(event.detail.key, event.detail.path))
 
 cluster.addEventListener('change', show)
+const redraw = () => { if (cluster.history.length) show() }
+addEventListener('resize', redraw)
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', redraw)
 /** As soon as there are members that answer. */
 async function begin() {
-  if (!cluster.leader || cluster.needsPassword) return
+  if (!cluster.leaderId || cluster.needsPassword) return
   cluster.removeEventListener('change', begin)
   changes.follow('')
   if (!await keys.list()) cluster.addEventListener('change', begin)

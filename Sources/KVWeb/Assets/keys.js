@@ -20,6 +20,8 @@ export class Keys extends EventTarget {
   #search = 0
   /** Which state of which key somebody has seen here, and may change: `{path, revision}`. */
   #seen = {}
+  /** The path of a value that is not for a text field. */
+  #refused = null
   /** What was deleted last: `{path, value, ttl}`. */
   #deleted = null
 
@@ -35,7 +37,10 @@ export class Keys extends EventTarget {
     $('more').addEventListener('click', () => this.list(this.#next))
     $('key-list').addEventListener('keydown', event => this.#move(event))
     $('editor').addEventListener('submit', event => { event.preventDefault(); this.#save() })
-    $('key').addEventListener('input', () => { $('delete').disabled = !$('key').value })
+    $('key').addEventListener('input', () => {
+      $('delete').disabled = !$('key').value
+      $('value').readOnly = this.#path === this.#refused
+    })
     $('delete').addEventListener('click', () => this.#delete())
     $('undo').addEventListener('click', () => this.#undo())
   }
@@ -109,6 +114,11 @@ export class Keys extends EventTarget {
     $('key').dataset.path = path
     $('delete').disabled = false
     this.#mark()
+    // Nothing of the key before may stay, to be saved under this one.
+    $('value').value = $('ttl').value = ''
+    $('value').readOnly = false
+    this.#refused = null
+    if (response.status === 409) return this.#refuse('It is a hash, a list, a set or a stream: open it with a Redis client.')
     if (response.status === 404) return this.#say('It is gone: deleted or expired meanwhile.', true)
     if (!response.ok) return this.#explain(response)
     this.#seen = {path, revision: response.headers.get('X-KV-Revision')}
@@ -122,7 +132,7 @@ export class Keys extends EventTarget {
     const value = await response.arrayBuffer()
     try {
       $('value').value = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(value)
-      $('value').readOnly = false
+      if (new Uint8Array(value).includes(13)) return this.#refuse('Its line ends would be changed here: it can only be read.')
       this.#say(bytes(length))
     } catch {
       this.#refuse(`The value is no text: ${bytes(length)}.`)
@@ -131,7 +141,7 @@ export class Keys extends EventTarget {
 
   /** Shows that a value is there which must not be replaced by what a text field makes of it. */
   #refuse(why) {
-    $('value').value = ''
+    this.#refused = $('key').dataset.path
     $('value').readOnly = true
     this.#say(why)
   }
@@ -144,7 +154,7 @@ export class Keys extends EventTarget {
   }
 
   async #save() {
-    if ($('value').readOnly && this.#path === $('key').dataset.path) {
+    if (this.#path === this.#refused) {
       return this.#say('This value can’t be changed here.', true)
     }
     const path = this.#path
@@ -184,6 +194,7 @@ export class Keys extends EventTarget {
     const before = await this.#ask(path)
     if (!before) return
     const value = before.ok ? await before.arrayBuffer() : null
+    if (before.status === 409 && !confirm(`Delete ${key} with all that is in it? That can’t be undone.`)) return
     const response = await this.#ask(path, {method: 'DELETE', headers: {'Idempotency-Key': name()}})
     if (!response) return
     if (!response.ok) return this.#explain(response)
@@ -207,7 +218,8 @@ export class Keys extends EventTarget {
   }
 
   async #ask(path, options) {
-    this.#say('')
+    // A list that comes in between must not wipe out what was said of a key.
+    if (!path.startsWith('/v1/kv?')) this.#say('')
     try {
       return await this.#cluster.request(path, options)
     } catch {

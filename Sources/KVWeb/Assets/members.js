@@ -44,8 +44,8 @@ export class Members {
     const known = isReached ? [
       number(report.lastIndex), report.snapshotIndex ? number(report.snapshotIndex) : 'none yet',
       size(report.logBytes), report.diskFreeBytes === null ? '–' : size(report.diskFreeBytes),
-      size(report.memoryBytes), number(report.clients), duration(Date.now() - report.startedAt),
-    ] : Array(7).fill('–')
+      report.clockAlarm ? 'wrong' : 'right', size(report.memoryBytes), number(report.clients), duration(Date.now() - report.startedAt),
+    ] : Array(8).fill('–')
     return [`Member ${id}`, client ?? '–', peer ?? '–', ...known]
   }
 
@@ -67,12 +67,12 @@ export class Members {
   }
 
   #ask(action, member) {
-    const {leader} = this.#cluster
+    const {leaderId} = this.#cluster
     const voters = [...this.#cluster.members.values()].filter(m => m.voter !== false)
     const name = `member ${member.id}`
     if (action === 'lead') {
       this.#confirm(`Have ${name} lead?`, [
-        `Member ${leader?.id ?? '?'} hands over when ${name} has all that it has.`,
+        `Member ${leaderId ?? '?'} hands over when ${name} has all that it has.`,
         'Commands wait for that, a few milliseconds as a rule. None is lost.',
       ], `Let ${name} lead`, 'POST', `transfer-leadership?to=${member.id}`, `Member ${member.id} leads.`)
     } else if (action === 'promote') {
@@ -112,6 +112,8 @@ export class Members {
       if (trouble === null) {
         $('confirm').close()
         write($('done'), success)
+        // Later it may not be so any more.
+        setTimeout(() => { if ($('done').textContent === success) write($('done'), '') }, 8000)
       } else {
         write($('confirm-trouble'), trouble)
         $('yes').disabled = false

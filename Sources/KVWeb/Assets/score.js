@@ -26,25 +26,29 @@ function begin(canvas) {
   return {context, width, height, color}
 }
 
-/** A band while it leads, a line while it follows, nothing while it is away; what it lacks stands above the line. */
+/** A band while it leads, a line while it follows, a tint while it is away; what it lacks stands above the line. */
 export function drawMember(canvas, history, id) {
   const {context, width, height, color} = begin(canvas)
   const end = history.at(-1)?.time ?? 0
   const length = span(history)
   const x = time => width * (1 - (end - time) / length)
-  let term = null
+  const bands = new Map()
   for (let place = 1; place < history.length; place++) {
     const now = history[place].members[id]
-    if (!now) continue
+    if (!now || now.role === 'unknown') continue
     // Whole pixels: no seams.
     const from = Math.round(x(history[place - 1].time))
     const extent = Math.round(x(history[place].time)) - from
     if (now.role === 'leader') {
+      bands.set(now.term, [bands.get(now.term)?.[0] ?? Math.max(0, from), from + extent])
       context.fillStyle = color('deep')
       context.fillRect(from, 0, extent, height)
     } else if (now.role === 'away') {
       context.fillStyle = color('buoy')
       context.fillRect(from, height - 3, extent, 3)
+      context.globalAlpha = .22
+      context.fillRect(from, 0, extent, height)
+      context.globalAlpha = 1
     } else {
       context.fillStyle = color('water')
       context.fillRect(from, height / 2 - 2, extent, 4)
@@ -59,16 +63,9 @@ export function drawMember(canvas, history, id) {
   context.font = '600 12px system-ui, sans-serif'
   context.textBaseline = 'middle'
   context.fillStyle = color('ground')
-  let free = 0
-  for (const moment of history) {
-    const now = moment.members[id]
-    const isNew = now?.role === 'leader' && now.term !== term
-    term = now?.role === 'leader' ? now.term : null
-    const at = Math.max(0, x(moment.time)) + 8
-    if (isNew && at >= free && at + 60 < width) {
-      context.fillText('term ' + term, at, height / 2)
-      free = at + 70
-    }
+  for (const [term, [from, to]] of bands) {
+    const label = [`term ${term}`, `${term}`].find(text => context.measureText(text).width + 12 <= to - from)
+    if (label) context.fillText(label, from + 6, height / 2)
   }
 }
 
