@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Each says what happens to clients, and what to look at. alerts_test.yml shows each of them going off, and being silent.
+# Each says what happens to clients, and what to look at. alerts_test.yml and Tests/Cluster/alerts.py show each going off.
 groups:
   - name: kvd
     rules:
@@ -28,10 +28,11 @@ groups:
         expr: max by (job) (increase(raft_leader_changes_total[15m])) > 4
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has had {{ $value | humanize }} other leaders in 15 minutes"
+          summary: "{{ $labels.job }} has had {{ printf `%.0f` $value }} other leaders in 15 minutes"
           description: Disks that hang, a network that loses much, or machines without time to run cause that.
       - alert: KvdMemberIsBehind
-        expr: raft_follower_lag_entries > 100000
+        # Under load an entry has hundreds of writes.
+        expr: raft_follower_lag_entries > 10000
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -74,9 +74,8 @@ def check_files(places, folder):
         done = subprocess.run(["promtool", *command], cwd=DEPLOY, capture_output=True, text=True)
         expect(done.returncode == 0, f"promtool {' '.join(command)}: {done.stdout}{done.stderr}")
     done = subprocess.run(["promtool", "check", "metrics"], input=metrics, capture_output=True, text=True)
-    # Names that other dashboards know can't be as they should.
-    complaints = [line for line in (done.stdout + done.stderr).splitlines() if line and not line.startswith("kvstore_")]
-    expect(not complaints, f"promtool check metrics: {complaints}")
+    complaints = done.stdout + done.stderr
+    expect(done.returncode == 0 and not complaints, f"promtool check metrics: {complaints}")
 
     known = set(re.findall(r"^# TYPE (\S+)", metrics, re.MULTILINE)) | {"up"}
     dashboard = json.loads((DEPLOY / "grafana/kvd.json").read_text())
@@ -100,13 +99,13 @@ def check_files(places, folder):
     say(f"{len(asked)} metrics are asked for, {len(options)} options set; all exist")
 
 
-def watch(places, folder):
-    """Has Prometheus look at the members with the rules of `deploy`; the address of its API."""
+def watch(ports, folder, rules=DEPLOY / "alerts.yml"):
+    """Has Prometheus look at the HTTP ports of three members; the process, and the address of its API."""
     port, = free_ports(1)
     text = (DEPLOY / "prometheus.yml").read_text()
-    text = text.replace("5s", "1s").replace("alerts.yml", str(DEPLOY / "alerts.yml"))
-    for place in places:
-        text = text.replace(f"kvd-{place.number - 1}:8080", f"127.0.0.1:{place.pages}")
+    text = text.replace("5s", "1s").replace("alerts.yml", str(rules))
+    for number, pages in enumerate(ports):
+        text = text.replace(f"kvd-{number}:8080", f"127.0.0.1:{pages}")
     (folder / "prometheus.yml").write_text(text)
     process = subprocess.Popen(
         ["setpriv", "--pdeathsig", "KILL", "prometheus", f"--config.file={folder}/prometheus.yml",
@@ -151,7 +150,7 @@ def body(_):
             expect(connection.call("GET", "key") == b"value", "it has another state")
         say(f"a member whose disk was wiped is back after {time.monotonic() - start:.1f} s")
 
-        prometheus, api = watch(places, folder)
+        prometheus, api = watch([place.pages for place in places], folder)
         wait_until("three members are watched", lambda: len(
             ask(f"{api}/query?query=raft_has_leader==1").get("result", [])) == 3, 30)
         expect(not firing(api), f"alarm for nothing: {firing(api)}")

@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every alert of deploy/alerts.yml goes off in a real Prometheus when its reason is caused on real members.
+
+Expressions and thresholds are those of the file; only how long a reason has to last, and how far a rule looks back, is
+shortened. Each alert is silent before its reason, and again when that is gone. Needs root, for a disk that shrinks.
+"""
+
+import re
+import subprocess
+import time
+from contextlib import ExitStack, contextmanager
+
+import environment
+
+import wire
+from clock_steps import HOUR, WallClock
+from cluster import Cluster, expect, free_ports, wait_until
+from deploy import DEPLOY, ask, firing, watch
+from script import Skipped, run, say
+from strace import Tracer
+
+environment.require_tools("unshare", "nsenter")
+
+CLIENTS = 20
+MEMORY = 1 << 20
+
+
+def call(member, *words):
+    with member.connect() as connection:
+        return connection.call(*words)
+
+
+@contextmanager
+def too_many_clients(cluster):
+    with ExitStack() as stack:
+        connections = [stack.enter_context(cluster.members[0].connect()) for _ in range(CLIENTS + 1)]
+        expect(isinstance(connections[-1].receive(), wire.ReplyError), "one client too many was not refused")
+    yield
+
+
+@contextmanager
+def much_data(cluster):
+    call(cluster.leader(), "SET", "much", "x" * (MEMORY * 95 // 100))
+    yield
+    call(cluster.leader(), "DEL", "much")
+
+
+@contextmanager
+def wrong_clock(clock):
+    clock.set(HOUR)
+    yield
+    clock.set(0)
+
+
+def give_disk(member):
+    """A file system that only this member sees, and that ends with it."""
+    member.data.mkdir()
+    member.command = [
+        "unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=4g,mode=700 disk "$0" && exec "$@"',
+        member.data, *member.command]
+
+
+@contextmanager
+def small_disk(member):
+    mount = ["nsenter", "--mount", "--target", str(member.process.pid), "mount", member.data, "-o"]
+    subprocess.run([*mount, "remount,size=900m"], check=True)
+    yield
+    subprocess.run([*mount, "remount,size=4g"], check=True)
+
+
+@contextmanager
+def slow_disk(cluster, seconds):
+    tracer = Tracer(cluster.followers()[0].process.pid, cluster.folder, "slow", delay_sync=int(seconds * 1e6))
+    try:
+        call(cluster.leader(), "INCR", "count")
+        yield
+    finally:
+        tracer.stop()
+
+
+@contextmanager
+def restless_leaders(cluster):
+    for _ in range(6):
+        call(cluster.leader(), "KV.MOVELEADER", cluster.followers()[0].id)
+    yield
+
+
+@contextmanager
+def stopped(cluster, count, entries=0):
+    """Followers stand still, while the log gets more entries."""
+    members = cluster.followers()[:count]
+    leader = cluster.leader()
+    for member in members:
+        member.pause()
+    with leader.connect() as connection:
+        # One by one: writes that come together share an entry.
+        for _ in range(entries):
+            connection.call("INCR", "count")
+    yield
+    for member in members:
+        member.resume()
+
+
+def check(api, names, reason):
+    wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
+    start = time.monotonic()
+    with reason:
+        wait_until(f"{names} going off", lambda: names <= firing(api), 60, 0.2)
+        for name in sorted(names):
+            alert = next(a for a in ask(f"{api}/alerts")["alerts"] if a["labels"]["alertname"] == name)
+            say(f"{name} after {time.monotonic() - start:.0f} s: {alert['annotations']['summary']}")
+
+
+def body(_):
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
+        raise Skipped("file systems can't be mounted here")
+    with Cluster() as cluster, ExitStack() as stack:
+        give_disk(cluster.members[1])
+        clock = WallClock(cluster.members[2])
+        ports = free_ports(3)
+        for member, port in zip(cluster.members, ports):
+            member.http_port = port
+            member.environment |= {"KVD_MAX_CLIENTS": str(CLIENTS), "KVD_MAX_MEMORY": str(MEMORY)}
+        cluster.start()
+        reasons = [
+            ({"KvdRefusesClients"}, too_many_clients(cluster)),
+            ({"KvdIsNearlyFull"}, much_data(cluster)),
+            ({"KvdClockIsWrong"}, wrong_clock(clock)),
+            ({"KvdDiskFillsUp"}, small_disk(cluster.members[1])),
+            ({"KvdDiskIsSlow"}, slow_disk(cluster, 0.3)),
+            ({"KvdDiskIsSilent"}, slow_disk(cluster, 15)),
+            ({"KvdChangesLeaderOften"}, restless_leaders(cluster)),
+            ({"KvdMemberIsDown", "KvdBearsNoMoreFailure"}, stopped(cluster, 1)),
+            ({"KvdMemberIsBehind"}, stopped(cluster, 1, entries=10_100)),
+            ({"KvdHasNoLeader"}, stopped(cluster, 2)),
+        ]
+        text = (DEPLOY / "alerts.yml").read_text()
+        alerts = set(re.findall(r"alert: (\w+)", text))
+        uncaused = alerts.difference(*(names for names, _ in reasons))
+        expect(not uncaused, f"nothing here causes {uncaused}")
+        rules = cluster.folder / "rules.yml"
+        rules.write_text(re.sub(r"\[\d+m\]", "[15s]", re.sub(r"for: \d+[sm]", "for: 2s", text)))
+        prometheus, api = watch(ports, cluster.folder, rules)
+        stack.callback(prometheus.wait)
+        stack.callback(prometheus.kill)
+        wait_until("three members are watched", lambda: len(
+            ask(f"{api}/query?query=raft_has_leader==1").get("result", [])) == 3, 60, 0.2)
+        for names, reason in reasons:
+            check(api, names, reason)
+        wait_until("all alerts silent again", lambda: ask(f"{api}/alerts").get("alerts") == [], 60, 0.2)
+    say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
+
+
+if __name__ == "__main__":
+    run(__doc__, body, limit=400)
