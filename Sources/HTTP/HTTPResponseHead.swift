@@ -33,7 +33,11 @@ public struct HTTPResponseHead: Sendable, Equatable {
     private static func append(_ name: String, _ value: String, to out: inout [UInt8]) {
         out += name.utf8
         out += ": ".utf8
-        out += value.utf8.lazy.map { ASCII.isFieldCharacter($0) ? $0 : ASCII.space }
+        let start = out.count
+        out += value.utf8
+        for place in start..<out.count where !ASCII.isFieldCharacter(out[place]) {
+            out[place] = ASCII.space
+        }
         out += "\r\n".utf8
     }
 

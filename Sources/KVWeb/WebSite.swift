@@ -19,9 +19,10 @@ public struct WebSite: Sendable {
     }
 
     /// Why a request is refused whatever it asks for; nil if it isn't.
-    func refusal(of head: HTTPRequestHead) -> WebError? {
-        let host = head["host"].map { String(decoding: $0, as: UTF8.self).lowercased() }
-        if let host, !knows(host) {
+    /// - Parameter knownHost: One that need not be looked at again.
+    func refusal(of head: HTTPRequestHead, knownHost: [UInt8]?) -> WebError? {
+        var host: String? { head["host"].map { String(decoding: $0, as: UTF8.self).lowercased() } }
+        if head["host"] != knownHost?[...], let host, !knows(host) {
             return WebError(
                 .misdirected, "FOREIGNHOST",
                 "\(host) is not known to be a name of this member: call it by its address, or start it with"

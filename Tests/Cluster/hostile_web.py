@@ -98,6 +98,8 @@ def check_frames(member):
 def check_refusals(member):
     expect_statuses(member, request("PUT /v1/kv/a", 'If-Match: "7"') + request("PUT /v1/kv/a?nx=false"), 400, 400)
     expect(b"\r\nAllow: GET, HEAD\r\n" in answer(member, request("POST /", "Connection: close")), "405 lacks Allow")
+    foreign = request("GET /livez") + request("PUT /v1/kv/a").replace(b"localhost", b"evil.example")
+    expect(b"HTTP/1.1 421" in answer(member, foreign), "a foreign name passes behind a known one")
     picture = request("GET /v1/snapshot", "Sec-Fetch-Site: cross-site", "Connection: close")
     expect(answer(member, picture).startswith(b"HTTP/1.1 403"), "a picture on another site has a backup made")
 

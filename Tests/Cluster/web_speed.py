@@ -94,6 +94,8 @@ def body(options):
             browser = playwright.chromium.launch(
                 executable_path=shutil.which("chromium"), args=["--no-sandbox", "--disable-gpu"])
             page = browser.new_page()
+            # A browser is busy with itself in its first seconds.
+            watched(cluster, page, lambda: (sets(), sets()))
             results.append(compare("SET while watched", lambda: watched(cluster, page, sets), sets, options.pairs, 0.95))
             browser.close()
         expect(cluster.leader() is leader, "the leader changed during a benchmark")

@@ -8,10 +8,11 @@ extension WebSession {
     /// A request begins.
     mutating func begin(_ head: HTTPRequestHead, _ site: WebSite) {
         exchange = WebExchange(head)
-        if let refusal = site.refusal(of: head) {
+        if let refusal = site.refusal(of: head, knownHost: knownHost) {
             // Whoever it is, it is told nothing more.
             return fail(refusal, closes: true)
         }
+        if knownHost == nil { knownHost = head["host"].map { Array($0) } }
         if head.method != .put, head.body != .length(0) {
             // It would be answered before its end, which may be none.
             return fail(WebError(.badRequest, "BADREQUEST", "only a PUT has a body"), closes: true)
@@ -59,6 +60,7 @@ extension WebSession {
 
     /// Has the gateway say whether the client may ask, and chooses how fresh the answer must be.
     private mutating func ask(_ head: HTTPRequestHead, isStale: Bool = false) {
+        commands.reserveCapacity(512)
         let credentials = Credentials(head)
         if credentials != self.credentials {
             // First of all: a wrong password leaves a connection what it was.
@@ -79,7 +81,10 @@ extension WebSession {
     private mutating func command(
         _ name: [String], _ key: [UInt8], _ awaited: WebExchange.Awaited
     ) {
-        RequestWriter.append(name.map { Array($0.utf8) } + [key], to: &commands)
+        let writer = ReplyWriter()
+        writer.beginArray(name.count + 1, to: &commands)
+        for word in name { writer.bulk(word, to: &commands) }
+        writer.bulk(key, to: &commands)
         exchange?.awaited.append(awaited)
     }
 

@@ -6,7 +6,8 @@ internal import HTTP
 extension WebSession {
     /// Takes a reply, or the beginning or the end of a value.
     mutating func take(_ part: ReplyReader.Part) {
-        guard let exchange, let awaited = exchange.awaited.first else { return }
+        // No copy of the exchange is held: each change of it would copy its arrays.
+        guard let awaited = exchange?.awaited.first else { return }
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }
         switch (part, awaited) {
@@ -25,17 +26,17 @@ extension WebSession {
         // Then nothing is said of the change.
         case (.null, .condition): self.exchange?.awaited.removeLast()
         // Its end is still to come.
-        case (.value, _): return beginValue(part, exchange)
+        case (.value, _): return beginValue(part)
         case (_, _): break
         }
         self.exchange?.awaited.removeFirst()
-        guard !exchange.isAnswered else { return concludeExchange() }
+        guard exchange?.isAnswered == false else { return concludeExchange() }
         switch (part, awaited) {
         case (.error(let text), _): fail(WebError(reply: text))
         case (_, .signIn): break
         case (_, .permit):
             if self.exchange?.awaited.isEmpty ?? false,
-                case .question(let question) = exchange.route
+                case .question(let question) = exchange?.route
             {
                 self.question = question
             }
@@ -67,8 +68,8 @@ extension WebSession {
 
     private static let absent = WebError(.notFound, "NOTFOUND", "there is no such key")
 
-    private mutating func beginValue(_ part: ReplyReader.Part, _ exchange: WebExchange) {
-        guard case .value(let count) = part, !exchange.isAnswered else { return }
+    private mutating func beginValue(_ part: ReplyReader.Part) {
+        guard case .value(let count) = part, let exchange, !exchange.isAnswered else { return }
         var fields: [(name: String, value: String)] = []
         if let lifetime = exchange.lifetime {
             let fraction = String(lifetime % 1000 + 1000).dropFirst()
@@ -122,6 +123,7 @@ extension WebSession {
         _ fields: [(name: String, value: String)]
     ) {
         var head = HTTPResponseHead(status, length: length)
+        head.fields.reserveCapacity(8)
         if let type { head.fields.append(("Content-Type", type)) }
         head.fields.append(("Cache-Control", "no-store"))
         head.fields.append(("X-Content-Type-Options", "nosniff"))

@@ -28,6 +28,8 @@ package struct WebSession {
     /// What the gateway has yet to be given of that; nil once it has answered. Until then `commands` are held back:
     /// behind a wrong password they would be carried out for the user `default`, if that needs none.
     var signIn: [UInt8]?
+    /// By which name the client has rightly called this member.
+    var knownHost: [UInt8]?
 
     var commands: [UInt8] = []
     var question: WebQuestion?
@@ -53,8 +55,8 @@ package struct WebSession {
     package var wantsInput: Bool {
         if isClosing { return hasRefusedInput }
         if socket != nil { return takesReplies }
-        // Of who gets events nothing is wanted but to learn that it is gone.
-        return !hasInputEnded && signIn == nil && (goesOnReading || isWatching && unread.isEmpty)
+        // Who waits for an answer is listened to until it says more: that tells when it is gone, and saves system calls.
+        return !hasInputEnded && signIn == nil && (goesOnReading || unread.isEmpty)
     }
     /// Whether a request is under way, or the next may begin: not while the client leaves responses lying.
     private var goesOnReading: Bool { exchange.map { !$0.isWhole } ?? takesReplies }
