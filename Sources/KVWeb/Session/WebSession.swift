@@ -87,7 +87,10 @@ package struct WebSession {
     package mutating func inputEnded() -> Bool {
         hasInputEnded = true
         if socket != nil { return !isClosing || !hasOutput }
-        guard let exchange, exchange.isWhole, !isWatching else { return !hasOutput }
+        guard let exchange, exchange.isWhole, !isWatching else {
+            isClosing = true
+            return !hasOutput
+        }
         self.exchange?.closes = true
         return false
     }
