@@ -334,8 +334,8 @@ def check_page(cluster, pictures):
         page.get_by_text("Saved: a majority has it on disk.").wait_for()
         check_odd_keys(cluster, page)
         check_looks(page, pictures, "away")
-        # No page can keep the browser from noting a conflict, or a member that is dead.
-        unavoidable = r"Failed to load resource: (net::ERR_(CONNECTION_|EMPTY_RESPONSE|SOCKET_)|.* status of 409)"
+        # No page can keep the browser from noting a conflict, or a member that stops, starts or is dead.
+        unavoidable = r"Failed to load resource: (net::ERR_(CONNECTION_|EMPTY_RESPONSE|SOCKET_)|.* status of (409|503))"
         complaints = [text for text in complaints if not re.match(unavoidable, text)]
         expect(not complaints, f"the browser complains: {complaints}")
         browser.close()
