@@ -78,7 +78,9 @@ extension HTTPRequestParser {
     }
 
     private static func text(_ bytes: Span<UInt8>, _ range: Range<Int>) -> String {
-        String(decoding: range.map { bytes[$0] }, as: UTF8.self)
+        unsafe bytes.extracting(range).withUnsafeBufferPointer {
+            unsafe String(decoding: $0, as: UTF8.self)
+        }
     }
 
     /// Understands the fields that say how to read on.
@@ -86,9 +88,9 @@ extension HTTPRequestParser {
         _ bytes: Span<UInt8>, _ line: RequestLine
     ) throws(HTTPError) -> Result {
         let consumed = consumed()
-        var copy: [UInt8] = []
-        copy.reserveCapacity(consumed)
-        for index in 0..<consumed { copy.append(bytes[index]) }
+        let copy = unsafe bytes.extracting(first: consumed).withUnsafeBufferPointer {
+            unsafe Array($0)
+        }
         var known = KnownFields()
         for field in fields { try known.take(copy[field.name], copy[field.value]) }
         guard known.hasHost || !line.isVersion1_1 else { throw .missingHost }

@@ -22,7 +22,9 @@ public struct HTTPResponseHead: Sendable, Equatable {
 
     /// Appends the head as it travels, the empty line included.
     public func append(to out: inout [UInt8]) {
-        out += "HTTP/1.1 \(status.rawValue) \(status.reason)\r\n".utf8
+        out +=
+            (status == .ok
+            ? "HTTP/1.1 200 OK\r\n" : "HTTP/1.1 \(status.rawValue) \(status.reason)\r\n").utf8
         for field in fields { Self.append(field.name, field.value, to: &out) }
         if let length { Self.append("Content-Length", String(length), to: &out) }
         if closes { Self.append("Connection", "close", to: &out) }
@@ -31,14 +33,20 @@ public struct HTTPResponseHead: Sendable, Equatable {
 
     /// Appends a field; what would end its line becomes a space.
     private static func append(_ name: String, _ value: String, to out: inout [UInt8]) {
-        out += name.utf8
-        out += ": ".utf8
-        let start = out.count
-        out += value.utf8
-        for place in start..<out.count where !ASCII.isFieldCharacter(out[place]) {
-            out[place] = ASCII.space
+        var (name, value) = (name, value)
+        out.append(addingCapacity: name.utf8.count + value.utf8.count + 4) { line in
+            name.withUTF8 { for place in 0..<$0.count { unsafe line.append($0[place]) } }
+            line.append(ASCII.colon)
+            line.append(ASCII.space)
+            value.withUTF8 {
+                for place in 0..<$0.count {
+                    let byte = unsafe $0[place]
+                    line.append(ASCII.isFieldCharacter(byte) ? byte : ASCII.space)
+                }
+            }
+            line.append(ASCII.carriageReturn)
+            line.append(ASCII.lineFeed)
         }
-        out += "\r\n".utf8
     }
 
     /// Whether two heads are the same byte by byte.

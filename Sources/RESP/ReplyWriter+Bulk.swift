@@ -17,9 +17,25 @@ extension ReplyWriter {
 
     /// Appends a bulk string.
     public func bulk(_ bytes: UnsafeRawBufferPointer, to out: inout [UInt8]) {
+        guard bytes.count >= 32 else { return unsafe shortBulk(bytes, to: &out) }
         head(ASCII.dollar, Int64(bytes.count), to: &out)
         unsafe out.append(contentsOf: bytes)
         lineBreak(to: &out)
+    }
+
+    /// Most elements of collections: to ask for room seven times would be most of their cost.
+    private func shortBulk(_ bytes: UnsafeRawBufferPointer, to out: inout [UInt8]) {
+        let count = UInt8(bytes.count)
+        out.append(addingCapacity: bytes.count + 7) { free in
+            free.append(ASCII.dollar)
+            if count >= 10 { free.append(ASCII.zero + count / 10) }
+            free.append(ASCII.zero + count % 10)
+            free.append(ASCII.carriageReturn)
+            free.append(ASCII.lineFeed)
+            for index in 0..<bytes.count { unsafe free.append(bytes[index]) }
+            free.append(ASCII.carriageReturn)
+            free.append(ASCII.lineFeed)
+        }
     }
 
     /// Appends a bulk string.

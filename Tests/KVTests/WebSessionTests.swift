@@ -11,6 +11,7 @@ final class WebHarness {
     let site: WebSite
     private let client: GatewayHarness.Client
     private(set) var session = WebSession(maximumValueBytes: 32 << 20)
+    private var question: WebQuestion?
 
     convenience init(password: String? = nil, site: WebSite = WebSite()) {
         let gateway = GatewayHarness { $0.password = password.map { Array($0.utf8) } }
@@ -76,13 +77,17 @@ final class WebHarness {
 
     /// Whether something is to be found out by the member's shell.
     var asks: Bool {
-        var copy = session
-        return copy.takeQuestion() != nil
+        question = question ?? session.takeQuestion()
+        return question != nil
     }
+
+    var isClosing: Bool { session.isClosing }
+    var isBroken: Bool { session.isBroken }
 
     /// The same, with all that the response has.
     func answerInFull(_ report: MemberReport) -> [UInt8] {
-        #expect(session.takeQuestion() != nil)
+        #expect(asks)
+        question = nil
         session.answer(report)
         return pass([])
     }
@@ -126,7 +131,7 @@ final class WebHarness {
             let web = WebHarness()
             let answer = web.send(text.utf8.prefix(cut)) + web.send(text.utf8.dropFirst(cut))
             #expect(answer == whole)
-            #expect(web.session.isClosing)
+            #expect(web.isClosing)
         }
     }
 
@@ -169,8 +174,9 @@ final class WebHarness {
         let web = WebHarness()
         let request = "DELETE /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n"
         Array(request.utf8).withUnsafeBytes { web.lose($0) }
-        #expect(web.answer.contains("503"))
-        #expect(web.answer.hasSuffix("\"outcome\":\"unknown\"}\n"))
+        let answer = web.takeAnswer()
+        #expect(answer.contains("503"))
+        #expect(answer.hasSuffix("\"outcome\":\"unknown\"}\n"))
     }
 }
 
@@ -183,10 +189,9 @@ extension WebHarness {
     }
 
     /// What is to be sent.
-    var answer: String {
-        var copy = session
+    func takeAnswer() -> String {
         var answer: [UInt8] = []
-        _ = copy.send {
+        _ = session.send {
             answer += $0
             return $0.count
         }
@@ -274,7 +279,8 @@ extension WebHarness {
 @Suite struct `An HTTP session` {
     @Test func `gives up who is slow, but nobody who waits for the member`() {
         var idle = WebSession(maximumValueBytes: 1)
-        #expect(!idle.isOverdue(at: 1000) && !idle.isOverdue(at: 1074) && idle.isOverdue(at: 1075))
+        let verdicts = [1000, 1074, 1075].map { idle.isOverdue(at: $0) }
+        #expect(verdicts == [false, false, true])
         func waited(_ text: String, _ seconds: UInt64) -> Bool {
             var session = WebSession(maximumValueBytes: 100)
             Array(text.utf8).withUnsafeBytes { session.received($0, WebSite()) }
@@ -326,7 +332,7 @@ extension WebHarness {
 
 
                 """)
-        #expect(!web.session.isClosing)
+        #expect(!web.isClosing)
     }
 
     @Test func `go on where a connection was lost`() {

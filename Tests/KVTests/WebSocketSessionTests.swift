@@ -61,9 +61,9 @@ import Testing
     @Test func `go on until the client says that it was all`() {
         _ = begin("?since=NOW")
         #expect(say(clientFrame(0x89, "there?".utf8)) == ["pong there?"])
-        #expect(say(clientFrame(0x8A, [])) == [] && !web.session.isClosing)
+        #expect(say(clientFrame(0x8A, [])) == [] && !web.isClosing)
         #expect(say(clientFrame(0x88, [3, 0xE8])) == ["close 1000"])
-        #expect(web.session.isClosing)
+        #expect(web.isClosing)
     }
 
     @Test(arguments: [
@@ -75,7 +75,7 @@ import Testing
         _ = begin("?since=NOW")
         _ = web.gateway.connect().call("SET a 1")
         #expect(say(frame, clientFrame(0x89, [])) == ["close \(code)"])
-        #expect(web.session.isClosing)
+        #expect(web.isClosing)
     }
 
     @Test func `end with a word when the member stops`() {
@@ -136,6 +136,6 @@ import Testing
             web.gateway.gateway.finishSnapshotPart(round.number, part)
             #expect(!web.send([]).contains("0\r\n\r\n"))
         }
-        #expect(web.session.isBroken && web.session.isClosing)
+        #expect(web.isBroken && web.isClosing)
     }
 }

@@ -44,15 +44,18 @@ struct ReplyReader {
             unsafe line.append(contentsOf: bytes)
             return (nil, bytes.count)
         }
-        unsafe line.append(contentsOf: bytes[...end])
-        defer { line.removeAll(keepingCapacity: true) }
-        return (part(), end + 1)
+        let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[...end])
+        if line.isEmpty { return (unsafe part(rest), end + 1) }
+        let whole = unsafe line + Array(rest)
+        line = []
+        return (unsafe whole.withUnsafeBytes { unsafe part($0) }, end + 1)
     }
 
     /// What the line says that has come to its end.
-    private mutating func part() -> Part {
-        let text = String(decoding: line.dropFirst().dropLast(2), as: UTF8.self)
-        switch line.first {
+    private mutating func part(_ line: UnsafeRawBufferPointer) -> Part {
+        let text = unsafe String(
+            decoding: UnsafeRawBufferPointer(rebasing: line.dropFirst().dropLast(2)), as: UTF8.self)
+        switch unsafe line.first {
         case UInt8(ascii: "-"): return .error(text)
         case UInt8(ascii: ":"): return .integer(Int64(text) ?? 0)
         case UInt8(ascii: "$"):

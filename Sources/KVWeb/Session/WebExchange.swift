@@ -2,8 +2,8 @@
 
 internal import HTTP
 
-/// A request and what has become of it so far.
-struct WebExchange {
+/// A request and what has become of it so far. A class: it is large, and looked at for every part of a reply.
+final class WebExchange {
     let head: HTTPRequestHead
     /// What is asked for; nil if that can't be told or is refused.
     var route: WebRoute?
@@ -67,6 +67,7 @@ struct WebExchange {
     init(_ head: HTTPRequestHead) {
         self.head = head
         closes = !head.keepsAlive
+        awaited.reserveCapacity(4)
     }
 
     /// Whether its body is sent to the gateway as it comes.

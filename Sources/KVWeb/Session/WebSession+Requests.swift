@@ -31,13 +31,12 @@ extension WebSession {
         case .read(let key, let isStale):
             ask(head, isStale: isStale)
             // All are answered from the same state.
-            command(["PTTL"], key, .lifetime)
-            command(["KV.REVISION"], key, .revision)
-            command(["GET"], key, .value)
+            for (opening, awaited) in Self.reading { command(opening, key, awaited) }
         case .list(let prefix, let limit, let after):
             ask(head)
             // To find few keys it may look at many; not at all of them, for others wait meanwhile.
-            let words = ["SCAN", after, "COUNT", "10000", "LIMIT", String(limit), "MATCH"]
+            let words = Self.opening(
+                "SCAN", after, "COUNT", "10000", "LIMIT", String(limit), "MATCH")
             command(words, Self.pattern(prefix), .keys)
         case .events(let words, _):
             ask(head)
@@ -74,17 +73,30 @@ extension WebSession {
             }
             self.credentials = credentials
         }
+        hasReadStale = hasReadStale || isStale
+        // A read is refused by its own commands as soon, and is linearizable unless something else was said.
+        if case .read = exchange?.route, !hasReadStale { return }
         RequestWriter.append([isStale ? "READONLY" : "READWRITE"], to: &commands)
         exchange?.awaited.append(.permit)
     }
 
+    /// All of a command but its last argument.
+    private static func opening(_ words: String...) -> [UInt8] {
+        var bytes: [UInt8] = []
+        ReplyWriter().beginArray(words.count + 1, to: &bytes)
+        for word in words { ReplyWriter().bulk(word, to: &bytes) }
+        return bytes
+    }
+
+    private static let reading: [(opening: [UInt8], awaited: WebExchange.Awaited)] = [
+        (opening("PTTL"), .lifetime), (opening("KV.REVISION"), .revision), (opening("GET"), .value),
+    ]
+
     private mutating func command(
-        _ name: [String], _ key: [UInt8], _ awaited: WebExchange.Awaited
+        _ opening: [UInt8], _ last: [UInt8], _ awaited: WebExchange.Awaited
     ) {
-        let writer = ReplyWriter()
-        writer.beginArray(name.count + 1, to: &commands)
-        for word in name { writer.bulk(word, to: &commands) }
-        writer.bulk(key, to: &commands)
+        commands += opening
+        ReplyWriter().bulk(last, to: &commands)
         exchange?.awaited.append(awaited)
     }
 

@@ -6,7 +6,6 @@ internal import HTTP
 extension WebSession {
     /// Takes a reply, or the beginning or the end of a value.
     mutating func take(_ part: ReplyReader.Part) {
-        // No copy of the exchange is held: each change of it would copy its arrays.
         guard let awaited = exchange?.awaited.first else { return }
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }

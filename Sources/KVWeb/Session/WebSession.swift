@@ -16,7 +16,7 @@ internal import RESP
 /// if let question = session.takeQuestion() { … session.answer(report, site) }
 /// session.send { … }                            // to the client
 /// ```
-package struct WebSession {
+package struct WebSession: ~Copyable {
     private var parser: HTTPRequestParser
     var unread: [UInt8] = []
     var exchange: WebExchange?
@@ -30,6 +30,8 @@ package struct WebSession {
     var signIn: [UInt8]?
     /// By which name the client has rightly called this member.
     var knownHost: [UInt8]?
+    /// Whether it has ever asked for a stale read.
+    var hasReadStale = false
 
     var commands: [UInt8] = []
     var question: WebQuestion?
