@@ -39,10 +39,13 @@ package struct Founding: Hashable, Sendable {
     private static let maximumLength = 1 << 20
 
     /// Reads what a directory says of its owner, and mends it if one of its copies is damaged.
+    /// - Parameter tell: Is told of such damage, in a sentence.
     /// - Returns: Nil if the directory was never used.
     /// - Throws: `.logDamaged` if neither copy is as it was written, or both are missing beside a log;
     ///   `.invalidConfiguration` if another version wrote it; `.directoryUnusable`; `.inputOutput`.
-    package static func load(from fileSystem: any FileSystem) throws(RaftError) -> Founding? {
+    package static func load(from fileSystem: any FileSystem, tell: (String) -> Void = { _ in })
+        throws(RaftError) -> Founding?
+    {
         guard let bytes = try contents(in: fileSystem) else {
             try requireUnused(fileSystem)
             return nil
@@ -50,7 +53,10 @@ package struct Founding: Hashable, Sendable {
         let founding = try decodeAny(bytes)
         if bytes != founding.encoded() {
             // One copy is enough to begin with: a disk that takes no other now may do so next time.
-            do { try founding.store(in: fileSystem) } catch {}
+            let isMended = (try? founding.store(in: fileSystem)) != nil
+            tell(
+                "one of the two copies in \(path) is damaged; "
+                    + (isMended ? "both are written anew" : "it could not be written anew"))
         }
         // After a kill the name may be there and yet not be on disk.
         try reporting { () throws(FileError) in try fileSystem.syncDirectory("") }
@@ -58,7 +64,7 @@ package struct Founding: Hashable, Sendable {
     }
 
     /// Makes it durable, in place of an earlier one: all of it or nothing.
-    /// - Throws: `.inputOutput`; which of the two is then stored only ``load(from:)`` can tell.
+    /// - Throws: `.inputOutput`; which of the two is then stored only ``load(from:tell:)`` can tell.
     package func store(in fileSystem: any FileSystem) throws(RaftError) {
         let bytes = encoded()
         try reporting { () throws(FileError) in

@@ -72,6 +72,8 @@ package struct LogWriter: Sendable {
     /// Spares are made one at a time: two at once would write into the same file.
     private var isSpareUnderWay = false
     private var ownsDirectory = false
+    /// What was wrong with the identity, until that is told with what recovery finds.
+    private var identityDamage: String?
     /// What there is no room for, and what came after it.
     private var waiting: [Job] = []
 
@@ -253,6 +255,7 @@ package struct LogWriter: Sendable {
         self.log = log
         var recovered = found
         recovered.isStateLost = isStateLost
+        if let damage = identityDamage.take() { recovered.damage.append(damage) }
         for (index, error) in damage {
             try reporting { () throws(FileError) in
                 try SnapshotStore.putAside(index, in: fileSystem)
@@ -308,7 +311,7 @@ package struct LogWriter: Sendable {
     private mutating func load() throws(RaftError) -> Founding? {
         try Storage.lock(fileSystem)
         ownsDirectory = true
-        let founding = try Founding.load(from: fileSystem)
+        let founding = try Founding.load(from: fileSystem) { identityDamage = $0 }
         if let owner = founding?.identity, (owner.member, owner.group) != (member, group) {
             throw RaftError(
                 .foreignCluster,

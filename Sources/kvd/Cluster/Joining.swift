@@ -22,14 +22,17 @@ enum Joining {
         unless signals: FileDescriptor
     ) throws(RaftError) -> MemberID {
         let files = POSIXFileSystem(directory: options.dataDirectory)
-        if let founding = try Founding.load(from: files), founding.isEstablished {
+        let log = Log(level: options.logLevel, format: options.logFormat)
+        let founding = try Founding.load(from: files) {
+            log.write(.warning, "\(NodeEvent.diskTrouble($0))")
+        }
+        if let founding, founding.isEstablished {
             try check(founding, options, tls, contacts)
             return founding.identity.member
         }
         // Whoever can't have them after all would be a member that never comes.
         let ports = try Ports(options)
         defer { ports.close() }
-        let log = Log(level: options.logLevel, format: options.logFormat)
         let end = SystemClock.monotonicNanoseconds() + patienceNanoseconds
         var problem = ""
         while SystemClock.monotonicNanoseconds() < end {
