@@ -216,7 +216,9 @@ def mishaps(redis, source, cluster, url):
     Import(cluster, file, "--replace").ends(3, '"huge"')
     Import(cluster, file, "--replace", "--skip-unsupported").ends(0, "2 items left out")
     compare(redis, cluster)
-    say("a wrong password, a lost backlog and oversized keys are reported; a killed import can be finished")
+    source.call("REPLICAOF", "127.0.0.1", 1)
+    Import(cluster, url, "--replace").ends(1, "is a replica")
+    say("a wrong password, a replica, a lost backlog and oversized keys are reported; a killed import can be finished")
 
 
 def body(options):

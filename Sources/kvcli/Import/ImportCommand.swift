@@ -72,9 +72,9 @@ struct ImportCommand: Equatable {
         let source = origin.contains("://") ? RedisSource(try server(at: origin)) : nil
         let target = try ImportTarget(arguments, report)
         target.whileWaiting = { source?.acknowledge() }
-        guard try values["--replace"] != nil || target.keyCount() == 0 else {
+        guard try values["--replace"] != nil || target.isEmpty() else {
             throw Complaint(
-                "kvd has keys already. To delete them all and import, add --replace",
+                "kvd has keys or functions already. To delete them all and import, add --replace",
                 .conditionFailed)
         }
         let file = try source.map { try download($0, report) } ?? Files.open(origin)
@@ -105,6 +105,7 @@ struct ImportCommand: Equatable {
             if values["--replace"] != nil {
                 // By itself, as a kvd that is full refuses a transaction that adds data.
                 target.add(["FLUSHALL".word], database: 0)
+                target.add(["FUNCTION".word, "FLUSH".word], database: 0)
                 try target.commit()
             }
             try reader.readFile()

@@ -33,8 +33,9 @@ final class ImportTarget {
         try openSession()
     }
 
-    func keyCount() throws -> Int64 {
-        try RDBReader.databases.reduce(0) { $0 + (try call(["DBSIZE"], database: $1).integer ?? 0) }
+    func isEmpty() throws -> Bool {
+        try RDBReader.databases.allSatisfy { try call(["DBSIZE"], database: $0).integer == 0 }
+            && call(["FUNCTION", "LIST"]).elements?.isEmpty == true
     }
 
     func add(_ command: [[UInt8]], database: Int) {
@@ -65,7 +66,8 @@ final class ImportTarget {
             let text = replies[place].text ?? ""
             guard text.hasPrefix("REPLYGONE") else {
                 let what = 1...heads.count ~= place ? heads[place - 1].summary : "a transaction"
-                throw Complaint("kvd refuses \(what): \(text)", .failure)
+                let advice = text.hasPrefix("OOM") ? " Raise its --max-memory" : ""
+                throw Complaint("kvd refuses \(what): \(text)\(advice)", .failure)
             }
             report.say("\(heads.count) commands were run, but their replies were lost unchecked.")
         }

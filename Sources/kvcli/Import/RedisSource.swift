@@ -19,7 +19,13 @@ final class RedisSource {
     func info() throws -> [String: String] {
         let reply = try ServerLink(server, patience: .seconds(10)).call(["INFO".word])
         if let text = reply.errorText { throw refusal("INFO", text) }
-        return EndpointReport.fields(of: reply)
+        let fields = EndpointReport.fields(of: reply)
+        guard fields["role"] != "slave" else {
+            throw Complaint(
+                "\(server.place) is a replica, and may lack the last writes when you switch. Import from its primary,"
+                    + " \(fields["master_host"] ?? "?"):\(fields["master_port"] ?? "?")", .failure)
+        }
+        return fields
     }
 
     /// Where the stream of commands ends now.
