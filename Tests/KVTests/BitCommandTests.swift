@@ -121,7 +121,9 @@ import Testing
         #expect(try kv.ask("STRLEN k") == .integer(18))
         try kv.run("PFADD k a b c")
         #expect(try kv.ask("STRLEN k") == .integer(27))
-        for number in 0..<3000 { try kv.run("PFADD k \(number)") }
+        for first in stride(from: 0, to: 3000, by: 100) {
+            try kv.run("PFADD k " + (first..<first + 100).map(String.init).joined(separator: " "))
+        }
         #expect(try kv.ask("STRLEN k") == .integer(12304))
         #expect(try kv.ask("PFCOUNT k") == .integer(3007))
     }

@@ -99,7 +99,7 @@ def body(_):
             if property != expected:
                 raise Failure(f"{bug} is called: {property}")
             shrunk = call(program, "shrink", seed, "--out", folder / "case.json", "--effort", 1, code=0)
-            size = re.search(r"to: +(.+)", shrunk).group(1)
+            size = re.search(r"^ *to: +(.+)", shrunk, re.MULTILINE).group(1)
             say(f"{bug}: seed {seed}, {property}; shrunk to {size}")
 
 
