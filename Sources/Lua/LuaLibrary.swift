@@ -135,6 +135,9 @@ public struct LuaLibrary: Sendable {
             end
             library(own)
             if not wanted then return list end
+            if not callbacks[wanted] then
+              error('the library must register the same functions each time that it runs')
+            end
             own.register_function, own.call = nil, redis.call
             setmetatable(own, {__index = redis})
             return callbacks[wanted](keys, arguments)

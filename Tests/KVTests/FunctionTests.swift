@@ -64,6 +64,7 @@ import Testing
         ("#!lua name=a-b\n", "Library names can only"),
         ("#!lua name=counter\n", "No functions registered"),
         ("#!lua name=counter\nend", "user_function:2:"),
+        ("#!lua name=counter\nloadstring(('a=1 '):rep(5e4))", "FUNCTION LOAD timeout"),
         ("#!lua name=counter\nwhile true do end", "FUNCTION LOAD timeout"),
         ("#!lua name=counter\n_G.redis.call('SET', 'a', 1)", "only functions can call commands"),
         ("#!lua name=counter\nredis.register_function('f', 1)", "must be a function"),
@@ -74,6 +75,19 @@ import Testing
         let before = bench.stateHash
         #expect(try bench.run("FUNCTION LOAD REPLACE", text.bytes).text?.contains(reason) == true)
         #expect(bench.stateHash == before)
+    }
+
+    @Test func `what is replaced leaves nothing behind that a restored store would lack`() throws {
+        for round in 0..<10 {
+            let text = """
+                #!lua name=a
+                for i = 1, 500 do redis.register_function('Round\(round)_' .. i, type) end
+                """
+            #expect(try bench.run("FUNCTION LOAD REPLACE", text.bytes) == .text("a"))
+        }
+        #expect(try bench.run("FCALL Round0_1 0").text == "ERR Function not found")
+        let restored = try StoreBench(restoring: bench.captured)
+        #expect(try restored.run("FUNCTION LIST") == bench.run("FUNCTION LIST"))
     }
 
     @Test func `there is room for so many`() throws {

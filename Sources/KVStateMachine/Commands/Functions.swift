@@ -50,7 +50,7 @@ private struct FunctionWork: LongWork {
             return nil
         }
         do throws(KVError) {
-            try store.chargeTransaction(microseconds: 1000)
+            try store.chargeAsScript(microseconds: request.microseconds(with: store.libraries))
             return try request.carryOut(on: &store)
         } catch {
             return .error(error)
@@ -96,6 +96,15 @@ private enum FunctionRequest {
             throw KVError(
                 "ERR unknown subcommand '\(word)'. Try FUNCTION LOAD, LIST, STATS, DELETE or FLUSH."
             )
+        }
+    }
+
+    /// How long it may take.
+    func microseconds(with libraries: FunctionLibraries) -> Int {
+        switch self {
+        case .load(let text, _): 1000 + text.count / 4
+        case .list: 100 + libraries.size / 64
+        case .delete, .flush, .statistics: 100
         }
     }
 

@@ -160,9 +160,12 @@ extension KVStore {
         return machine
     }
 
-    /// Counts work among that of the transaction's scripts, if one is in hand.
-    mutating func chargeTransaction(microseconds: Int) throws(KVError) {
-        scriptSteps? += microseconds * ScriptRun.stepsOfMicrosecond
+    /// Counts work that is about to be done as if a script had taken as long.
+    mutating func chargeAsScript(microseconds: Int) throws(KVError) {
+        let steps = microseconds * ScriptRun.stepsOfMicrosecond
+        scriptSteps? += steps
+        let taken = min(scriptSteps ?? steps, LuaLimits().steps)
+        machineForScripts().ended(after: taken)
         guard scriptSteps ?? 0 <= LuaLimits().steps else {
             throw KVError("ERR the scripts and libraries of this transaction have taken too long")
         }

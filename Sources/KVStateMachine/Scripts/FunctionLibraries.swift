@@ -30,7 +30,7 @@ struct FunctionLibraries {
     private(set) var all: [Library] = []
     /// By their names in small letters.
     private var functions: [String: (LuaLibrary.Function, of: LuaLibrary)] = [:]
-    private var size = 0
+    private(set) var size = 0
     /// The sum over all libraries; 0 if there is none.
     private(set) var digest: UInt64 = 0
 
@@ -49,24 +49,31 @@ struct FunctionLibraries {
     /// Adds a library, or changes nothing.
     mutating func add(_ library: Library, mayReplace: Bool) throws(KVError) {
         let name = library.compiled.name
-        var next = self
-        if next.remove(name), !mayReplace { throw KVError("ERR Library '\(name)' already exists") }
+        // In a snapshot they come in order.
+        let place = all.lastIndex { $0.compiled.name < name }.map { $0 + 1 } ?? 0
+        let old = all[place...].first.flatMap { $0.compiled.name == name ? $0 : nil }
+        guard old == nil || mayReplace else {
+            throw KVError("ERR Library '\(name)' already exists")
+        }
+        var taken: Set<String> = []
         for function in library.compiled.functions {
-            let other = next.functions.updateValue(
-                (function, library.compiled), forKey: function.name.lowercased())
-            guard other == nil else {
+            let key = function.name.lowercased()
+            guard taken.insert(key).inserted, functions[key]?.of.name ?? name == name else {
                 throw KVError("ERR Function \(function.name) already exists")
             }
         }
-        next.size += library.size
-        guard next.size <= Self.mostBytes else {
+        guard size - (old?.size ?? 0) + library.size <= Self.mostBytes else {
             throw KVError(
                 "TOOLARGE all libraries together may have \(Self.mostBytes) bytes; FUNCTION DELETE makes room"
             )
         }
-        next.digest &+= library.digest
-        next.all.insert(library, at: next.all.count { $0.compiled.name < name })
-        self = next
+        if old != nil { _ = remove(name) }
+        all.insert(library, at: place)
+        for function in library.compiled.functions {
+            functions[function.name.lowercased()] = (function, library.compiled)
+        }
+        size += library.size
+        digest &+= library.digest
     }
 
     /// - Returns: Whether there was such a library.

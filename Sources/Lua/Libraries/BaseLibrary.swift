@@ -180,7 +180,7 @@ extension LuaMachine {
         let text = try stringArgument(call, 1)
         let name = Self.shownName(call.count > 1 ? try stringArgument(call, 2) : text)
         // Compiling takes some hundred times as long as an instruction, for each word.
-        stepsLeft -= 200 + text.count * 20
+        try spend(200 + text.count * 20)
         let program: Program
         do throws(SyntaxFault) {
             program = try Program(text.array, name: name)

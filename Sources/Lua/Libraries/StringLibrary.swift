@@ -91,8 +91,8 @@ extension LuaMachine {
     mutating func beginOutput(_ count: Int) throws(Fault) {
         output.truncate(to: 0)
         try reserveOutput(count)
+        try spend(count / 16)
         output.reserve(count)
-        stepsLeft -= count / 16
     }
 
     mutating func finishOutput() throws(Fault) -> Outcome {

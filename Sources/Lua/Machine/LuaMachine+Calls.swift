@@ -269,6 +269,7 @@ extension LuaMachine {
         let first = functions.count
         for index in program.functions.indices {
             let count = program.functions[index].constants.count
+            stepsLeft -= 20 + 4 * count
             let values = UnsafeMutablePointer<Value>.allocate(capacity: max(count, 1))
             unsafe values.initialize(repeating: .nil, count: count)
             constants.append(unsafe ConstantRange(base: values, count: count))
