@@ -184,7 +184,9 @@ def check_health(cluster):
     expect(curl(last, "/livez") == (200, b"ok\n"), "alone it says that it doesn't live")
     for member in cluster.members[:2]:
         member.resume()
-    wait_until("ready again", lambda: curl(last, "/readyz")[0] == 200, 10)
+    wait_until("ready again", lambda: all(curl(member, "/readyz")[0] == 200 for member in cluster.members), 10)
+    # Those who wake may elect another leader: what follows is to find one that all agree on.
+    cluster.wait_equal()
     say("health: not ready without a majority, alive all the while")
 
 
