@@ -16,7 +16,7 @@ extension Conformance {
     ///   - addresses: Where each of them is found, in the form that they understand.
     ///   - isOrdered: Whether frames of a channel have to arrive in order and none twice, as over TCP. Members do not need
     ///     it, and get on faster if it is so.
-    ///   - patience: After what time what has not happened is taken for what does not.
+    ///   - patience: After what time, in which no frame arrives, what has not happened is taken for what does not.
     /// - Returns: The first mistake; nil if there was none.
     public static func failure(
         of transports: [any Transport], at addresses: [String], isOrdered: Bool = true,
@@ -111,9 +111,10 @@ private struct TransportExamination {
         let before = witness.notes.sent
         try await wait(for: "members that know each other are connected, and frames arrive") {
             notes in
-            sendAll(among: peers)
-            return missing(among: peers) { notes.arrived[$0, default: 0] < before[$0, default: 0] }
+            missing(among: peers) { notes.arrived[$0, default: 0] < before[$0, default: 0] }
                 .map { "nothing of member \($0.from) arrives at \($0.to) on \($0.channel)" }
+        } whenQuiet: {
+            sendAll(among: peers)
         }
     }
 
@@ -147,9 +148,10 @@ private struct TransportExamination {
 
     /// Waits until nothing is missing any more.
     private func wait(
-        for property: String, _ missing: (TransportWitness.Notes) -> String?
+        for property: String, _ missing: (TransportWitness.Notes) -> String?,
+        whenQuiet: () -> Void = {}
     ) async throws(SimulationFailure) {
-        var waited = Duration.zero
+        var (waited, nextAttempt) = (Duration.zero, Duration.zero)
         while true {
             let notes = witness.notes
             if let failure = notes.failure { throw failure }
@@ -158,6 +160,12 @@ private struct TransportExamination {
             guard waited < patience, (try? await Task.sleep(for: .milliseconds(2))) != nil else {
                 throw SimulationFailure(
                     property: property, found: found, expected: "that, within \(patience)")
+            }
+            // What is missed may stand behind frames that are still arriving, and more of them would not help.
+            guard witness.notes.arrived == notes.arrived else { continue }
+            if waited >= nextAttempt {
+                whenQuiet()
+                nextAttempt = waited + .milliseconds(50)
             }
             // Where others take all of the processor, it is not the transport that is slow.
             waited += min(ContinuousClock.now - start, .milliseconds(20))
