@@ -105,8 +105,8 @@ import Testing
                     endpoint: "\(place)", isLeader: place == 0, disk: disk, work: work)
             }
         }
-        #expect(PerformanceCheck.bottleneck(members([0.8, 0.1, 0.1], work: 0.3)).what == .disk)
-        // A majority needs one other disk: the quicker one.
+        // Any two disks are a majority, also without the leader's.
+        #expect(PerformanceCheck.bottleneck(members([0.8, 0.1, 0.1], work: 0.3)).what == .network)
         #expect(PerformanceCheck.bottleneck(members([0.1, 0.9, 0.8], work: 0.3)).what == .disk)
         #expect(
             PerformanceCheck.bottleneck(members([0.1, 0.9, 0.1], work: 0.7)).what == .processor)

@@ -111,12 +111,10 @@ struct PerformanceCheck: Equatable {
         return all
     }
 
-    /// What a write waits for: the leader, and the quickest other disk that makes a majority with its own.
+    /// What a write waits for: the leader, and the quickest majority of disks, its own among them or not.
     static func bottleneck(_ members: [Member]) -> (what: Bottleneck, share: Double) {
         let leader = members.first(where: \.isLeader)
-        let others = members.filter { !$0.isLeader }.map(\.disk).sorted()
-        let majority = members.count / 2
-        let disk = max(leader?.disk ?? 0, majority > 0 ? others[majority - 1] : 0)
+        let disk = members.map(\.disk).sorted().dropFirst(members.count / 2).first ?? 0
         let work = leader?.work ?? 0
         let rest = max(0, 1 - max(disk, work))
         let shares: [(Bottleneck, Double)] = [(.disk, disk), (.processor, work), (.network, rest)]
@@ -152,7 +150,7 @@ struct PerformanceCheck: Equatable {
             case .disk:
                 """
                 The bottleneck is the disk: \(Self.percent(share)) of the time a majority waited for it.
-                Busiest are those of members \(slow).
+                Members whose disks are busiest: \(slow).
                 Faster is what syncs faster: an SSD with power-loss protection, or one of its own.
                 """
             case .processor:
@@ -175,6 +173,7 @@ struct PerformanceCheck: Equatable {
             """
             Member \(member.id) is slow by itself: its log takes far longer than those of the others.
             Look at its disk first, and at what else keeps its machine busy.
+            Writes wait for its disk only when there is no majority without it.
 
             """
         }
