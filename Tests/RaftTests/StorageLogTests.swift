@@ -149,6 +149,17 @@ import Testing
         #expect(try rig.start().lastIndex == LogIndex(1))
     }
 
+    @Test func `a spare segment is synced in parts, between which the log gets at the disk`() throws
+    {
+        var rig = StorageRig()
+        try rig.start()
+        var options = rig.options
+        options.segmentBytes = 3 << 20
+        let syncs = rig.disk.count(of: .sync)
+        try WriteAheadLog.prepareSegment(in: rig.disk, options: options)
+        #expect(rig.disk.count(of: .sync) == syncs + 3)
+    }
+
     @Test func `a start removes the spare of an earlier life and the space after the log's end`()
         throws
     {

@@ -63,7 +63,7 @@ extension WriteAheadLog {
         let file = try fileSystem.replace(Storage.sparePath)
         defer { fileSystem.close(file) }
         do throws(FileError) {
-            try fileSystem.fill(file, to: options.segmentBytes)
+            try fileSystem.fill(file, to: options.segmentBytes, isBesideLog: true)
             try fileSystem.sync(file)
         } catch {
             // A part of it must not take what room is left.

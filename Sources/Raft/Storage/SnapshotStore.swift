@@ -15,8 +15,6 @@ struct SnapshotStore: Sendable {
     private static let nextPath = "snapshots/next"
     private static let incomingPath = "snapshots/incoming"
     private static let kept = 2
-    /// After so many bytes what was written is synced, so that the last sync has little to do and others may write.
-    private static let bytesPerSync = 8 << 20
 
     let fileSystem: any FileSystem
     let identity: Identity
@@ -170,7 +168,7 @@ extension SnapshotStore {
         writing.checksum = CRC32C.checksum(
             bytes, in: 0..<bytes.count, continuing: writing.checksum)
         writing.length += bytes.count
-        if writing.length - writing.synced >= Self.bytesPerSync {
+        if writing.length - writing.synced >= Storage.bytesPerSync {
             try fileSystem.sync(writing.file)
             writing.synced = writing.length
         }
@@ -276,8 +274,11 @@ extension SnapshotStore {
         }
         guard let place else { return [] }
         lent[place].isInUse = true
+        let size = try fileSystem.size(of: lent[place].file)
+        guard 0..<size ~= offset, count > 0 else { return [] }
         var bytes: [UInt8] = []
-        _ = try fileSystem.read(lent[place].file, at: offset, count: count, into: &bytes)
+        _ = try fileSystem.read(
+            lent[place].file, at: offset, count: min(count, size - offset), into: &bytes)
         return bytes
     }
 

@@ -16,6 +16,9 @@ package enum Storage {
     static let sparePath = "wal/spare"
     /// A segment that is being made.
     static let nextPath = "wal/next"
+    /// How much of a long file is written before it is synced. A sync of the log waits behind all that the disk was
+    /// given before: behind a whole segment, for half a second.
+    static let bytesPerSync = 1 << 20
 
     /// Takes the directory for this process, until it ends.
     /// - Throws: `.directoryLocked` if another process has it, `.directoryUnusable` or `.inputOutput`
@@ -155,10 +158,12 @@ extension FileSystem {
     }
 
     /// Writes zeros, so that later writes change no metadata and their sync costs one flush.
-    func fill(_ file: FileHandle, to size: Int) throws(FileError) {
-        let zeros = [UInt8](repeating: 0, count: min(size, 1 << 20))
+    /// - Parameter isBesideLog: Whether the log is written meanwhile, and must get its turns at the disk.
+    func fill(_ file: FileHandle, to size: Int, isBesideLog: Bool = false) throws(FileError) {
+        let zeros = [UInt8](repeating: 0, count: min(size, Storage.bytesPerSync))
         var offset = 0
         while offset < size {
+            if isBesideLog, offset > 0 { try sync(file) }
             let count = min(zeros.count, size - offset)
             try write(file, at: offset, count == zeros.count ? zeros : Array(zeros[..<count]))
             offset += count
