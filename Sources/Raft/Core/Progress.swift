@@ -21,9 +21,9 @@ package struct Progress: Sendable {
     package private(set) var next: LogIndex
     package private(set) var mode: Mode = .probe(isAwaitingReply: false)
     /// When the follower last said anything in this term.
-    package var lastContact: MonotonicTime
-    /// When its connection to this member last broke.
-    package var lastDisconnect = MonotonicTime.zero
+    package var lastContact: MonotonicTime { didSet { isDisconnected = false } }
+    /// Whether its connection has broken since. Not told by a time: all that arrives in one turn has the same.
+    package var isDisconnected = false
     /// The newest read round the follower confirmed.
     package var confirmedRound: UInt64 = 0
     /// The newest of them with a promise for a lease.

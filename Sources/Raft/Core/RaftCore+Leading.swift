@@ -94,8 +94,7 @@ extension RaftCore {
 
     /// Whether a follower was heard of late, and its connection is there.
     package func isHeard(_ progress: Progress, at now: MonotonicTime) -> Bool {
-        progress.lastContact >= progress.lastDisconnect
-            && now - progress.lastContact < options.electionTimeoutMinimum
+        !progress.isDisconnected && now - progress.lastContact < options.electionTimeoutMinimum
     }
 
     /// Says "I lead" to everybody, with the number of the newest read round.

@@ -66,7 +66,7 @@ extension RaftCore {
         _ member: MemberID, at now: MonotonicTime, into effects: inout Effects
     ) {
         guard var leadership, let position = leadership.position(of: member) else { return }
-        leadership.progress[position].lastDisconnect = now
+        leadership.progress[position].isDisconnected = true
         if var transfer = leadership.transfer {
             if transfer.successor == member { transfer.successor = nil }
             let isPossible = leadership.progress.contains { mayFollow($0, by: transfer, at: now) }

@@ -215,7 +215,6 @@ import Testing
             > transfer 1->1
             > transfer 1->3
             > transfer 1->9
-            > pass 1
             > disconnect 1->2
             > transfer 1->2
             > transfer 1

@@ -66,6 +66,8 @@ import Testing
         let group = try TestGroup(members: 3)
         let nodes = try await group.startAll()
         try await nodes[2].stop()
+        // It may have led.
+        _ = try await nodes[0].node.propose(0)
         try await nodes[0].node.changeMembers(.remove(group.peers[2].id))
         try await waitForVoters([1, 2], on: nodes[0])
         let late = try group.makeNode(group.peers[2])
@@ -78,6 +80,7 @@ import Testing
         let group = try TestGroup(members: 3)
         let old = try await group.startAll()
         try await old[2].stop()
+        _ = try await old[0].node.propose(0)
         let new = try await join("member-4", group, by: old[0].node)
         try await waitForVoters([1, 2, 3, 4], on: new)
         try await new.node.changeMembers(.remove(old[0].member), .remove(old[2].member))
@@ -133,6 +136,12 @@ import Testing
         let leads = await leader(of: nodes)
         let others = (0..<3).filter { $0 != leads }
         try await nodes[others[0]].stop()
+        try await waitUntil {
+            let live = [nodes[leads], nodes[others[1]]]
+            return await live[leader(of: live)].node.status().followers.contains {
+                $0.member == group.peers[others[0]].id && $0.silence >= .milliseconds(150)
+            }
+        }
         // Without this one a member that is gone would be half of the rest.
         try await waitUntil {
             do throws(MembershipError) {
