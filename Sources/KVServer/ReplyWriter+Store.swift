@@ -181,6 +181,7 @@ extension ProposalError {
             "BUSY the leader takes no more: its disk or the network is slow; not executed"
         case .rejected(.tooLarge):
             "TOOLARGE the command does not fit an entry of the log; not executed"
+        case .rejected(.malformed): "ERR the command can't be read back; not executed"
         case .rejected(.sessionEnded): "NOSESSION there is no such session; not executed"
         case .rejected(.outOfWindow):
             "OUTOFWINDOW the number is not among the 1024 after the acknowledged one; not executed"

@@ -68,6 +68,9 @@ public enum ProposalError: Error, Hashable, Sendable {
         case leaderBehind
         /// The command is larger than an entry may be, or can't be encoded.
         case tooLarge
+        /// The machine does not read the command back from its bytes, or it has a stamp or a token and may not be
+        /// repeated. In the log it would stop every member.
+        case malformed
         /// The member has stopped or is stopping.
         case stopped
         /// The session has ended, or there never was one of this number; no attempt at this command has

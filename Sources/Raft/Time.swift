@@ -16,9 +16,10 @@ public struct MonotonicTime: Hashable, Comparable, Sendable {
         a.nanoseconds < b.nanoseconds
     }
 
-    /// The reading `interval` later.
+    /// The reading `interval` later; the last there is, if that would be later still.
     public static func + (time: MonotonicTime, interval: Interval) -> MonotonicTime {
-        MonotonicTime(nanoseconds: time.nanoseconds &+ interval.nanoseconds)
+        let (sum, overflows) = time.nanoseconds.addingReportingOverflow(interval.nanoseconds)
+        return MonotonicTime(nanoseconds: overflows ? .max : sum)
     }
 
     /// The reading `interval` earlier, or the start if that is later.
@@ -66,7 +67,7 @@ public struct Interval: Hashable, Comparable, Sendable {
 extension Interval {
     /// The span that a `Duration` is; none if that is negative, and at most 584 years.
     public init(_ duration: Duration) {
-        let (seconds, attoseconds) = duration.components
+        let (seconds, attoseconds) = duration.clampedComponents
         guard seconds >= 0, attoseconds >= 0 else {
             self.init(nanoseconds: 0)
             return
@@ -74,6 +75,13 @@ extension Interval {
         let (whole, isTooLong) = UInt64(seconds).multipliedReportingOverflow(by: 1_000_000_000)
         let (sum, overflows) = whole.addingReportingOverflow(UInt64(attoseconds / 1_000_000_000))
         self.init(nanoseconds: isTooLong || overflows ? .max : sum)
+    }
+}
+
+extension Duration {
+    /// `components` traps where the seconds need more than 64 bits.
+    fileprivate var clampedComponents: (seconds: Int64, attoseconds: Int64) {
+        min(max(self, .seconds(-Int64.max)), .seconds(Int64.max)).components
     }
 }
 
@@ -100,7 +108,7 @@ public struct ClusterTime: Hashable, Comparable, Sendable, CustomStringConvertib
 
     /// The time so much later, in whole milliseconds; the last there is, if that would be later still.
     public static func + (time: ClusterTime, duration: Duration) -> ClusterTime {
-        let (seconds, attoseconds) = duration.components
+        let (seconds, attoseconds) = duration.clampedComponents
         let (whole, isTooLong) = seconds.multipliedReportingOverflow(by: 1000)
         let (sum, overflows) = time.milliseconds.addingReportingOverflow(whole)
         let rest = attoseconds / 1_000_000_000_000_000

@@ -65,6 +65,15 @@ public struct NodeConfiguration: Sendable {
         if initialMembers.count > Configuration.mostVoters {
             return "more than \(Configuration.mostVoters) initial members"
         }
+        let bounds: KeyValuePairs = [
+            "applySliceBytes": applySliceBytes, "entryBytes": options.entryBytes,
+            "forwardBytes": options.forwardBytes, "unappliedBytes": options.unappliedBytes,
+            "logJobsUnderWay": options.logJobsUnderWay,
+            "snapshotPartBytes": options.snapshotPartBytes,
+        ]
+        if let (name, value) = bounds.first(where: { $0.value < 1 }) {
+            return "\(name) is \(value), and has to be 1 or more"
+        }
         return options.core.problem
     }
 }

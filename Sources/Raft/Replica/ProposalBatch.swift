@@ -31,6 +31,9 @@ public struct ProposalBatch: Sendable {
     /// How many bytes its longest command takes; more than any may have if one could not be encoded.
     public private(set) var longestCommand = 0
 
+    /// Whether ``examine(by:)`` has found something that is no command.
+    private(set) var isMalformed = false
+
     /// Creates an empty batch.
     /// - Parameter chunkBytes: About how many bytes of commands travel together at most, 1 or more.
     public init(chunkBytes: Int = 128 << 10) {
@@ -140,6 +143,18 @@ public struct ProposalBatch: Sendable {
             }
         }
         return commands
+    }
+
+    /// Reads all commands back, as the members will who apply them.
+    mutating func examine(by isCommand: CommandCheck) {
+        close()
+        isMalformed = !chunks.allSatisfy { chunk in
+            var reader = ByteReader(chunk.writer.bytes)
+            return (0..<chunk.count).allSatisfy { _ in
+                let record = try? CommandRecord(from: &reader, awaiting: nil)
+                return record?.isWhole(isCommand) ?? false
+            }
+        }
     }
 
     /// The length of the command whose record starts here.

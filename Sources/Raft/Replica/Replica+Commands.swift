@@ -12,6 +12,7 @@ extension Replica {
         guard batch.longestCommand <= options.commandBytes else {
             return .failure(RejectedProposal(reason: .tooLarge))
         }
+        guard !batch.isMalformed else { return .failure(RejectedProposal(reason: .malformed)) }
         guard outbox.byteCount + batch.byteCount <= options.outboxBytes || outbox.isEmpty else {
             return .failure(RejectedProposal(reason: .overloaded))
         }

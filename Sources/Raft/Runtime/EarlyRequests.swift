@@ -4,6 +4,7 @@
 struct EarlyRequests<Request: Sendable>: Sendable {
     private struct Waiting: Sendable {
         let request: Request
+        let call: ObjectIdentifier?
         let byteCount: Int
         let deadline: MonotonicTime
     }
@@ -19,14 +20,27 @@ struct EarlyRequests<Request: Sendable>: Sendable {
     ///   - limit: How many bytes may wait in all; a single request always may.
     /// - Returns: False if they would be more.
     mutating func keep(
-        _ request: Request, until deadline: MonotonicTime?, byteCount: Int, limit: Int
+        _ request: Request, of call: (any RevocableCall)? = nil, until deadline: MonotonicTime?,
+        byteCount: Int, limit: Int
     ) -> Bool {
         guard waiting.isEmpty || self.byteCount + byteCount <= limit else { return false }
         self.byteCount += byteCount
         let deadline = deadline ?? MonotonicTime(nanoseconds: .max)
-        waiting.append(Waiting(request: request, byteCount: byteCount, deadline: deadline))
+        waiting.append(
+            Waiting(
+                request: request, call: call.map { ObjectIdentifier($0) }, byteCount: byteCount,
+                deadline: deadline))
         self.deadline = min(self.deadline ?? deadline, deadline)
         return true
+    }
+
+    /// Forgets the request of a call that was taken back.
+    mutating func withdraw(_ call: any RevocableCall) {
+        guard let place = waiting.firstIndex(where: { $0.call == ObjectIdentifier(call) }) else {
+            return
+        }
+        byteCount -= waiting.remove(at: place).byteCount
+        if waiting.isEmpty { deadline = nil }
     }
 
     /// Takes the requests whose callers wait no longer.

@@ -21,11 +21,13 @@ final class NodeNews: Sendable {
     private let state = Locked(State())
 
     func tell(_ event: NodeEvent) {
-        state.withLock { state in
+        let listeners = state.withLock { state in
             if case .ready = event { state.isReady = true }
             if case .roleChanged(let role) = event { state.role = role }
-            for listener in state.listeners { listener.hear(event) }
+            return state.listeners
         }
+        // Not under the lock: a task that is being cancelled holds its own, and wants this one.
+        for listener in listeners { listener.hear(event) }
     }
 
     func end(_ result: Result<Void, RaftError>) {

@@ -73,22 +73,18 @@ final class PendingCall<Value: Sendable>: RevocableCall {
 
     /// Takes the call back.
     /// - Parameter value: The answer if the loop has not taken it up.
-    /// - Returns: Whether the loop has, and has yet to answer.
-    func revoke(_ value: Value) -> Bool {
-        let (continuation, hasBegun): (CheckedContinuation<Value, Never>?, Bool) =
-            state.withLock { state in
-                switch state {
-                case .new:
-                    state = .early(value)
-                    return (nil, false)
-                case .waiting(let continuation):
-                    state = .answered
-                    return (continuation, false)
-                case .begun: return (nil, true)
-                case .early, .answered: return (nil, false)
-                }
+    func revoke(_ value: Value) {
+        let continuation: CheckedContinuation<Value, Never>? = state.withLock { state in
+            switch state {
+            case .new:
+                state = .early(value)
+                return nil
+            case .waiting(let continuation):
+                state = .answered
+                return continuation
+            case .begun, .early, .answered: return nil
             }
+        }
         continuation?.resume(returning: value)
-        return hasBegun
     }
 }

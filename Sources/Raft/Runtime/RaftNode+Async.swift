@@ -17,7 +17,8 @@ extension RaftNode where Machine: ~Copyable {
     ///   - command: Applied on all members once a majority has it on disk.
     ///   - timeout: How long the output is waited for; nil, or longer than ``ReplicaOptions/proposalTimeout``, for as
     ///     long as the member waits by itself. When it has passed, the call ends as if cancelled, with
-    ///     ``ProposalError/Rejection/deadlineExceeded`` in place of ``ProposalError/Rejection/cancelled``.
+    ///     ``ProposalError/Rejection/deadlineExceeded`` in place of ``ProposalError/Rejection/cancelled``. For its first
+    ///     leader a member waits without end.
     /// - Throws: ``ProposalError``; only `rejected` says that the command is certainly not executed.
     /// - Complexity: One round trip from the leader to a majority and one sync of its disks, shared by all that is
     ///   proposed meanwhile, on a follower one round trip to the leader more (§3.5, §10.2.1).
@@ -71,7 +72,7 @@ extension RaftNode where Machine: ~Copyable {
         _ batch: ProposalBatch, _ timeout: Duration?
     ) async throws(ProposalError) -> Applied<Machine.Output> {
         let outcome = await outcome(timeout) { patience, done in
-            .submit(batch, patience) { results in
+            .submit(examined(batch), patience) { results in
                 for result in results { done(result.result) }
             }
         }
@@ -133,9 +134,8 @@ extension RaftNode where Machine: ~Copyable {
                 lane.request(body(patience(timeout.map(Interval.init), call)) { call.fulfil($0) })
             }
         } onCancel: {
-            if call.revoke(.failure(.rejected(.cancelled))) {
-                lane.request(.withdrawProposal(call))
-            }
+            call.revoke(.failure(.rejected(.cancelled)))
+            lane.request(.withdrawProposal(call))
         }
     }
 
@@ -158,11 +158,9 @@ extension RaftNode where Machine: ~Copyable {
         let outcome = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 call.arm(continuation)
-                let reader = NodeLane<Machine>.Reader { [lane] machine, _ in
+                let reader = NodeLane<Machine>.Reader { [self] machine, _ in
                     let value = body(machine)
-                    // What the machine could not read on disk it may have taken for something that is not there.
-                    let isSound = lane.applier.stateFailure == nil
-                    call.fulfil(isSound ? .success(value) : .failure(.unavailable))
+                    call.fulfil(isStateSound ? .success(value) : .failure(.unavailable))
                     return true
                 } failure: {
                     call.fulfil(.failure($0))
@@ -170,7 +168,8 @@ extension RaftNode where Machine: ~Copyable {
                 lane.request(.read(consistency, patience(timeout.map(Interval.init), call), reader))
             }
         } onCancel: {
-            if call.revoke(.failure(.cancelled)) { lane.request(.withdrawRead(call)) }
+            call.revoke(.failure(.cancelled))
+            lane.request(.withdrawRead(call))
         }
         return try outcome.get()
     }

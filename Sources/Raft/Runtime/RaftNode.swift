@@ -74,6 +74,9 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
 
     /// The whole life of the node: recovers, serves, and returns after ``stop()`` or cancellation, when what
     /// was under way is finished, the log is closed and the transport is quiet. Call it once.
+    ///
+    /// What is asked of the node before waits for this call, whatever its timeout. A disk that hangs holds up the end: the
+    /// directory is not given back while something may still be written to it.
     /// - Throws: Why the member could not start or had to stop.
     public func run() async throws(RaftError) {
         let isFirst = hasRun.withLock { hasRun in
@@ -105,7 +108,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
 
     /// Proposes commands together: the hot path.
     /// - Parameters:
-    ///   - batch: Nothing happens if it is empty.
+    ///   - batch: Nothing happens if it is empty. Its commands are read back on the caller's thread: if one can't be,
+    ///     all are rejected as ``ProposalError/Rejection/malformed``.
     ///   - timeout: How long the outcomes are waited for, from now on; nil, or longer than
     ///     ``ReplicaOptions/proposalTimeout``, for as long as the member waits by itself. When it has passed, those
     ///     that no leader was given are taken back and rejected as ``ProposalError/Rejection/deadlineExceeded``; the
@@ -116,7 +120,17 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         _ batch: ProposalBatch, timeout: Interval? = nil, completion: @escaping ProposalCompletion
     ) {
         guard !batch.isEmpty else { return }
-        lane.request(.submit(batch, patience(timeout), completion))
+        lane.request(.submit(examined(batch), patience(timeout), completion))
+    }
+
+    /// The same for commands, at least one, that were checked when they were written.
+    package func submit(checked batch: ProposalBatch, completion: @escaping ProposalCompletion) {
+        lane.request(.submit(batch, patience(nil), completion))
+    }
+
+    func examined(_ batch: consuming ProposalBatch) -> ProposalBatch {
+        batch.examine(by: Applier<Machine>.commandCheck)
+        return batch
     }
 
     /// Opens, keeps alive or closes a client's session.
@@ -137,7 +151,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ///   - timeout: How long an answer is waited for, from now on; nil, or longer than
     ///     ``ReplicaOptions/readTimeout``, for as long as the member waits by itself. When it has passed, the read
     ///     fails with ``ReadError/deadlineExceeded``.
-    ///   - body: Called once on the loop when the read may be answered.
+    ///   - body: Called once on the loop when the read may be answered. Of a ``DiskStateMachine``, see ``isStateSound``.
     ///   - failure: Called instead when it cannot be.
     public func read(
         _ consistency: ReadConsistency, timeout: Interval? = nil, body: @escaping ReadBody,
@@ -165,6 +179,15 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ) {
         lane.request(
             .read(consistency, patience(timeout), .init(body: body, failure: failure)))
+    }
+
+    /// Whether a ``DiskStateMachine`` could read all that it wanted to; only on the loop.
+    ///
+    /// Who is shown the machine in a callback asks this after he has looked. If it is false, the machine may have taken
+    /// what it could not read for something that is not there, and what was seen must not be passed on.
+    public var isStateSound: Bool {
+        precondition(loop.isCurrent, "the state was asked about on another thread than the loop's")
+        return lane.applier.stateFailure == nil
     }
 
     func patience(

@@ -23,7 +23,8 @@ public struct StoredState: Sendable {
     /// As long as it takes, the member does nothing else. Pages that were read lately are in the system's memory, as a rule.
     /// - Parameter wanted: Within the bytes of the state.
     /// - Returns: Nil if the disk does not give them, or not as they were written. Whatever the machine answers then, nobody
-    ///   hears it: the member leaves this state behind and begins with another one.
+    ///   hears it: the member leaves this state behind and begins with another one. Who reads by callbacks has to ask
+    ///   ``RaftNode/isStateSound`` himself.
     /// - Complexity: O(*n*), and up to 8 KiB more than wanted.
     public func read(_ wanted: Range<Int>) -> [UInt8]? {
         precondition(

@@ -82,6 +82,8 @@ import Testing
         #expect(time + .seconds(2) - time == .seconds(2))
         #expect(time + .milliseconds(-1500) == ClusterTime(milliseconds: -500))
         #expect(time + .seconds(Int64.max) == ClusterTime(milliseconds: .max))
+        #expect(time + .seconds(Int64.max) * 2 == ClusterTime(milliseconds: .max))
+        #expect(Interval(Duration.seconds(Int64.max) * 2) == Interval(nanoseconds: .max))
         #expect(Interval(.milliseconds(1500)) == .milliseconds(1500))
         #expect(Interval(.seconds(-1)) == .seconds(0))
     }

@@ -52,6 +52,7 @@ import Testing
         let events = AsyncStream<Divergence>.makeStream()
         let nodes = try peers.map { peer in
             var configuration = NodeConfiguration(member: peer.id, initialMembers: peers)
+            configuration.segmentBytes = 256 << 10
             configuration.options.stateCheckInterval = .milliseconds(hasHash ? 20 : 1)
             return try RaftNode<FaultyCounter>(
                 configuration,

@@ -19,7 +19,7 @@ import Testing
     /// - Returns: The total afterwards.
     private func fill(_ node: RaftNode<Counter>) async throws -> Int64 {
         var total: Int64 = 0
-        let first = await node.status().snapshotIndex
+        var snapshots: Set<LogIndex> = []
         for round in 0... {
             var batch = ProposalBatch()
             for _ in 0..<1000 { batch.append(Int64(1)) }
@@ -31,8 +31,9 @@ import Testing
                 total = try part.last?.result.get().output ?? total
                 if count == 1000 { break }
             }
-            // The log is kept from the snapshot before the newest on.
-            if round > 60, await node.status().snapshotIndex > first { return total }
+            // The log is kept from the snapshot before the newest on, and longer for a member that was heard of late.
+            snapshots.insert(await node.status().snapshotIndex)
+            if round > 60, snapshots.count > 10 { return total }
         }
         return total
     }
@@ -64,6 +65,15 @@ import Testing
         let index = try await running.node.propose(5).index
         running.node.takeSnapshot()
         try await waitUntil { await running.node.status().snapshotIndex >= index }
+        let taken = await running.node.status().snapshotIndex
+        for (offset, count, isEmpty) in [(0, Int.max, false), (0, -1, true), (-1, 9, true)] {
+            let bytes = await withCheckedContinuation { done in
+                running.node.readSnapshot(at: taken, from: offset, count: count) {
+                    done.resume(returning: $0)
+                }
+            }
+            #expect(bytes?.isEmpty == isEmpty)
+        }
         try await running.stop()
         let again = try await group.start(group.peers[0])
         #expect(try await again.node.read { $0.total } == 5)

@@ -21,13 +21,13 @@ struct Counter: StateMachine {
     }
 }
 
-/// A directory that goes with the value.
+/// A directory that goes with the value; in memory, as a disk that others keep busy would have members time out.
 final class TemporaryDirectory: Sendable {
     let path: String
 
     init() throws {
         let random = String(SystemRandom.uint64(), radix: 36)
-        path = "/tmp/raft-node-test-\(random)"
+        path = "/dev/shm/raft-node-test-\(random)"
         try Files.makeDirectory(path)
     }
 

@@ -21,6 +21,7 @@ public struct CommandToken: Hashable, Sendable {
     public static let defaultWindow: UInt32 = 120_000
 
     /// Names a command.
+    /// - Precondition: The length is among ``lengths``, the window among ``windows``: check what a client has sent.
     public init(_ bytes: [UInt8], window: UInt32 = defaultWindow) {
         precondition(Self.lengths.contains(bytes.count), "a token of \(bytes.count) bytes")
         precondition(Self.windows.contains(window), "a window of \(window) ms")

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// What other threads hand in.
+extension NodeLane where Machine: ~Copyable {
+    func takeInputs(at now: Moment) {
+        for report in takenReports {
+            switch report {
+            case .log(let done): member.take(done, at: now)
+            case .reader(.snapshotLent(let bytes)): finishSnapshotRead(bytes)
+            case .reader(let done): member.take(done, at: now)
+            }
+        }
+        for event in takenArrivals { member.take(event, at: now) }
+    }
+
+    func takeRequests(at now: Moment) {
+        if member.hasYetToServe {
+            for request in takenRequests { keep(request, at: now) }
+            for request in early.takeOverdue(at: now.monotonic) {
+                refuse(request, .deadlineExceeded, .deadlineExceeded)
+            }
+            return
+        }
+        if keepsRequests {
+            keepsRequests = false
+            for request in early.takeAll() { take(request, at: now) }
+        }
+        // Taken out, as commands that somebody else has too would be copied.
+        if takenRequests.count > 1 { takenRequests.reverse() }
+        while takenRequests.count > 0 { take(takenRequests.removeLast(), at: now) }
+    }
+
+    private func take(_ request: consuming Request, at now: Moment) {
+        switch consume request {
+        case .submit(let batch, let patience, let completion):
+            submit(batch, patience, completion, at: now)
+        case .operate(let operation, let patience, let completion):
+            operate(operation, patience, completion, at: now)
+        case .read(let consistency, let patience, let reader):
+            read(consistency, patience, reader, at: now)
+        case .withdrawProposal(let call):
+            if let sequence = call.number { member.replica?.withdraw(sequence) }
+        case .withdrawRead(let call): withdrawRead(call)
+        case .status(let body):
+            // What is told of the state has to be that of an index.
+            if applier.isHalfway { curious.append(body) } else { body(status(at: now)) }
+        case .watch(let body):
+            watchers.append(body)
+            isWatched = true
+            if !applier.isHalfway { look(body) }
+        case .snapshot: member.replica?.wantSnapshot()
+        case .readSnapshot(let read): begin(read)
+        case .transfer(let successor, let completion):
+            transfer(to: successor, completion, at: now)
+        case .changeMembers(let changes, let expected, let completion):
+            changeMembers(changes, after: expected, completion, at: now)
+        }
+    }
+
+    /// Lets a request wait until the node has known a leader, if it needs one.
+    private func keep(_ request: Request, at now: Moment) {
+        let (caller, byteCount): (Patience, Int)
+        switch request {
+        case .submit(let batch, let patience, _): (caller, byteCount) = (patience, batch.byteCount)
+        case .operate(_, let patience, _), .read(.linearizable, let patience, _),
+            .read(.recent, let patience, _):
+            (caller, byteCount) = (patience, Self.requestBytes)
+        case .withdrawProposal(let call), .withdrawRead(let call):
+            early.withdraw(call)
+            return take(request, at: now)
+        case .read(.stale, _, _), .status, .watch, .snapshot, .readSnapshot, .transfer,
+            .changeMembers:
+            return take(request, at: now)
+        }
+        let limit = member.configuration.options.outboxBytes
+        guard
+            early.keep(
+                request, of: caller.call, until: caller.deadline, byteCount: byteCount, limit: limit
+            )
+        else {
+            return refuse(request, .overloaded, .overloaded)
+        }
+        keepsRequests = true
+    }
+
+    /// About what a request without commands takes while it waits.
+    private static var requestBytes: Int { 256 }
+
+    private func submit(
+        _ batch: consuming ProposalBatch, _ patience: Patience, _ completion: @escaping Completion,
+        at now: Moment
+    ) {
+        guard begins(patience) else { return }
+        let count = batch.count
+        switch member.propose(batch, deadline: patience.deadline, at: now) {
+        case .success(let sequences):
+            proposalTimes.began(sequences.lowerBound, at: now.monotonic)
+            pending.add(sequences, completion)
+        case .failure(let rejection):
+            completion(Self.rejections(count, rejection.reason))
+        }
+    }
+
+    private func operate(
+        _ operation: SessionOperation, _ patience: Patience,
+        _ completion: @escaping SessionCompletion, at now: Moment
+    ) {
+        guard begins(patience) else { return }
+        let batch = ProposalBatch(operation)
+        switch member.propose(batch, deadline: patience.deadline, at: now) {
+        case .success(let sequences): pending.add(sequences.lowerBound, completion)
+        case .failure(let rejection): completion(.failure(.rejected(rejection.reason)))
+        }
+    }
+
+    /// Whether a proposal is to begin: its caller has not taken it back.
+    private func begins(_ patience: Patience) -> Bool {
+        patience.call?.begin(as: member.replica?.nextSequence ?? 0) ?? true
+    }
+
+    private func read(
+        _ consistency: ReadConsistency, _ patience: Patience, _ reader: Reader, at now: Moment
+    ) {
+        guard patience.call?.begin(as: nextReader) ?? true else { return }
+        if let refusal = member.readRefusal { return reader.failure(refusal) }
+        let admission = member.replica?.read(
+            nextReader, consistency, deadline: patience.deadline, at: now)
+        switch admission {
+        case .readable: answer(reader)
+        case .waits:
+            readers[nextReader] = reader
+            nextReader += 1
+        case .overloaded, nil: reader.failure(.overloaded)
+        }
+    }
+
+    private func withdrawRead(_ call: any RevocableCall) {
+        guard let token = call.number, let reader = readers.removeValue(forKey: token) else {
+            return
+        }
+        member.replica?.withdrawRead(token)
+        reader.failure(.cancelled)
+    }
+}
