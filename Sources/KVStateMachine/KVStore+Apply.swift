@@ -43,8 +43,10 @@ extension KVStore {
             switch actions[Int(call.command.place)] {
             case .read(_, let read):
                 let answer = try read(self, &call)
-                guard isInTransaction || !answer.isFound || answerRoom.take(answer) else {
-                    throw .noRoomForAnswer
+                if answer.isFound,
+                    let refusal = refusal(of: answer, isInTransaction: isInTransaction)
+                {
+                    throw refusal
                 }
                 guard let long = LoggedAnswer(answer, isInTransaction: isInTransaction) else {
                     return KVReply(answer)
@@ -65,6 +67,12 @@ extension KVStore {
         } catch {
             return .error(error)
         }
+    }
+
+    /// Why no copy is made of an answer, which may hold one long value any number of times; nil if there is room for one.
+    mutating func refusal(of answer: KVAnswer, isInTransaction: Bool) -> KVError? {
+        guard isInTransaction else { return answerRoom.take(answer) ? nil : .noRoomForAnswer }
+        return answer.valueBytes > Self.maximumReplyBytes ? .replyTooLarge : nil
     }
 
     /// Goes on with a command that has only looked so far, and left what takes long in ``unfinished``.

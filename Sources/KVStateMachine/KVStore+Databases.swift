@@ -54,6 +54,9 @@ extension KVStore {
     /// Answers a command that reads another database.
     func answerElsewhere(_ call: inout CommandCall) -> KVAnswer {
         var its = call.inDatabase0
+        // Random choices go by it, and a snapshot brings it up to date on one member alone.
+        let number = Int(call.command.database)
+        if call.isLogged, number < databases.count { databases[number]?.store.index = index }
         let answer = withDatabase(call.command.database) { $0.answer(&its) }
         if case .later(let more) = answer { more.database = call.command.database }
         return answer

@@ -34,6 +34,19 @@ extension StoreBench {
 }
 
 @Suite struct `Whatever a store is given` {
+    @Test func `a script chooses alike in another database, whoever has taken a snapshot`() throws {
+        let fill = "redis.call('select', 1) for i = 1, 300 do redis.call('sadd', 's', i) end"
+        let choose = "redis.call('select', 1) return redis.call('srandmember', 's', 5)"
+        let choices = try [false, true].map { restores in
+            var bench = StoreBench()
+            _ = try bench.run("EVAL", fill.bytes, "0".bytes)
+            _ = try bench.run("SET x 1")
+            if restores { bench = try bench.restored() }
+            return try (0..<2).map { _ in try bench.run("EVAL", choose.bytes, "0".bytes) }
+        }
+        #expect(choices[0] == choices[1] && choices[0][0] != choices[0][1])
+    }
+
     @Test func `commands do the same in one go as in parts and after snapshots`() throws {
         for seed in FuzzingRounds(10) {
             var fuzzer = CommandFuzzer(seed: seed)

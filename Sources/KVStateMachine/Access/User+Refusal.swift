@@ -83,7 +83,8 @@ extension User {
 
     /// Whether the user may go on being told of all keys with a prefix.
     package func mayFollow(_ prefix: [UInt8]) -> Bool {
-        rules.selectors.contains { $0.allowsReading(allWith: prefix) }
+        let words = [Array("KV.WATCH".utf8), Array("PREFIX".utf8), prefix]
+        return CommandID(named: words[0]).map { refusal(of: $0, words) == nil } ?? false
     }
 }
 

@@ -24,7 +24,13 @@ extension CommandSpec {
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .hash)
             var answers: [KVAnswer] = []
-            while !call.isEmpty { answers.append(elements.value(of: call.next())) }
+            var bytes = 0
+            while !call.isEmpty {
+                let answer = elements.value(of: call.next())
+                bytes += answer.valueBytes
+                guard bytes <= KVStore.maximumReplyBytes else { throw .replyTooLarge }
+                answers.append(answer)
+            }
             return .array(answers)
         },
         .write(

@@ -179,6 +179,11 @@ private struct SortedElements {
         try gather(&steps, in: store)
         guard steps > 0, merge(&steps) else { return false }
         let places = options.places(of: items.count)
+        // Each pattern adds as many results as there are elements, and those without bytes take room, too.
+        guard
+            (options.results.count - 1) * places.count * KVReply.overhead
+                <= KVStore.maximumReplyBytes
+        else { throw .replyTooLarge }
         while answered < places.count {
             guard steps > 0 else { return false }
             steps -= options.results.count

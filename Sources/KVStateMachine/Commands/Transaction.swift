@@ -202,7 +202,9 @@ struct TransactionProgress {
     }
 
     private mutating func add(_ reply: KVReply, to command: CommandID) {
-        let bytes = reply.valueBytes
+        // Whether a read is found too large before it is copied, or only here, depends on the parts that it is done in.
+        let isRefused = command.kind == .read && reply == .error(.replyTooLarge)
+        let bytes = isRefused ? KVStore.maximumReplyBytes + 1 : reply.valueBytes
         readBytes += bytes
         guard readBytes > KVStore.maximumReplyBytes, command.kind == .read || bytes > 0 else {
             return replies.append(reply)

@@ -274,9 +274,9 @@ extension KVReply {
         case .bytes(let bytes), .marked(let bytes, _): bytes.count
         case .array(let replies), .grouped(let replies, _):
             replies.reduce(0) { $0 + $1.valueBytes + Self.overhead }
-        case .ok, .null, .integer, .type, .error, .unmet, .double, .noArray, .published,
-            .boolean:
-            0
+        // Only a script makes long ones.
+        case .error(let error): error.text.count > 1 << 10 ? error.text.count : 0
+        case .ok, .null, .integer, .type, .unmet, .double, .noArray, .published, .boolean: 0
         }
     }
 }

@@ -44,15 +44,20 @@ extension KVAnswer {
     ) -> KVAnswer {
         var found: [KVReply] = []
         var left = places
+        var room = KVStore.maximumReplyBytes
         return .inParts(in: store) { _, steps in
             while !left.isEmpty, found.count < most {
                 guard steps > 0 else { return nil }
                 let end = left.lowerBound + min(max(1, steps / stepsEach), left.count)
                 steps -= (end - left.lowerBound) * stepsEach
                 elements.visit(left.lowerBound..<end) { element in
-                    if let reply = body(element) { found.append(reply) }
-                    return found.count < most
+                    if let reply = body(element) {
+                        room -= reply.valueBytes + KVReply.overhead
+                        found.append(reply)
+                    }
+                    return found.count < most && room >= 0
                 }
+                guard room >= 0 else { return .reply(.error(.replyTooLarge)) }
                 left = end..<left.upperBound
             }
             return .reply(finish(found))
@@ -99,8 +104,8 @@ struct LoggedAnswer: LongWork {
         switch progress {
         case .finding(let answer):
             guard let found = answer.proceed(&steps, in: store) else { return nil }
-            guard isInTransaction || store.answerRoom.take(found) else {
-                return .error(.noRoomForAnswer)
+            if let refusal = store.refusal(of: found, isInTransaction: isInTransaction) {
+                return .error(refusal)
             }
             guard case .elements(let elements) = found else { return KVReply(found) }
             progress = .copying(elements, 0)

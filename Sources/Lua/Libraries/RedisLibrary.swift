@@ -39,6 +39,7 @@ extension LuaMachine {
                 let value = argument(call, index)
                 guard value.isString || value.isNumber else { continue }
                 message += (index > 2 ? [32] : []) + text(of: value)
+                guard message.count <= limits.memory else { throw .outOfMemory }
             }
             stepsLeft -= 200 + message.count / 4
             return .notice(.log(level: Int(level), message))
@@ -197,7 +198,8 @@ extension LuaMachine {
         if heap.tables[value.index].isList { return try list(value, depth: depth, &room) }
         func field(_ name: String) throws(Fault) -> Value { heap.get(value, try heap.string(name)) }
         func line(_ text: Value) -> [UInt8] {
-            heap.bytes(of: text).array.map { $0 == 10 || $0 == 13 ? 32 : $0 }
+            room -= heap.bytes(of: text).count
+            return heap.bytes(of: text).array.map { $0 == 10 || $0 == 13 ? 32 : $0 }
         }
         // One look at a time, in the order in which Redis does it.
         let error = try field("err")
@@ -212,6 +214,7 @@ extension LuaMachine {
             let format = heap.get(verbatim, try heap.string("format"))
             let text = heap.get(verbatim, try heap.string("string"))
             if format.isString, text.isString {
+                room -= heap.bytes(of: format).count + heap.bytes(of: text).count
                 return .verbatim(format: heap.bytes(of: format).array, heap.bytes(of: text).array)
             }
         }

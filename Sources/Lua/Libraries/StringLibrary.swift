@@ -246,11 +246,14 @@ extension LuaMachine {
         }
         let text = heap.bytes(of: replacement)
         try reserveOutput(text.count)
+        // A long one takes its time though nothing comes of it.
+        if text.count >= 64 { try spend(text.count / 4) }
         var index = 0
         while index < text.count {
             if text[index] == UInt8(ascii: "%"), index + 1 < text.count {
                 index += 1
                 if text[index] == ASCII.zero {
+                    try reserveOutput(range.count)
                     output.append(pattern.text[range])
                 } else if ASCII.isDigit(text[index]) {
                     let value = try capture(pattern, range, Int(text[index]) - 49)

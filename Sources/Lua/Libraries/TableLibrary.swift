@@ -92,10 +92,14 @@ extension LuaMachine {
             return try builtIn(.sort, [list, before], call.then)
         }
         var values = unsafe heap.tables[list.index].values
-        stepsLeft -= length * (Int.bitWidth - length.leadingZeroBitCount)
+        let rounds = Int.bitWidth - length.leadingZeroBitCount
+        stepsLeft -= length * rounds
         if unsafe values.allSatisfy({ $0.isNumber && !$0.double.isNaN }) {
             unsafe values.sort { $0.double < $1.double }
         } else if unsafe values.allSatisfy({ $0.isString }) {
+            // The list may hold one long text any number of times.
+            let blocks = unsafe values.reduce(0) { $0 + heap.bytes(of: $1).count / 256 }
+            if blocks > 0 { try spend(4 * blocks * rounds) }
             let texts = unsafe values.sorted { heap.bytes(of: $0).compare(heap.bytes(of: $1)) < 0 }
             for (index, text) in texts.enumerated() { unsafe values[index] = text }
         } else {
