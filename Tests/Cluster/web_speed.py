@@ -95,8 +95,15 @@ def body(options):
                 executable_path=shutil.which("chromium"), args=["--no-sandbox", "--disable-gpu"])
             page = browser.new_page()
             # A browser is busy with itself in its first seconds.
-            watched(cluster, page, lambda: (sets(), sets()))
-            results.append(compare("SET while watched", lambda: watched(cluster, page, sets), sets, options.pairs, 0.95))
+            watched(cluster, page, lambda: [sets() for _ in range(6)])
+
+            def settled():
+                """The first run would measure how a page is loaded, or left."""
+                sets()
+                return sets()
+
+            results.append(
+                compare("SET while watched", lambda: watched(cluster, page, settled), settled, options.pairs, 0.95))
             browser.close()
         expect(cluster.leader() is leader, "the leader changed during a benchmark")
     summary = ", ".join(text for text, _ in results)

@@ -24,8 +24,13 @@ export class Cluster extends EventTarget {
   #ledAt = 0
 
   start() {
+    let wasSpared = false
     const round = async () => {
-      if (!this.needsPassword && (!document.hidden || !this.history.length)) await this.#ask()
+      if (!this.needsPassword && (!document.hidden || !this.history.length)) {
+        // Figures are new enough once a second; that a leader is gone is to be seen sooner.
+        wasSpared = !wasSpared && await this.#leadsOn()
+        if (!wasSpared) await this.#ask()
+      }
       if (this.leader) this.#ledAt = performance.now()
       setTimeout(round, !this.leader && performance.now() - this.#ledAt < 3000 ? HASTE : ROUND)
     }
@@ -102,13 +107,21 @@ export class Cluster extends EventTarget {
     this.dispatchEvent(new Event('change'))
   }
 
+  /** Whether all answered the last time, and their leader still leads. */
+  async #leadsOn() {
+    const {leader} = this
+    if (!leader || ![...this.members.values()].every(m => m.isReached)) return false
+    const report = await this.#report(this.members.get(leader.id), ROUND)
+    return report?.role === 'leader' && report.term === leader.term
+  }
+
   #isHomeKnown() { return [...this.members.values()].some(m => m.base === this.#home) }
 
   #isWorthAsking(member, now) { return member.isReached || now >= (member.retryAt ?? 0) }
 
-  async #report({base}) {
+  async #report({base}, patience = PATIENCE) {
     try {
-      const response = await this.#fetch(base + '/v1/cluster', {signal: AbortSignal.timeout(PATIENCE)})
+      const response = await this.#fetch(base + '/v1/cluster', {signal: AbortSignal.timeout(patience)})
       return response.ok ? await response.json() : response.status
     } catch {
       return null
