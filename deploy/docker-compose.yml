@@ -17,17 +17,29 @@ x-member: &member
 services:
   kvd-0:
     <<: *member
-    environment: {MEMBERS: "kvd-0:7379,kvd-1:7379,kvd-2:7379", PLACE: 1, KVD_ADVERTISE_CLIENT_ADDRESS: "kvd-0:6379"}
+    environment:
+      MEMBERS: "kvd-0:7379,kvd-1:7379,kvd-2:7379"
+      PLACE: 1
+      KVD_ADVERTISE_CLIENT_ADDRESS: "kvd-0:6379"
+      KVD_ADVERTISE_HTTP_ADDRESS: "localhost:8080"
     ports: ["127.0.0.1:6379:6379", "127.0.0.1:8080:8080"]
     volumes: ["kvd-0:/data"]
   kvd-1:
     <<: *member
-    environment: {MEMBERS: "kvd-0:7379,kvd-1:7379,kvd-2:7379", PLACE: 2, KVD_ADVERTISE_CLIENT_ADDRESS: "kvd-1:6379"}
+    environment:
+      MEMBERS: "kvd-0:7379,kvd-1:7379,kvd-2:7379"
+      PLACE: 2
+      KVD_ADVERTISE_CLIENT_ADDRESS: "kvd-1:6379"
+      KVD_ADVERTISE_HTTP_ADDRESS: "localhost:8081"
     ports: ["127.0.0.1:6380:6379", "127.0.0.1:8081:8080"]
     volumes: ["kvd-1:/data"]
   kvd-2:
     <<: *member
-    environment: {MEMBERS: "kvd-0:7379,kvd-1:7379,kvd-2:7379", PLACE: 3, KVD_ADVERTISE_CLIENT_ADDRESS: "kvd-2:6379"}
+    environment:
+      MEMBERS: "kvd-0:7379,kvd-1:7379,kvd-2:7379"
+      PLACE: 3
+      KVD_ADVERTISE_CLIENT_ADDRESS: "kvd-2:6379"
+      KVD_ADVERTISE_HTTP_ADDRESS: "localhost:8082"
     ports: ["127.0.0.1:6381:6379", "127.0.0.1:8082:8080"]
     volumes: ["kvd-2:/data"]
 

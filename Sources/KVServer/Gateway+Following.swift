@@ -62,20 +62,27 @@ extension Gateway {
         connections[place].replies.complete(reply) { writer.ok(to: &$0) }
         var following = Following(
             database: database, position: ChangePosition(index: heardIndex))
-        var knowsAll = false
+        var (knowsAll, hasRevision) = (false, true)
         var reader = ByteReader(Array(options))
         while let isPrefix = try? reader.read(UInt8.self), let word = try? reader.readCounted() {
+            let text = String(decoding: word, as: UTF8.self)
             if isPrefix == 1 {
                 following.prefix = word
-            } else if let since = ChangePosition(String(decoding: word, as: UTF8.self)) {
-                // What is still to come here was given out by another cluster.
-                knowsAll = since.index <= heardIndex && history.reaches(back: since)
+            } else if let since = ChangePosition(text) {
+                knowsAll =
+                    text == since.text(in: status?.cluster) && since.index <= heardIndex
+                    && history.reaches(back: since)
                 if knowsAll { following.position = since }
             } else {
-                knowsAll = true
+                (knowsAll, hasRevision) = (true, false)
             }
         }
-        if !knowsAll { beginPicture(place, &following) }
+        if !knowsAll {
+            beginPicture(place, &following)
+        } else if !hasRevision {
+            // Who loses his connection before the first change has to go on from here.
+            tell(place, "ready", following.position, nil)
+        }
         connections[place].subscriptions?.following = following
         followers.append(waiter(place))
     }
@@ -166,11 +173,12 @@ extension Gateway {
         _ place: Int, _ what: String, _ position: ChangePosition?, _ change: Change?
     ) {
         let writer = ReplyWriter(version: connections[place].version)
+        let revision = position?.text(in: status?.cluster)
         connections[place].replies.push { out in
             writer.beginPush(6, to: &out)
             writer.bulk("change", to: &out)
             writer.bulk(what, to: &out)
-            if let position { writer.bulk(position.text, to: &out) } else { writer.null(to: &out) }
+            if let revision { writer.bulk(revision, to: &out) } else { writer.null(to: &out) }
             for bytes in [change?.key, change?.value] {
                 if let bytes { writer.bulk(bytes, to: &out) } else { writer.null(to: &out) }
             }

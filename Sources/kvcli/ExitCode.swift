@@ -43,8 +43,10 @@ struct Complaint: Error {
     init(_ error: ClientError, endpointCount: Int) {
         let advice =
             switch error {
+            case .cannotConnect(_, let reason) where reason.contains("certificate required"):
+                "Show one with --cert and --key; or is that the members' port, not the clients'?"
             case .cannotConnect(_, let reason) where reason.contains("certificate"):
-                "Name the members' CA with --cacert; to show a certificate there are --cert and --key."
+                "--cacert has to name the CA that the members' certificates are from."
             case .cannotConnect:
                 "Is kvd running there? Name the members with --endpoints HOST:PORT,…"
             case .outcomeUnknown: "Look at the data before you repeat the command."
@@ -55,12 +57,17 @@ struct Complaint: Error {
             case .connectionLost: "Nothing was changed; repeat the command."
             case .protocolError: "Is that the client port of kvd?"
             case .replyGone: "The command took effect once; read what it left."
+            case .server(let message) where message.hasPrefix("NOAUTH"):
+                "Give the password with --password-file FILE or in KVCLI_PASSWORD."
+            case .server(let message) where message.hasPrefix("WRONGPASS"):
+                "Check --user and --password-file."
             case .server, .cancelled: ""
             }
         let scope =
             endpointCount > 1 && error.isAboutReaching ? "no endpoint works; the last: " : ""
         let text = scope + error.description
-        self.init(advice.isEmpty ? text : "\(text). \(advice)", ExitCode(error))
+        let stop = text.hasSuffix(".") ? "" : "."
+        self.init(advice.isEmpty ? text : "\(text)\(stop) \(advice)", ExitCode(error))
     }
 }
 

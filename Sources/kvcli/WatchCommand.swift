@@ -12,43 +12,21 @@ struct WatchCommand: Equatable {
     /// A program that is started for each change, with its arguments.
     var program: [String] = []
 
-    /// How far it has come, whichever member told it.
-    private enum Place {
-        case now
-        case behind(String)
-        /// Not all changes are known any more: only all keys as they are help on.
-        case lost
-    }
-
     /// Runs until the task is cancelled.
     func run(_ arguments: Arguments) async throws(Complaint) {
-        let place = Locked(since.map(Place.behind) ?? .now)
-        let isSeeking = Locked(false)
+        // How far it has come, whichever member told it; nil while only all keys as they are help on.
+        let place = Locked<String?>(since ?? "NOW")
         let prefix = prefix
         try await Listener(arguments) { client throws(ClientError) in
-            if case .now = place.withLock({ $0 }) {
-                // No key begins with this: so the member tells where it stands, and nothing else.
-                isSeeking.withLock { $0 = true }
-                let nobody = prefix + SystemRandom.hexadecimal(byteCount: 16)
-                _ = try await client.call("KV.WATCH", "PREFIX", nobody)
-                while case .now = place.withLock({ $0 }) {
-                    _ = try await client.call("PING")
-                    try? await Task.sleep(for: .milliseconds(5))
-                }
-                isSeeking.withLock { $0 = false }
-            }
             var request = ["KV.WATCH", "PREFIX", prefix]
-            if case .behind(let revision) = place.withLock({ $0 }) {
-                request += ["SINCE", revision]
-            }
+            if let revision = place.withLock({ $0 }) { request += ["SINCE", revision] }
             _ = try await client.call(request.map { Array($0.utf8) })
         } take: { message in
             guard let change = KeyChange(message) else { return }
-            let isSeeking = isSeeking.withLock { $0 }
             if let revision = change.revision {
-                place.withLock { $0 = .behind(revision) }
-            } else if change.event == "begin", !isSeeking {
-                place.withLock { $0 = .lost }
+                place.withLock { $0 = revision }
+            } else if change.event == "begin" {
+                place.withLock { $0 = nil }
                 Console.write(
                     "kvcli: changes are missing; here are all keys as they are\n",
                     to: .standardError)
@@ -104,7 +82,7 @@ struct KeyChange {
     /// For people.
     var line: String {
         let words = [key, value].compactMap { $0 }.map { ReplyFormatter.quoted($0) }
-        let start = "\(revision ?? "-")".padded(to: 10) + event.padded(to: 9)
+        let start = "\(revision ?? "-") ".padded(to: 18) + event.padded(to: 9)
         return start + words.joined(separator: " ") + "\n"
     }
 

@@ -43,6 +43,7 @@ class Place:
             MEMBERS=",".join(addresses), PLACE=str(self.number), CLIENTS=",".join(others),
             KVD_DATA_DIR=str(self.data), KVD_PEER_ADDRESS=addresses[self.number - 1],
             KVD_CLIENT_ADDRESS=f"127.0.0.1:{self.clients}", KVD_HTTP_ADDRESS=f"127.0.0.1:{self.pages}",
+            KVD_ADVERTISE_HTTP_ADDRESS=f"localhost:{self.pages}",
             PATH=f"{Path(binary('kvd')).parent}:{os.environ['PATH']}")
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
@@ -138,6 +139,9 @@ def body(_):
         for place in places:
             wait_until(f"member at place {place.number} ready", place.is_ready, 20)
         check_files(places, folder)
+        with urllib.request.urlopen(f"http://127.0.0.1:{places[0].pages}/v1/cluster", timeout=5) as answer:
+            told = [member["http"] for member in json.load(answer)["members"]]
+        expect(told == [f"localhost:{place.pages}" for place in places], f"browsers are sent to {told}")
 
         with wire.Wire(places[0].clients) as connection:
             connection.call("SET", "key", "value")

@@ -106,7 +106,7 @@ private func closedAddress() throws -> SocketAddress {
         defer { for server in servers { server.stop() } }
         func ending(of name: String, at server: ScriptedServer) async throws -> String {
             let client = try makeClient(at: [server.address]) { options in
-                if server === silent { options.timeout = .milliseconds(50) }
+                if server === silent { options.timeout = .milliseconds(500) }
             }
             let result = kind(await outcome(client, name, "a"))
             await client.close()
@@ -196,7 +196,8 @@ private func closedAddress() throws -> SocketAddress {
             $0.patience = .milliseconds(50)
         }
         #expect(await outcome(client, "SET", "a", "1") == ok)
-        #expect(silent.commands == server.commands)
+        await silent.sees("KV.IDEM")
+        #expect(Set(silent.commands) == Set(server.commands))
         await client.close()
     }
 

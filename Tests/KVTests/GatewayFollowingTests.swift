@@ -80,7 +80,7 @@ import Testing
     @Test func `tells nothing of commands that change nothing`() throws {
         _ = client.call("SET a x")
         let watcher = Watcher(harness, "SINCE NOW")
-        #expect(try watcher.told() == ["OK"])
+        #expect(try watcher.told() == ["OK", "ready"])
         _ = client.call(
             "SETNX a 1", "DEL b", "INCR a", "SET b 1 XX", "PERSIST a", "GET a", "EXPIRE b 1")
         #expect(try watcher.told() == [])
@@ -90,8 +90,8 @@ import Testing
         let watcher = Watcher(harness, "PREFIX a: SINCE NOW")
         let other = Watcher(harness, "PREFIX a: SINCE NOW", database: 3)
         _ = client.call("MSET a:1 x b:1 y a: z", "MOVE a:1 3", "SELECT 3", "SET a:2 x EX 1")
-        #expect(try watcher.told() == ["OK", "set a:1 x", "set a: z", "deleted a:1"])
-        #expect(try other.told() == ["OK", "set a:1 x", "set a:2 x"])
+        #expect(try watcher.told() == ["OK", "ready", "set a:1 x", "set a: z", "deleted a:1"])
+        #expect(try other.told() == ["OK", "ready", "set a:1 x", "set a:2 x"])
         harness.tick(milliseconds: 1000)
         #expect(try other.told() == ["expired a:2"])
         _ = client.call("FLUSHDB", "SWAPDB 0 3")
@@ -128,7 +128,7 @@ import Testing
         _ = client.call("EXEC")
         let everything = (0..<count).map { "set key:\($0) \($0)" }
         let told = try watcher.told()
-        #expect(told.count == count + 1 && told.dropFirst().elementsEqual(everything))
+        #expect(told.count == count + 2 && told.dropFirst(2).elementsEqual(everything))
         let index = try #require(UInt64(watcher.revision?.prefix { $0 != "." } ?? ""))
         for known in [1, count / 2, count - 1] {
             let later = Watcher(harness, "SINCE \(index).\(known)")
@@ -149,6 +149,19 @@ import Testing
         }
         let message = client.call("KV.WATCH SINCE x")
         #expect(message == "-ERR SINCE takes a revision that KV.WATCH has told, or NOW")
+    }
+
+    @Test func `a revision counts from before the first change on, in its own cluster alone`()
+        throws
+    {
+        harness.gateway.status?.cluster = ClusterID(high: .max, low: 1)
+        let watcher = Watcher(harness, "SINCE NOW")
+        _ = try watcher.told()
+        let since = "SINCE \(try #require(watcher.revision))"
+        _ = client.call("SET a 1")
+        #expect(try Watcher(harness, since).told() == ["OK", "set a 1"])
+        harness.gateway.status?.cluster = ClusterID(high: .max / 3, low: 1)
+        #expect(try Watcher(harness, since).told() == ["OK", "begin", "key a 1", "ready"])
     }
 
     @Test func `a client that takes its time costs next to nothing, and misses nothing that lasts`()

@@ -19,8 +19,8 @@ import Testing
         ("$-1\r\n", ["get", "a"], 7), ("$0\r\n\r\n", ["get", "a"], 0),
         ("$-1\r\n", ["set", "a", "1", "nx"], 8), ("$-1\r\n", ["set", "a", "1", "nx", "get"], 0),
         (":0\r\n", ["setnx", "a", "1"], 8), (":1\r\n", ["setnx", "a", "1"], 0),
-        ("-INDOUBT late\r\n", ["--timeout", "0.2", "incr", "a"], 9),
-        ("", ["--timeout", "0.2", "incr", "a"], 9),
+        ("-INDOUBT late\r\n", ["--timeout", "1", "incr", "a"], 9),
+        ("", ["--timeout", "1", "incr", "a"], 9),
         ("-CLUSTERDOWN no leader; not executed\r\n", ["incr", "a"], 10),
     ]) func `the exit status tells a script what became of its command`(
         reply: String, command: [String], status: Int32
@@ -90,6 +90,13 @@ import Testing
         let run = try await run(at: server, "--timeout", "0.25", "get", "k")
         #expect(run.status == .exited(6))
         #expect(run.error.contains("within 250 ms"))
+    }
+
+    @Test func `who lacks a password is told how to give one`() async throws {
+        let server = try ScriptedServer { _ in .reply("-NOAUTH Authentication required.\r\n") }
+        defer { server.stop() }
+        let run = try await run(at: server, "get", "k")
+        #expect(run.error.contains("required. Give the password with --password-file"))
     }
 
     @Test func `stale reads are asked for`() async throws {

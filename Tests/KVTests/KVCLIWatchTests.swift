@@ -52,8 +52,8 @@ private func change(_ event: String, _ revision: String?, _ key: String?, _ valu
             at: [first, second], ["cart:", "--since", "5"], until: "deleted  \"cart:1\"\n")
         #expect(
             output == """
-                7.1       set      "cart:1" "a b"
-                8         deleted  "cart:1"
+                7.1               set      "cart:1" "a b"
+                8                 deleted  "cart:1"
 
                 """)
         #expect(run.status == .exited(0))
@@ -67,10 +67,7 @@ private func change(_ event: String, _ revision: String?, _ key: String?, _ valu
         let server = try ScriptedServer { words in
             guard words[0] == "KV.WATCH" else { return .reply("+OK\r\n") }
             return .reply(
-                "+OK\r\n"
-                    + (words.contains("SINCE")
-                        ? change("set", "4", "k", "v")
-                        : change("begin", nil, nil, nil) + change("ready", "3", nil, nil)))
+                "+OK\r\n" + change("ready", "3", nil, nil) + change("set", "4", "k", "v"))
         }
         defer { server.stop() }
         let (output, _) = try await watch(
@@ -78,10 +75,7 @@ private func change(_ event: String, _ revision: String?, _ key: String?, _ valu
             ["cart:", "--exec", "sh", "-c", "echo $KVCLI_EVENT $KVCLI_KEY=$KVCLI_VALUE"],
             until: "v\n")
         #expect(output == "set k=v\n")
-        #expect(server.commands.contains(["KV.WATCH", "PREFIX", "cart:", "SINCE", "3"]))
-        // Who may see nothing else is let ask where it begins.
-        #expect(
-            server.commands.allSatisfy { $0[0] != "KV.WATCH" || $0[2].hasPrefix("cart:") })
+        #expect(server.commands.contains(["KV.WATCH", "PREFIX", "cart:", "SINCE", "NOW"]))
     }
 
     @Test func `whoever was away for too long is told so, and sees all keys`() async throws {

@@ -75,9 +75,9 @@ struct LoneMember {
     }
 }
 
-/// A directory that is not there yet.
+/// A directory that is not there yet; in memory, as a disk that others keep busy would have members time out.
 struct TemporaryDirectory {
-    let path = "/tmp/kvd-test-\(Process.processID)-\(SystemRandom.uint64())"
+    let path = "/dev/shm/kvd-test-\(Process.processID)-\(SystemRandom.uint64())"
 
     /// Removes it with all that is in it.
     func remove() { Self.remove(path) }

@@ -22,6 +22,7 @@ final class WebHarness {
     init(_ gateway: GatewayHarness, site: WebSite = WebSite()) {
         self.gateway = gateway
         client = gateway.connect()
+        gateway.gateway.endWithProof(client.id)
         self.site = site
     }
 
@@ -82,6 +83,7 @@ final class WebHarness {
     }
 
     var isClosing: Bool { session.isClosing }
+    var isDismissed: Bool { client.isClosed }
     var isBroken: Bool { session.isBroken }
 
     /// The same, with all that the response has.
@@ -345,27 +347,5 @@ extension WebHarness {
         let events = web.send(request.utf8)
         #expect(events.contains("id: 2.1\nevent: set") && !events.contains("begin"))
         #expect(WebHarness().ask("GET /v1/events?since=x").hasPrefix("400"))
-    }
-}
-
-@Suite struct `Users by HTTP` {
-    @Test func `they say who they are, and may do what they may by any way`() {
-        let web = WebHarness()
-        _ = web.gateway.user("+@read ~a*")
-        // bob:secret
-        let bob = "Host: localhost\r\nAuthorization: Basic Ym9iOnNlY3JldA=="
-        #expect(web.ask("PUT /v1/kv/a", body: "1") == "204")
-        #expect(web.ask("GET /v1/kv/a", bob) == "200 1")
-        #expect(
-            web.ask("GET /v1/kv/b", bob)
-                == "403 {\"error\":\"NOPERM\",\"message\":\"this user has no permissions to access one of the"
-                + " keys used as arguments\",\"outcome\":\"not executed\"}\n")
-        #expect(web.ask("PUT /v1/kv/a", bob, body: "2").hasPrefix("403"))
-        #expect(web.ask("DELETE /v1/cluster/members/1", bob).hasPrefix("403"))
-        #expect(web.ask("GET /v1/events", bob).hasPrefix("403"))
-        // bob:wrong, then nobody again
-        let wrong = "Host: localhost\r\nAuthorization: Basic Ym9iOndyb25n"
-        #expect(web.ask("GET /v1/kv/a", wrong).hasPrefix("401"))
-        #expect(web.ask("GET /v1/kv/b").hasPrefix("404"))
     }
 }

@@ -43,7 +43,9 @@ import Testing
         let response = begin("?since=NOW")
         #expect(response.hasPrefix("HTTP/1.1 101 Switching Protocols\r\n"))
         #expect(response.contains("Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n"))
-        #expect(response.contains("Connection: Upgrade\r\n") && response.hasSuffix("\r\n\r\n"))
+        #expect(
+            response.contains("Connection: Upgrade\r\n")
+                && response.hasSuffix(#"{"event":"ready","revision":"0"}"#))
     }
 
     @Test func `are messages of JSON, behind the keys as they are`() {

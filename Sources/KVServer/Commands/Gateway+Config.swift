@@ -67,7 +67,7 @@ extension Gateway {
         return refuse(place, ErrorText.unknownSubcommand(arguments, of: "CONFIG"))
     }
 
-    /// Takes over which of its options were changed, as far as they can be while it serves. Connections that are open
+    /// Takes over which of its options were changed, as far as they can be while it serves. Open connections of Redis' clients
     /// stay as they are.
     public mutating func change(from old: GatewayOptions, to new: GatewayOptions) {
         // Somebody may have said something else to this member meanwhile.
@@ -76,6 +76,7 @@ extension Gateway {
         }
         options.maximumClients = new.maximumClients
         ownPassword = new.password.map { PasswordHash(of: $0) }
+        reviewProofs()
     }
 
     /// The number of bytes that is meant by `1000`, `100mb` or `1G`.

@@ -18,7 +18,7 @@ extension Gateway {
     }
 
     /// Has a connection be somebody's from now on.
-    /// - Parameter proof: What he has said, if this member may not know yet whether it still counts.
+    /// - Parameter proof: The password that he has said.
     mutating func admit(_ user: User?, at place: Int, by proof: PasswordHash? = nil) {
         connections[place].user = user
         connections[place].proof = proof
@@ -65,12 +65,12 @@ extension Gateway {
     }
 
     /// Whom somebody is that says a name and a password; nil if that is wrong.
-    func find(_ name: [UInt8], _ password: [UInt8]) -> (user: User, proof: PasswordHash?)? {
+    func find(_ name: [UInt8], _ password: [UInt8]) -> (user: User, proof: PasswordHash)? {
         let hash = PasswordHash(of: password)
         guard let user = users.user(named: name), user.rules.accept(hash, ownPassword) else {
             return nil
         }
-        return (user, isServing ? nil : hash)
+        return (user, hash)
     }
 
     mutating func refuseStranger(_ place: Int, _ name: [UInt8]) -> Step {
@@ -91,6 +91,23 @@ extension Gateway {
                 continue
             }
             review(place, user)
+        }
+        reviewProofs()
+    }
+
+    /// Has a connection end as soon as what it came in by would not let it in any more.
+    ///
+    /// Redis' clients stay who they are. By HTTP each request shows its password, and behind a proxy many share a connection.
+    package mutating func endWithProof(_ connection: ConnectionID) {
+        if let place = place(of: connection) { connections[place].endsWithProof = true }
+    }
+
+    mutating func reviewProofs() {
+        for place in connections.indices
+        where connections[place].isOpen && connections[place].endsWithProof {
+            guard let rules = connections[place].user?.rules else { continue }
+            let counts = connections[place].proof.map { rules.accept($0, ownPassword) }
+            if !(counts ?? (guest != nil)) { dismiss(place) }
         }
     }
 
@@ -128,7 +145,6 @@ extension Gateway {
         for place in connections.indices where connections[place].isOpen {
             guard let user = connections[place].user else { continue }
             if let proof = connections[place].proof {
-                connections[place].proof = nil
                 if !user.rules.accept(proof, ownPassword) { dismiss(place) }
             } else if guest == nil {
                 admit(nil, at: place)

@@ -14,7 +14,12 @@ struct ChangePosition: Comparable {
     }
 
     /// As clients know it: a word to compare and to give back.
-    var text: String { count == .max ? "\(index)" : "\(index).\(count)" }
+    ///
+    /// It names the cluster: one that was restored from a backup has other changes at the same places.
+    func text(in cluster: ClusterID?) -> String {
+        (count == .max ? "\(index)" : "\(index).\(count)")
+            + (cluster.map { "-" + String($0.high >> 40, radix: 16) } ?? "")
+    }
 
     init(index: LogIndex, count: Int = .max) {
         self.index = index
@@ -23,7 +28,8 @@ struct ChangePosition: Comparable {
 
     /// - Returns: nil if the word is none that was given out.
     init?(_ text: String) {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        let parts = text.prefix { $0 != "-" }.split(
+            separator: ".", omittingEmptySubsequences: false)
         guard let index = parts.first.flatMap({ UInt64($0) }), parts.count <= 2 else { return nil }
         self.index = LogIndex(index)
         guard parts.count == 2 else { return }

@@ -19,8 +19,10 @@ struct Connection {
 
     /// Who its client is; nil if he has yet to say so.
     var user: User?
-    /// What he has said before the member had heard the latest of who may come in.
+    /// The password that he has said.
     var proof: PasswordHash?
+    /// Whether it ends when that would not let him in any more.
+    var endsWithProof = false
     /// Whether his commands are looked at before they are carried out.
     var isRestricted = false
     var isStranger: Bool { user == nil }

@@ -41,7 +41,8 @@ package struct WebError: Error, Equatable {
             }
         self.init(
             status, code == "ERR" ? "BADREQUEST" : code,
-            String(reply.dropFirst(code.count).drop { $0 == " " }))
+            String(reply.dropFirst(code.count).drop { $0 == " " })
+                + (code == "NOAUTH" ? " Send name and password as curl -u does." : ""))
         isDoubtful = code == "INDOUBT"
     }
 

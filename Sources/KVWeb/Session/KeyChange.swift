@@ -5,7 +5,7 @@ internal import RESP
 /// How a key is to be set or deleted: on which conditions, and by which name a repeat is recognised.
 struct KeyChange: Equatable {
     let key: [UInt8]
-    /// The revision that it must have; nil if any will do.
+    /// The revision that it must have; nil if any will do. With one, its commands have to stand behind `MULTI`.
     var revision: String?
     /// What `KV.IDEM` is given; nil if each request counts.
     var token: [UInt8]?
@@ -37,18 +37,12 @@ struct KeyChange: Equatable {
         return text + end
     }
 
-    /// What is answered to the commands, if that to the change alone is `last`.
-    func replies(endingWith last: WebExchange.Awaited) -> [WebExchange.Awaited] {
-        revision == nil ? [last] : [.permit, .permit, .permit, .condition, last]
-    }
-
     /// What makes a repeat of the command behind it known.
     private var name: [[UInt8]] { token.map { [Array("KV.IDEM".utf8), $0] } ?? [] }
 
     private var condition: [UInt8] {
         var text: [UInt8] = []
         guard let revision else { return text }
-        RequestWriter.append(["MULTI"], to: &text)
         RequestWriter.append(
             [Array("KV.REVISION".utf8), key, Array(revision.utf8)], to: &text)
         return text

@@ -46,6 +46,10 @@ final class WebExchange {
         case signIn
         /// Whether the client may ask at all.
         case permit
+        /// Whether it may use a command, which lacks its arguments: any other complaint says that it may.
+        case right
+        /// Whether one has begun.
+        case transaction
         case lifetime
         case revision
         case value

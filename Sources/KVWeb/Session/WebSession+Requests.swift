@@ -27,6 +27,11 @@ extension WebSession {
         switch route {
         case .page, .liveness, .options: break
         case .question(.readiness): break
+        case .question(.snapshot):
+            ask(head)
+            // Before all of the store is written to the disk for him.
+            RequestWriter.append(["KV.SNAPSHOT", "READ"], to: &commands)
+            exchange?.awaited.append(.right)
         case .question: ask(head)
         case .read(let key, let isStale):
             ask(head, isStale: isStale)
@@ -45,8 +50,7 @@ extension WebSession {
         case .write(let change): write(change, head)
         case .delete(let change):
             ask(head)
-            commands += change.deleting
-            exchange?.awaited += change.replies(endingWith: .removed)
+            make(change, by: change.deleting[...], endingWith: .removed)
         case .change(let words):
             ask(head)
             RequestWriter.append(words, to: &commands)
@@ -66,10 +70,7 @@ extension WebSession {
             RequestWriter.append(["RESET"], to: &commands)
             exchange?.awaited.append(.permit)
             if let credentials {
-                RequestWriter.append(
-                    [Array("AUTH".utf8), credentials.user, credentials.password], to: &commands)
-                exchange?.awaited.append(.signIn)
-                (signIn, commands) = (commands, [])
+                gate([Array("AUTH".utf8), credentials.user, credentials.password], .signIn)
             }
             self.credentials = credentials
         }
@@ -78,6 +79,26 @@ extension WebSession {
         if case .read = exchange?.route, !hasReadStale { return }
         RequestWriter.append([isStale ? "READONLY" : "READWRITE"], to: &commands)
         exchange?.awaited.append(.permit)
+    }
+
+    /// Adds a command without whose success nothing that follows may be carried out.
+    private mutating func gate(_ words: [[UInt8]], _ awaited: WebExchange.Awaited) {
+        RequestWriter.append(words, to: &commands)
+        exchange?.awaited.append(awaited)
+        gates.append(commands)
+        commands = []
+    }
+
+    /// Adds the commands of a change, or their beginning.
+    private mutating func make(
+        _ change: KeyChange, by bytes: ArraySlice<UInt8>, endingWith last: WebExchange.Awaited
+    ) {
+        if change.revision != nil {
+            gate([Array("MULTI".utf8)], .transaction)
+            exchange?.awaited += [.permit, .permit, .condition]
+        }
+        commands += bytes
+        exchange?.awaited.append(last)
     }
 
     /// All of a command but its last argument.
@@ -110,9 +131,8 @@ extension WebSession {
         ask(head)
         guard case .length(let length) = head.body else { return }
         let (start, tail) = change.setting(bytes: length)
-        commands += start
+        make(change, by: start, endingWith: .stored)
         exchange?.tail = tail
-        exchange?.awaited += change.replies(endingWith: .stored)
     }
 
     /// A part of the body has come.
@@ -145,11 +165,8 @@ extension WebSession {
                 commands += exchange.tail
             } else {
                 let (start, tail) = change.setting(bytes: exchange.collected.count)
-                commands += start
-                commands += exchange.collected
-                commands += tail
+                make(change, by: start + exchange.collected + tail, endingWith: .stored)
                 self.exchange?.collected = []
-                self.exchange?.awaited += change.replies(endingWith: .stored)
             }
         case .question, .read, .list, .events, .delete, .change, nil: break
         }

@@ -10,10 +10,11 @@ extension WebSession {
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }
         switch (part, awaited) {
-        case (.error, .signIn):
-            (signIn, commands, credentials) = (nil, [], nil)
-            self.exchange?.awaited = [.signIn]
-        case (_, .signIn): signIn = nil
+        case (.error, .signIn), (.error, .transaction):
+            (gates, commands) = ([], [])
+            if awaited == .signIn { credentials = nil }
+            self.exchange?.awaited = [awaited]
+        case (_, .signIn), (_, .transaction): gates.removeFirst()
         case (.error, _): if awaited == .condition { self.exchange?.awaited.removeLast() }
         case (_, .keys):
             guard self.exchange?.listing.take(part) ?? false else { return }
@@ -31,9 +32,10 @@ extension WebSession {
         self.exchange?.awaited.removeFirst()
         guard exchange?.isAnswered == false else { return concludeExchange() }
         switch (part, awaited) {
-        case (.error(let text), _): fail(WebError(reply: text))
-        case (_, .signIn): break
-        case (_, .permit):
+        case (.error(let text), _) where awaited != .right || !text.hasPrefix("ERR"):
+            fail(WebError(reply: text))
+        case (_, .signIn), (_, .transaction): break
+        case (_, .permit), (_, .right):
             if self.exchange?.awaited.isEmpty ?? false,
                 case .question(let question) = exchange?.route
             {

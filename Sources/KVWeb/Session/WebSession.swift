@@ -25,9 +25,10 @@ package struct WebSession: ~Copyable {
     var socket: WebSocketParser?
     /// What the gateway was told last of who the client is.
     var credentials: Credentials?
-    /// What the gateway has yet to be given of that; nil once it has answered. Until then `commands` are held back:
-    /// behind a wrong password they would be carried out for the user `default`, if that needs none.
-    var signIn: [UInt8]?
+    /// Commands that come before `commands`, each part given to the gateway only when the one before has succeeded; the
+    /// first is empty once it was. Behind a wrong password the rest would be carried out for the user `default`, if that
+    /// needs none; behind a `MULTI` that was refused, without its condition.
+    var gates: [[UInt8]] = []
     /// By which name the client has rightly called this member.
     var knownHost: [UInt8]?
     /// Whether it has ever asked for a stale read.
@@ -58,7 +59,7 @@ package struct WebSession: ~Copyable {
         if isClosing { return hasRefusedInput }
         if socket != nil { return takesReplies }
         // Who waits for an answer is listened to until it says more: that tells when it is gone, and saves system calls.
-        return !hasInputEnded && signIn == nil && (goesOnReading || unread.isEmpty)
+        return !hasInputEnded && gates.isEmpty && (goesOnReading || unread.isEmpty)
     }
     /// Whether a request is under way, or the next may begin: not while the client leaves responses lying.
     private var goesOnReading: Bool { exchange.map { !$0.isWhole } ?? takesReplies }
@@ -82,7 +83,7 @@ package struct WebSession: ~Copyable {
     /// Whether the client is in the middle of a request.
     package var isReceiving: Bool { exchange.map { !$0.isWhole } ?? parser.isInside }
     /// Whether there is something to hand over.
-    package var hasCommands: Bool { !(signIn ?? commands).isEmpty || question != nil }
+    package var hasCommands: Bool { !(gates.first ?? commands).isEmpty || question != nil }
 
     /// The client will send nothing more.
     /// - Returns: Whether nothing is owed to it: the connection is over.
@@ -160,8 +161,8 @@ package struct WebSession: ~Copyable {
 
     /// What the gateway is to be given; empty if there is nothing.
     package mutating func takeCommands() -> [UInt8] {
-        if let first = signIn {
-            signIn = []
+        if let first = gates.first {
+            gates[0] = []
             return first
         }
         defer { commands = [] }

@@ -85,7 +85,9 @@ struct ConsistencyCheck: Equatable {
         var writes = 0
         // The clock is read where the order is made, so that the two agree.
         let now = { (SystemClock.monotonicNanoseconds() - start) / 1000 }
-        while !Task.isCancelled, Double(now()) / 1e6 < seconds {
+        // A handful of answers would be consistent, whoever gave them.
+        let hasTooFew = { record.withLock { $0.count < 200 && $0.lastError == nil } }
+        while !Task.isCancelled, Double(now()) / 1e6 < seconds || hasTooFew() {
             let key = Array("\(prefix)\(random.next() % UInt64(Self.keyCount))".utf8)
             let command: KeyValueCommand
             let words: [[UInt8]]

@@ -30,7 +30,8 @@ enum Help {
           --client-address HOST:PORT where it listens for clients (default: 127.0.0.1:6379)
           --http-address HOST:PORT   where it listens for browsers, HTTP clients and Prometheus (default:
                                      127.0.0.1:8080, or any free port if that is taken)
-          --advertise-peer-address HOST:PORT, --advertise-client-address HOST:PORT
+          --advertise-peer-address HOST:PORT, --advertise-client-address HOST:PORT,
+          --advertise-http-address HOST:PORT
                                      where others find it, if that is not where it listens
           --http-names NAME,…        names it may be called by there, besides addresses and localhost
           --cluster-secret-file FILE what all members know, the same on each: by it they know each other

@@ -20,6 +20,8 @@ struct ServerOptions: Equatable {
     var advertisedPeerAddress: String
     /// Where others are told that clients find it, if that is not where it listens.
     var advertisedClientAddress: String?
+    /// The same for browsers.
+    var advertisedHTTPAddress: String?
     var clientAddress: SocketAddress
     /// nil for port 8080 of this machine, or another one if that is taken.
     var httpAddress: SocketAddress?
@@ -50,9 +52,9 @@ struct ServerOptions: Equatable {
     static let names =
         [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
-            "http-address", "advertise-peer-address", "advertise-client-address", "http-names",
-            "max-clients", "max-memory", "client-memory", "cluster-secret-file",
-            "other-cluster-secret-file", "password-file", "join-user",
+            "http-address", "advertise-peer-address", "advertise-client-address",
+            "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
+            "cluster-secret-file", "other-cluster-secret-file", "password-file", "join-user",
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
             "log-level",
             "log-format",
@@ -99,6 +101,9 @@ struct ServerOptions: Equatable {
         }
         if let address = settings["advertise-client-address"] {
             advertisedClientAddress = try Self.place(address.value, of: address)
+        }
+        if let address = settings["advertise-http-address"] {
+            advertisedHTTPAddress = try Self.place(address.value, of: address)
         }
         clientAddress = try settings["client-address"]?.address() ?? .loopback(port: 6379)
         httpAddress = try settings["http-address"]?.address()

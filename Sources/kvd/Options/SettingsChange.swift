@@ -27,6 +27,7 @@ struct SettingsChange: CustomStringConvertible {
         wait("client-address", \.clientAddress)
         wait("advertise-client-address", \.advertisedClientAddress)
         wait("http-address", \.httpAddress)
+        wait("advertise-http-address", \.advertisedHTTPAddress)
         wait("http-names", \.httpNames)
         wait("cluster-secret-file", \.clusterSecret)
         wait("tls", \.tls)

@@ -126,6 +126,9 @@ final class ClientServer: @unchecked Sendable {
         }
     }
 
+    /// See ``Gateway/endWithProof(_:)``.
+    func endWithProof(_ id: ConnectionID) { gateway.endWithProof(id) }
+
     /// Takes commands of a client that has no socket here.
     func received(_ commands: [UInt8], of id: ConnectionID) {
         beginTurn()
@@ -240,7 +243,7 @@ final class ClientServer: @unchecked Sendable {
             // Whoever waits for the outcomes must not keep the commands.
             let number = round.number
             let start = SystemClock.monotonicNanoseconds()
-            node.submit(round.batch) { [self] results in
+            node.submit(checked: round.batch) { [self] results in
                 writeTimes.add(Self.time(since: start), count: results.count)
                 gateway.finishWrites(number, results)
             }

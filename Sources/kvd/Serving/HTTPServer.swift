@@ -61,6 +61,7 @@ final class HTTPServer: @unchecked Sendable {
             connections.count < Self.maximumConnections
             && clients.connect(from: address) { [self] id throws(SystemError) in
                 let connection = try HTTPConnection(id, socket, self)
+                clients.endWithProof(id)
                 connections.append(connection)
                 return connection
             }

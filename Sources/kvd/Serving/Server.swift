@@ -34,7 +34,8 @@ final class Server: @unchecked Sendable {
 
     /// Descriptors that clients can't have: files, members, the loop's own.
     private static let reservedDescriptors = 128
-    private static let clientHint = "-ERR this port speaks TLS only, as redis-cli --tls does\r\n"
+    private static let clientHint =
+        "-ERR this port speaks TLS only: connect with --tls --cacert FILE\r\n"
     private static let webHint =
         "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nThis port speaks TLS only: https://\n"
 
@@ -110,7 +111,7 @@ final class Server: @unchecked Sendable {
         addresses = MemberAddresses(
             id, peer: options.advertisedPeerAddress,
             client: options.advertisedClientAddress ?? options.advertised(listener.address),
-            http: options.advertised(httpListener.address))
+            http: options.advertisedHTTPAddress ?? options.advertised(httpListener.address))
         transport = TCPTransport(
             loop: loop, listen: options.peerAddress, at: options.advertisedPeerAddress,
             secret: options.clusterSecret, tls: credentials,
