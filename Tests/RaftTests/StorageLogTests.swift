@@ -160,6 +160,14 @@ import Testing
         #expect(rig.disk.count(of: .sync) == syncs + 3)
     }
 
+    @Test func `a roll without a spare waits for a small segment`() throws {
+        var rig = StorageRig()
+        rig.options.segmentBytes = 16 << 20
+        try rig.start()
+        try rig.perform([rig.job(term: 1, appending: [1100])])
+        #expect(rig.disk.visibleImage("wal/0000000000000002.log")?.count == 4 << 20)
+    }
+
     @Test func `a start removes the spare of an earlier life and the space after the log's end`()
         throws
     {

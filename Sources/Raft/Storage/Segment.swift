@@ -89,10 +89,12 @@ extension WriteAheadLog {
             lastSync == segment.end, "rolling at \(segment.end), synced only to \(lastSync)")
         let needed = SegmentHeader.blockLength + bytes
         let useSpare = hasSpare && needed <= options.segmentBytes
+        // Without a spare, everybody waits for the zeros.
+        let capacity = useSpare ? options.segmentBytes : min(options.segmentBytes, 4 << 20)
         let number = segment.life.number + 1
         let life = Self.life(of: number, identity: identity, salt: salt)
         let header = SegmentHeader(
-            identity: identity, life: life, capacity: max(options.segmentBytes, needed),
+            identity: identity, life: life, capacity: max(capacity, needed),
             previous: lastSync, sealed: life.start, base: state)
         let next = try Segment.create(in: fileSystem, header: header, useSpare: useSpare)
         if useSpare { hasSpare = false }
