@@ -57,7 +57,7 @@ function judge() {
   if (away.length) {
     return [`${list(away)} ${away.length > 1 ? 'are' : 'is'} away`,
       `${leads}, everything works. ` + (spare
-        ? `${spare} more could be missing.` : 'No other may be missing: start it again soon.'), true]
+        ? `It would without ${spare} more.` : `No other may be missing: start ${list(away).toLowerCase()} again soon.`), true]
   }
   for (const [has, verdict, advice] of AILMENTS) {
     const ailing = reached.filter(m => has(m.report))
@@ -67,8 +67,8 @@ function judge() {
   const behind = members.filter(m => m.lag > 1000)
   if (behind.length) return [`${leads}, ${list(behind).toLowerCase()} is catching up`, 'Everything works.', false]
   if (members.length === 1) return [`${leads}, alone`, 'What is written survives as long as its disk does.', false]
-  return [`${leads}, all are in step`, spare
-    ? `${spare} of ${voters.length} members could be missing, and everything would still work.`
+  return [members.some(m => m.lag > 0) ? leads : `${leads}, all are in step`, spare
+    ? `Everything works, and still would without ${spare} of the ${voters.length} members.`
     : 'No voter may be missing: it takes three to bear the loss of one.', false]
 }
 
@@ -144,7 +144,7 @@ function show() {
   if (!cluster.members.size) return
   const report = cluster.leader ?? [...cluster.members.values()].find(m => m.report)?.report
   write($('origin'), `${report.version} · cluster ${report.clusterId.slice(0, 8)}`)
-  write($('key-count'), number(report.keys))
+  write($('key-count'), `${number(report.keys)} in all`)
   showMembers()
   showTraffic()
   members.show()
@@ -156,7 +156,10 @@ $('sign-in').addEventListener('submit', async event => {
   write($('sign-in').querySelector('.note'), cluster.needsPassword ? 'The name or the password is wrong.' : '')
 })
 
-keys.addEventListener('search', event => changes.follow(event.detail))
+keys.addEventListener('search', ({detail: prefix}) => {
+  write($('changes').querySelector('h2'), `Changes ${prefix ? 'of these keys ' : ''}as they happen`)
+  changes.follow(prefix)
+})
 changes.addEventListener('change', event => keys.notice(event.detail))
 changes.addEventListener('open', event => keys.show(event.detail.key, event.detail.path))
 
