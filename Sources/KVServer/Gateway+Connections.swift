@@ -103,6 +103,7 @@ extension Gateway {
     /// The place of whoever waits, if the connection has not ended.
     @inline(__always)
     func place(of waiter: Waiter) -> Int? {
+        guard waiter.place != Waiter.nobody.place else { return nil }
         let place = Int(waiter.place)
         return connections[place].generation == waiter.generation ? place : nil
     }

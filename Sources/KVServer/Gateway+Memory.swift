@@ -95,6 +95,20 @@ extension Gateway {
         return max(1, bytes ?? longestWrite)
     }
 
+    /// Whether a command with an answer of so many bytes has to wait for the answers before it: who may go beyond the budget
+    /// does so with one long answer, not with a pipeline of them.
+    func awaitsAnswers(_ place: Int, before bytes: Int) -> Bool {
+        connections[place].unfinishedLogReads > 0 && memory.heldBytes + bytes > memory.limit
+            && connections[place].expectedBytes + bytes > options.maximumOutputBytes
+    }
+
+    /// Whether a write that answers with a string has to wait until it is known how long the commands before it make that.
+    func awaitsValues(_ place: Int, before command: CommandID) -> Bool {
+        connections[place].isExpanding
+            && connections[place].unfinishedLogReads >= ClientMemory.unmeasuredAnswers
+            && command.spec.group == .string
+    }
+
     /// Has the log make no more bytes of answers than are expected and free: values may grow until it is applied.
     func boundAnswers() {
         let bytes = max(0, memory.limit - memory.heldBytes) + memory.answerBytes

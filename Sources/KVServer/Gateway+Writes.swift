@@ -38,6 +38,7 @@ extension Gateway {
         batchBytes = 0
         batchAnswerBytes = 0
         batchLongWrites = 0
+        batchDataLimit = nil
         return round
     }
 
@@ -75,6 +76,8 @@ extension Gateway {
         if memory.longWrites > 0, isCrowdedOut(place, arguments.byteCount) {
             return crowdOut(place)
         }
+        let expands = command.expands
+        if expands { tellDataLimit() }
         beginCommand()
         defer { batch.takeBack() }
         let start = batch.writer.bytes.count
@@ -105,6 +108,8 @@ extension Gateway {
             }
             // A long answer is made when it can leave: beside the log, once the writes before it are done.
             if isQuery, answerBytes > options.assuredBytes { return .wait }
+            if awaitsAnswers(place, before: answerBytes) { return .wait }
+            if !isQuery, !expands, awaitsValues(place, before: command) { return .wait }
         }
         let byteCount = batch.writer.bytes.count - start
         if command.makesDataGrow, let step = boundData(byteCount, place, command, at: start) {
@@ -112,6 +117,7 @@ extension Gateway {
         }
         if answerBytes > 0, !takeRoom(for: answerBytes, place) { return .wait }
         if scriptTime > 0 { beginScript(place, scriptTime) }
+        if expands { connections[place].isExpanding = true }
         _ = endCommand(byteCount, place, isQuery: isQuery, answerBytes: answerBytes)
         return .done
     }
@@ -187,8 +193,23 @@ extension Gateway {
         return nil
     }
 
+    /// Puts this member's limit on data into the log, unless the store has it: before a command that only the store can hold
+    /// to it.
+    mutating func tellDataLimit() {
+        let limit = options.maximumDatasetBytes ?? 0
+        let known: Int? = glance?({ $0.dataLimit })
+        guard let told = batchDataLimit ?? known, told != limit, isInForce(KVStore.dataLimitVersion)
+        else { return }
+        guard let command = try? KVCommand("kv.datalimit", String(limit)) else {
+            preconditionFailure("there is no 'kv.datalimit'")
+        }
+        batch.append(command)
+        batchWaiters.append(.nobody)
+        batchDataLimit = limit
+    }
+
     /// How many bytes of data the member holds.
-    var datasetBytes: Int { glance?({ $0.statistics.datasetBytes }) ?? 0 }
+    var datasetBytes: Int { glance?({ $0.datasetBytes }) ?? 0 }
 
     /// Bytes that the log adds to the command in hand, about; they are in flight too.
     @inline(__always)
@@ -246,6 +267,7 @@ extension Gateway {
         if connections[place].unfinishedWrites == 0 { connections[place].longestWrite = 0 }
         if slot.answersValue { connections[place].unfinishedLogReads -= 1 }
         connections[place].expectedBytes -= slot.expectedBytes
+        if connections[place].unfinishedWrites == 0 { connections[place].isExpanding = false }
         markDirty(place)
         if connections[place].keyWait != nil, waitsOn(place, waiter.reply, result) { return }
         let asides =

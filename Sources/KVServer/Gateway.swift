@@ -100,6 +100,8 @@ public struct Gateway: ~Copyable {
     var batchAnswerBytes = 0
     /// How many of them are long.
     var batchLongWrites = 0
+    /// The limit on data that is told among them, if one is.
+    var batchDataLimit: Int?
     /// A command on its way into a transaction: one that is refused half-way must leave nothing there.
     var encoded = ByteWriter()
     var pendingWrites = RoundQueue<PendingWrites>()
@@ -188,6 +190,9 @@ public struct Gateway: ~Copyable {
         self.clusterTime = clusterTime.milliseconds
         memory.turnBytes = 0
     }
+
+    /// Whether connections wait for memory.
+    package var isShortOfRoom: Bool { !memory.waiting.isEmpty }
 
     /// How many connections there are.
     public var connectionCount: Int { connections.count - freePlaces.count }

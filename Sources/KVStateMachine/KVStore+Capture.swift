@@ -9,12 +9,13 @@ extension KVStore {
     }
 
     /// What a capture says of itself: one more with scripts, two more with a secret, four more with users, eight
-    /// more with functions. Older programs, which don't know of these, never see such.
+    /// more with functions, sixteen more with a limit on data. Older programs, which don't know of these, never see such.
     private static var format: UInt8 { 2 }
     private static var scriptsInFormat: UInt8 { 1 }
     private static var secretInFormat: UInt8 { 2 }
     private static var usersInFormat: UInt8 { 4 }
     private static var librariesInFormat: UInt8 { 8 }
+    private static var limitInFormat: UInt8 { 16 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -54,8 +55,9 @@ extension KVStore {
     func captureOutline(of captured: [UInt8]) -> [[UInt8]] {
         var outline: [[UInt8]] = []
         var writer = ByteWriter()
+        let format: UInt8 = dataLimit == 0 ? Self.format : Self.format + Self.limitInFormat
         writer.write(
-            Self.format + (scripts.isEmpty ? 0 : Self.scriptsInFormat)
+            format + (scripts.isEmpty ? 0 : Self.scriptsInFormat)
                 + (secret == .none ? 0 : Self.secretInFormat)
                 + (users.isEmpty ? 0 : Self.usersInFormat)
                 + (libraries.all.isEmpty ? 0 : Self.librariesInFormat))
@@ -75,6 +77,7 @@ extension KVStore {
         if !scripts.isEmpty { scripts.write(to: &writer) }
         if !users.isEmpty { users.write(to: &writer) }
         if !libraries.all.isEmpty { libraries.write(to: &writer) }
+        if dataLimit != 0 { writer.write(Int64(dataLimit)) }
         writer.write(stateHash ?? 0)
         return outline + [writer.bytes]
     }
@@ -83,7 +86,7 @@ extension KVStore {
     ///
     /// | bytes | |
     /// | --- | --- |
-    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions |
+    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit |
     /// | 8 | cluster time |
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
@@ -93,6 +96,7 @@ extension KVStore {
     /// | … | the scripts, if there are any (``ScriptCache/write(to:)``) |
     /// | … | the users, if there are any (``UserTable/write(to:)``) |
     /// | … | the libraries of functions, if there are any (``FunctionLibraries/write(to:)``) |
+    /// | 8 | the limit on data, if there is one |
     /// | 8 | the state's hash |
     ///
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the
@@ -125,6 +129,7 @@ extension KVStore {
         if parts & Self.librariesInFormat != 0 {
             libraries = try FunctionLibraries(restoring: &reader)
         }
+        if parts & Self.limitInFormat != 0 { dataLimit = Int(try reader.read(Int64.self)) }
         let hash = try reader.read(UInt64.self)
         guard hash == stateHash else {
             throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)
@@ -140,7 +145,7 @@ extension KVStore {
         let format = try reader.read(UInt8.self)
         let newest =
             Self.format + Self.scriptsInFormat + Self.secretInFormat + Self.usersInFormat
-            + Self.librariesInFormat
+            + Self.librariesInFormat + Self.limitInFormat
         guard (Self.format...newest).contains(format) else {
             throw DecodingFailure("capture format \(Self.format), not \(format)", at: start)
         }

@@ -82,7 +82,7 @@ extension KVStore {
     }
 
     /// A hash of the applied state: the cluster time, the newest entry with a command, every key with its
-    /// value, deadline and revision, the users, the scripts that are kept, and what decides about the keys' places.
+    /// value, deadline and revision, the users, the limit on data, the scripts that are kept, and what decides about the keys' places.
     ///
     /// Equal on all members at equal index. Keys that are due but not purged yet are in it, because
     /// purging is part of applying; the cluster time is, because the future depends on it; options,
@@ -91,6 +91,7 @@ extension KVStore {
     /// - Complexity: O(1): the digests of the keys are summed up as they come and go.
     public var stateHash: UInt64? {
         var sum = ownDigest &+ scripts.digest &+ libraries.digest &+ users.digest &+ secret.digest
+        sum &+= UInt64(truncatingIfNeeded: dataLimit) &* 0x9E37_79B9_7F4A_7C15
         for number in databases.indices {
             // Odd factors, which differ, tell databases apart.
             sum &+= (databases[number]?.store.ownDigest ?? 0) &* UInt64(2 * number + 1)

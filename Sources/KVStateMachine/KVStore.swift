@@ -57,6 +57,11 @@ public struct KVStore: StateMachine, ~Copyable {
     var libraries = FunctionLibraries()
     /// Who may use the store, and what for; those of database 0 are all.
     package internal(set) var users = UserTable.empty
+    /// How many bytes of data there may be, as a member has said last; 0 for any number. That of database 0 is for all.
+    package internal(set) var dataLimit = 0
+    /// How far beyond it commands are still begun: a transaction or a script that was let in is to come to its end. The same on
+    /// all members, for ever; tests have less.
+    var dataMargin = 64 << 20
     /// What runs scripts, since there was one.
     var scriptMachine: ScriptMachine?
     /// Steps that the scripts of the transaction in hand have taken: together they may take no more than one alone.

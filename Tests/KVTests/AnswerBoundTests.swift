@@ -62,6 +62,17 @@ import Testing
         #expect(isRefused)
     }
 
+    @Test func `a long error counts among the answers of a transaction`() throws {
+        try kv.run("SET k", Array(repeating: 65, count: (1 << 20) - 1))
+        let lines = Array(repeating: "GET k", count: 64) + ["EVAL return{err=('x'):rep(2000)} 0"]
+        let transaction = try `Transactions as commands of the store`.transaction([], lines)
+        guard case .array(let replies) = kv.apply(transaction) else {
+            Issue.record("it was not carried out")
+            return
+        }
+        #expect(replies.last == .error(.replyGone))
+    }
+
     @Test func `the name of a consumer counts for each of its entries`() throws {
         _ = try kv.run("XGROUP CREATE s g 0 MKSTREAM")
         for _ in 0..<1100 { _ = try kv.run("XADD s * f v") }

@@ -183,6 +183,7 @@ extension StoreBench {
                 restored.store._checkInvariants()
                 #expect(restored.captured == bytes)
                 #expect(restored.store.stateHash == run.kv.store.stateHash)
+                #expect(restored.store.datasetBytes == run.kv.store.datasetBytes)
                 restored.index = run.kv.index
                 run.kv = restored
             }

@@ -40,6 +40,17 @@ import Testing
         #expect(harness.applier.machine.statistics.expired == 1)
     }
 
+    @Test func `the next deadline is the earliest of all databases`() throws {
+        let kv = StoreBench()
+        let limits: [(database: UInt8, limit: Int64, earliest: Int64)] = [
+            (0, 900, 900), (3, 500, 500), (9, 700, 500), (12, 100, 100),
+        ]
+        for (database, limit, earliest) in limits {
+            _ = kv.apply(try KVCommand("SET k v PX \(limit)".words, database: database))
+            #expect(kv.store.nextDeadline == ClusterTime(milliseconds: kv.now + earliest))
+        }
+    }
+
     @Test func `FLUSHDB empties one, FLUSHALL all`() {
         let fill = ["SET k 0", "SELECT 1", "SET k 1", "SELECT 2", "SET k 2"]
         for line in fill { _ = client.call(line) }

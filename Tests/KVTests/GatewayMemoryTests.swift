@@ -111,6 +111,31 @@ import Testing
         #expect(client.answer == "$200000|\(long)|+OK|$200000|\(long)|$1|b")
     }
 
+    @Test func `a pipeline of writes goes beyond the budget by one long answer at a time`() {
+        let harness = GatewayHarness {
+            $0.clientMemory = 200_000
+            $0.maximumOutputBytes = 100_000
+        }
+        let client = harness.connect()
+        #expect(client.call("SETRANGE long 199999 x") == ":200000")
+        client.take(0)
+        client.send(String(repeating: "GETEX long\r\n", count: 10))
+        harness.run()
+        #expect(harness.heldBytes < 1 << 20)
+        client.takeAll(20)
+        #expect(client.receivedBytes.count == 10 * 200_011)
+    }
+
+    @Test func `few writes are under way that answer with a value which is still to be made`() {
+        let harness = GatewayHarness()
+        let client = harness.connect()
+        client.send("SETRANGE k 0 x\r\n" + String(repeating: "GETEX k\r\n", count: 10))
+        harness.turn()
+        #expect(harness.writes.map(\.batch.count) == [5])
+        harness.run()
+        #expect(client.answer == ":1" + String(repeating: "|$1|x", count: 10))
+    }
+
     @Test func `a value that grows while its read is in the log takes no more than there is room`()
     {
         let harness = GatewayHarness { $0.clientMemory = 200_000 }

@@ -30,15 +30,20 @@ import Testing
             let command = try KVCommand(from: &its)
             let kept = try reader.read(UInt32.self)
             try #require(
-                Self.outcome(of: command, on: bench) == kept, "entry \(bench.index): \(command)")
+                Self.outcome(of: command, on: bench, in: MachineVersion(number)) == kept,
+                "entry \(bench.index): \(command)")
         } while reader.remaining > 0
     }
 
-    private static func outcome(of command: KVCommand, on bench: StoreBench) -> UInt32 {
+    private static func outcome(
+        of command: KVCommand, on bench: StoreBench, in version: MachineVersion
+    ) -> UInt32 {
         bench.now += 7
         var writer = ByteWriter()
         bench.apply(command).write(to: &writer)
         writer.write(bench.stateHash ?? 0)
+        // Commands are refused by it.
+        if version >= KVStore.dataLimitVersion { writer.write(Int64(bench.store.datasetBytes)) }
         let bytes = writer.bytes
         return CRC32C.checksum(bytes.span.bytes)
     }
@@ -55,7 +60,7 @@ import Testing
                 var its = ByteWriter()
                 command.write(to: &its)
                 writer.write(counted: its.bytes)
-                writer.write(outcome(of: command, on: bench))
+                writer.write(outcome(of: command, on: bench, in: newest))
             }
         }
         return writer.bytes

@@ -115,6 +115,18 @@ private struct Changes {
         }
     }
 
+    @Test func `have the keys of a small database that is emptied meanwhile`() throws {
+        let kv = StoreBench()
+        try kv.run("MSET a 1 b 2 c 3")
+        let before = kv.captured
+        #expect(kv.beginCapture())
+        try kv.run("FLUSHDB")
+        var writer = ByteWriter()
+        let progress = try kv.writeParts(10, to: &writer)
+        #expect(progress == .done && writer.bytes == before)
+        kv.store.endCapture()
+    }
+
     @Test func `take a long value apart, also when it is replaced meanwhile`() throws {
         let kv = StoreBench()
         try kv.run("SET k", (0..<1_000_000).map { UInt8(truncatingIfNeeded: $0 / 1000) })

@@ -61,6 +61,9 @@ extension StoreBench {
                 )
                 try #require(replies.0 == replies.1, "seed \(seed): \(command)")
                 try #require(whole.stateHash == parted.stateHash, "seed \(seed): \(command)")
+                // Commands are refused by it, and the hash does not cover it.
+                let sizes = (whole.store.datasetBytes, parted.store.datasetBytes)
+                try #require(sizes.0 == sizes.1, "seed \(seed): \(command)")
                 if fuzzer.chance(100) { parted = try parted.restored() }
             }
             whole.store._checkInvariants()

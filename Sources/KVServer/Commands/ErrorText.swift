@@ -16,8 +16,7 @@ enum ErrorText {
     static let tokenLength = "ERR a token has 1 to 64 bytes"
     static let tokenShare =
         "BUSY this connection uses more than its share of tokens, 50000 in 10 s; not executed"
-    static let outOfMemory =
-        "OOM command not allowed when used memory > 'maxmemory'; not executed"
+    static let outOfMemory = KVError.outOfMemory.message + "; not executed"
     static let notMemory =
         "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - argument must be a memory value"
     static let notKeyEvents =

@@ -282,8 +282,10 @@ extension Gateway {
         if expectedBytes > 0, connections[place].unfinishedLogReads >= options.maximumLogReads {
             return .wait
         }
+        if expectedBytes > 0, awaitsAnswers(place, before: expectedBytes) { return .wait }
         let scriptTime = transaction.commands.hasScripts ? expectedScriptTime : 0
         if scriptTime > 0, !scripts.hasRoom(for: scriptTime) { return awaitScripts(place) }
+        if transaction.commands.expands { tellDataLimit() }
         beginCommand()
         defer { batch.takeBack() }
         let start = batch.writer.bytes.count
@@ -294,6 +296,7 @@ extension Gateway {
         }
         if expectedBytes > 0, !takeRoom(for: expectedBytes, place) { return .wait }
         if scriptTime > 0 { beginScript(place, scriptTime) }
+        if transaction.commands.expands { connections[place].isExpanding = true }
         let asides = transaction.asides
         let reply = endCommand(
             byteCount, place, isQuery: transaction.commands.onlyReads, answerBytes: expectedBytes,

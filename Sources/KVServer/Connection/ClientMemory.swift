@@ -34,6 +34,8 @@ struct ClientMemory {
     /// How often the bytes of a long command are in memory on their way: as they were encoded, proposed and numbered, as
     /// an entry, and as they are sent to two others.
     static var copiesUnderWay: Int { 6 }
+    /// How many writes of a connection may be under way that answer with a string whose length is not known yet.
+    static var unmeasuredAnswers: Int { 4 }
     /// Milliseconds between two looks.
     static var lookInterval: UInt64 { 250 }
 }

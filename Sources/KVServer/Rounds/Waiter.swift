@@ -5,4 +5,7 @@ struct Waiter {
     let place: UInt32
     let generation: UInt32
     var reply: UInt32
+
+    /// For a command that the member says of its own accord.
+    static var nobody: Waiter { Waiter(place: .max, generation: 0, reply: 0) }
 }

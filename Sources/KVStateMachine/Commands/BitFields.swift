@@ -6,7 +6,7 @@ internal import Raft
 extension CommandSpec {
     static let bitFields: [CommandSpec] = [
         .write(
-            213, "bitfield", -2, .denyoom, .string, since: "3.2.0",
+            213, "bitfield", -2, [.denyoom, .expands], .string, since: "3.2.0",
             "Get, set and add to numbers that have some of the bits of a key's value",
             complexity: "O(1) for each operation.", from: 5,
             check: { call throws(KVError) in

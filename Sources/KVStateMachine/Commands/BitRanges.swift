@@ -40,7 +40,7 @@ extension CommandSpec {
             return .reply(.integer(isBehind ? Int64(bits.upperBound) : -1))
         },
         .longWrite(
-            212, "bitop", -4, .denyoom, .string, since: "2.6.0",
+            212, "bitop", -4, [.denyoom, .expands], .string, since: "2.6.0",
             "Store what AND, OR, XOR or NOT makes of the bits of keys' values",
             keys: .from(2, through: -1),
             complexity: "O(N) where N is the length of the longest value.", from: 5,

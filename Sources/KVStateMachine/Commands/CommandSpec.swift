@@ -139,7 +139,7 @@ extension CommandSpec {
         + lists + sets + setOperations + sortedSets + sortedSetRanges + sortedSetOperations
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages
-        + scripts + functions + users + transactions + gateway
+        + scripts + functions + users + dataLimits + transactions + gateway
 
     /// What they do, by place, apart from all else, which would be copied with it.
     static let actions = all.map(\.action)
@@ -157,6 +157,7 @@ extension CommandSpec {
 
     /// Which may make the data grow, by place.
     fileprivate static let growing = all.map { $0.flags.contains(.denyoom) }
+    fileprivate static let expanding = all.map { $0.flags.contains(.expands) }
 
     static let groups = all.map(\.group)
 
@@ -231,6 +232,9 @@ extension CommandSpec {
 extension CommandID {
     /// Whether the command may make the data grow, and is refused when there is no memory for that.
     package var makesDataGrow: Bool { CommandSpec.growing[Int(place)] }
+
+    /// Whether it may add far more than its own length: see ``KVStore/dataLimit``.
+    package var expands: Bool { CommandSpec.expanding[Int(place)] }
 }
 
 /// Where a command's keys stand among its arguments; all zero: it has none.
@@ -323,6 +327,8 @@ package struct CommandFlags: OptionSet, Sendable {
     package static let blocking = CommandFlags(rawValue: 1 << 11)
     /// A category of access control rather than a flag.
     package static let dangerous = CommandFlags(rawValue: 1 << 9)
+    /// It may add far more data than its own length. Redis has no word for it.
+    static let expands = CommandFlags(rawValue: 1 << 14)
 
     /// Flags with their names, in the order Redis lists them.
     private static let names: [(CommandFlags, StaticString)] = [

@@ -27,7 +27,8 @@ extension CommandSpec {
             return .integer(1)
         },
         .write(
-            172, "copy", -3, .denyoom, .generic, since: "6.2.0", "Copy a key", keys: .two,
+            172, "copy", -3, [.denyoom, .expands], .generic, since: "6.2.0", "Copy a key",
+            keys: .two,
             complexity: "O(1), O(N) for a string with N bytes.", from: 3,
             check: { call throws(KVError) in
                 let (source, target) = (call.next(), call.next())

@@ -60,7 +60,7 @@ extension CommandSpec {
         search(227, "georadius", -6, "3.2.0", .radius),
         search(228, "georadiusbymember", -5, "3.2.0", .radiusByMember),
         .longWrite(
-            229, "geosearchstore", -8, .denyoom, .sortedSet, since: "6.2.0",
+            229, "geosearchstore", -8, [.denyoom, .expands], .sortedSet, since: "6.2.0",
             "Store the members of a sorted set that are in an area", keys: .two, complexity: cost,
             from: 5,
             check: { call throws(KVError) in

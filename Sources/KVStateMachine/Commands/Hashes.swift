@@ -62,7 +62,7 @@ extension CommandSpec {
             check: afterField { call throws(KVError) in _ = try call.integer() }
         ) { store, call throws(KVError) in try store.incrementField(&call) },
         .write(
-            51, "hincrbyfloat", 4, [.denyoom, .fast], .hash, since: "2.6.0",
+            51, "hincrbyfloat", 4, [.denyoom, .fast, .expands], .hash, since: "2.6.0",
             "Add to the decimal number stored at a field of a hash", from: 3,
             check: afterField { call throws(KVError) in _ = try call.decimal() }
         ) { store, call throws(KVError) in try store.incrementFieldByDecimal(&call) },

@@ -5,7 +5,7 @@ internal import Raft
 extension CommandSpec {
     static let hyperLogLogs: [CommandSpec] = [
         .longWrite(
-            215, "pfadd", -2, [.denyoom, .fast], .string, since: "2.8.9",
+            215, "pfadd", -2, [.denyoom, .fast, .expands], .string, since: "2.8.9",
             "Add elements to those that a key's HyperLogLog has seen",
             complexity: "O(N) where N is the number of elements.", from: 5
         ) { store, call throws(KVError) in
@@ -30,7 +30,7 @@ extension CommandSpec {
             }
         },
         .longWrite(
-            217, "pfmerge", -2, .denyoom, .string, since: "2.8.9",
+            217, "pfmerge", -2, [.denyoom, .expands], .string, since: "2.8.9",
             "Have a key's HyperLogLog know all that those of other keys have seen", keys: .together,
             complexity: "O(N) where N is the number of keys.", from: 5
         ) { _, call in

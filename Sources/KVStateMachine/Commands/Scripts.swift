@@ -68,7 +68,7 @@ extension CommandSpec {
         _ find: @escaping Find
     ) -> CommandSpec {
         .longWrite(
-            number, name, -3, mayWrite ? [.noscript, .denyoom] : .noscript, .scripting,
+            number, name, -3, mayWrite ? [.noscript, .denyoom, .expands] : .noscript, .scripting,
             since: since, summary, keys: .none, complexity: "Depends on the script.",
             from: version,
             check: { call throws(KVError) in

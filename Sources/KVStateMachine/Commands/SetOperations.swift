@@ -57,7 +57,7 @@ extension CommandSpec {
         _ operation: SetCombination.Operation
     ) -> CommandSpec {
         .longWrite(
-            number, name, -3, .denyoom, .set, since: "1.0.0", summary, keys: .together,
+            number, name, -3, [.denyoom, .expands], .set, since: "1.0.0", summary, keys: .together,
             complexity: cost, from: 3
         ) { store, call throws(KVError) in
             let target = call.next().bytes

@@ -48,7 +48,8 @@ extension CommandSpec {
         _ operation: SetCombination.Operation
     ) -> CommandSpec {
         .longWrite(
-            number, name, -4, .denyoom, .sortedSet, since: since, summary, complexity: cost,
+            number, name, -4, [.denyoom, .expands], .sortedSet, since: since, summary,
+            complexity: cost,
             from: 3,
             check: { call throws(KVError) in
                 _ = call.next()

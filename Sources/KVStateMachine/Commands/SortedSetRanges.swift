@@ -36,7 +36,7 @@ extension CommandSpec {
             130, "zremrangebylex", "2.8.9",
             "Remove members from one name to another, where scores are equal", .name),
         .longWrite(
-            131, "zrangestore", -5, .denyoom, .sortedSet, since: "6.2.0",
+            131, "zrangestore", -5, [.denyoom, .expands], .sortedSet, since: "6.2.0",
             "Store members from one place, score or name to another", keys: .two, complexity: cost,
             from: 3,
             check: { call throws(KVError) in

@@ -5,7 +5,7 @@ internal import Raft
 extension CommandSpec {
     static let sorting: [CommandSpec] = [
         .longWrite(
-            182, "sort", -2, .denyoom, .generic, since: "1.0.0",
+            182, "sort", -2, [.denyoom, .expands], .generic, since: "1.0.0",
             "Sort the elements of a list, a set or a sorted set, and get or store them",
             complexity: cost, from: 4, check: check(storing: true)
         ) { store, call throws(KVError) in

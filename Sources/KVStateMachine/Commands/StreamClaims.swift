@@ -5,7 +5,7 @@ internal import Raft
 extension CommandSpec {
     static let streamClaims: [CommandSpec] = [
         .longWrite(
-            413, "xclaim", -6, .fast, .stream, since: "5.0.0",
+            413, "xclaim", -6, [.fast, .expands], .stream, since: "5.0.0",
             "Take entries over from another consumer: key group consumer min-idle-time id … [IDLE milliseconds] [TIME milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
             complexity: "O(log(N)) for each id, where N is the number of entries.",
             from: KVStore.streamVersion,
@@ -23,7 +23,7 @@ extension CommandSpec {
             return ClaimedEntries(Claim(request, of: group.number, at: call.now), request.ids)
         },
         .longWrite(
-            414, "xautoclaim", -6, .fast, .stream, since: "6.2.0",
+            414, "xautoclaim", -6, [.fast, .expands], .stream, since: "6.2.0",
             "Take entries over that others have had for too long: key group consumer min-idle-time start [COUNT count] [JUSTID]",
             complexity: "O(log(N)) for each entry looked at, where N is their number.",
             from: KVStore.streamVersion,

@@ -24,7 +24,7 @@ extension CommandSpec {
             return found.isEmpty ? .reply(.noArray) : .streams(found)
         },
         .longWrite(
-            408, "xreadgroup", -7, [.blocking, .movablekeys], .stream, since: "5.0.0",
+            408, "xreadgroup", -7, [.blocking, .movablekeys, .expands], .stream, since: "5.0.0",
             "Be given entries that no consumer of a group had, or wait for them: GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key … id …",
             keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
             check: { call throws(KVError) in try StreamRequest(&call).answerSize }

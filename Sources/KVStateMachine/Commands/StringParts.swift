@@ -8,7 +8,7 @@ extension CommandSpec {
         getRange(160, "getrange", since: "2.4.0"),
         getRange(161, "substr", since: "1.0.0"),
         .write(
-            162, "setrange", 4, .denyoom, .string, since: "2.2.0",
+            162, "setrange", 4, [.denyoom, .expands], .string, since: "2.2.0",
             "Overwrite a part of a key's value",
             complexity: "O(N) where N is the length of what is written, or of a value that grows.",
             from: 3, check: afterKey { call throws(KVError) in _ = try call.offset() }
@@ -43,7 +43,7 @@ extension CommandSpec {
             complexity: "O(N) where N is the number of keys.", from: 3
         ) { NewValues(KeptArguments($1)) },
         .write(
-            165, "incrbyfloat", 3, [.denyoom, .fast], .string, since: "2.6.0",
+            165, "incrbyfloat", 3, [.denyoom, .fast, .expands], .string, since: "2.6.0",
             "Add to the decimal number stored at a key", from: 3,
             check: afterKey { call throws(KVError) in _ = try call.decimal() }
         ) { store, call throws(KVError) in

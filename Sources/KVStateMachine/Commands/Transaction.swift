@@ -16,6 +16,8 @@ package struct Transaction: Sendable {
     package private(set) var hasScripts = false
     /// Whether one of them may make the data grow.
     package private(set) var makesDataGrow = false
+    /// Whether one of them may add far more than its own length.
+    package private(set) var expands = false
 
     /// Creates an empty one.
     package init() {}
@@ -59,6 +61,7 @@ package struct Transaction: Sendable {
         if command.kind != .read { onlyReads = false }
         if command.isScripting { hasScripts = true }
         if command.makesDataGrow { makesDataGrow = true }
+        if command.expands { expands = true }
     }
 }
 

@@ -54,6 +54,10 @@ extension KVError {
         "REPLYGONE carried out; all answers of a transaction may have \(KVStore.maximumReplyBytes) bytes"
     )
 
+    /// There is no room for more data. It does not say "not executed": a script that ends by it may have written before.
+    package static let outOfMemory = KVError(
+        "OOM command not allowed when used memory > 'maxmemory'")
+
     /// A value has grown while the read was on its way through the log.
     package static let noRoomForAnswer = KVError(
         "BUSY the value has grown, and there is no room for it; not executed")

@@ -47,6 +47,17 @@
         return next
     }
 
+    /// What they add to ``KVStore/Statistics/datasetBytes``.
+    var datasetBytes: Int {
+        var sum = KVStore.Statistics()
+        for shard in 0..<Self.count {
+            unsafe sum.keys += base[shard].table.count
+            unsafe sum.keysWithDeadline += base[shard].deadlines.count
+            unsafe sum.payloadBytes += base[shard].payloadBytes
+        }
+        return sum.datasetBytes
+    }
+
     /// Bytes that are only there for a capture.
     /// - Parameter isRemoved: Whether nobody else needs the shards.
     func captureBytes(isRemoved: Bool) -> Int {
