@@ -160,10 +160,11 @@ extension FileSystem {
     /// Writes zeros, so that later writes change no metadata and their sync costs one flush.
     /// - Parameter isBesideLog: Whether the log is written meanwhile, and must get its turns at the disk.
     func fill(_ file: FileHandle, to size: Int, isBesideLog: Bool = false) throws(FileError) {
-        let zeros = [UInt8](repeating: 0, count: min(size, Storage.bytesPerSync))
+        // Linux caches a file in pieces as large as they were written, and each later write and sync goes through a whole one.
+        let zeros = [UInt8](repeating: 0, count: min(size, 64 << 10))
         var offset = 0
         while offset < size {
-            if isBesideLog, offset > 0 { try sync(file) }
+            if isBesideLog, offset > 0, offset % Storage.bytesPerSync == 0 { try sync(file) }
             let count = min(zeros.count, size - offset)
             try write(file, at: offset, count == zeros.count ? zeros : Array(zeros[..<count]))
             offset += count
