@@ -59,5 +59,10 @@ public final class Mailbox<Message: Sendable>: @unchecked Sendable {
     }
 
     /// How many messages wait at this moment.
-    public var count: Int { lock.withLock { messages.pointee.count } }
+    @inlinable
+    public var count: Int {
+        lock.lock()
+        defer { lock.unlock() }
+        return messages.pointee.count
+    }
 }

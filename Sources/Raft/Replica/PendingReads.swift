@@ -23,7 +23,7 @@ struct PendingReads: Sendable {
     private var nextID: UInt64
     private(set) var count = 0
     /// When the latest read was accepted that was then confirmed, and answered: the state is no older.
-    private(set) var lastFresh: MonotonicTime?
+    var lastFresh: MonotonicTime?
     /// Deadlines of callers, and whose they are among the reads that wait.
     private var deadlines = DeadlineQueue()
     private var limited: Set<UInt64> = []

@@ -20,7 +20,11 @@ extension Replica {
     ) -> ReadAdmission {
         if !holdsReads {
             switch consistency {
-            case .linearizable: break
+            case .linearizable:
+                if reads.isEmpty, isCurrentByLease(at: now) {
+                    reads.lastFresh = now.monotonic
+                    return .readable
+                }
             case .stale: return .readable
             case .recent(let age):
                 // Behind reads that wait, it would be answered from an older state than they are.
@@ -30,6 +34,13 @@ extension Replica {
         guard reads.count < options.core.waitingReads else { return .overloaded }
         reads.accept(token, consistency, at: now.monotonic, deadline: deadline)
         return .waits
+    }
+
+    /// Whether the state machine has all that a read of this moment has to see, and nobody needs to be asked.
+    private func isCurrentByLease(at now: Moment) -> Bool {
+        guard options.core.usesLeases, core.leaseEnd(at: now.monotonic) != nil else { return false }
+        let hasAllCommitted = core.hasCommittedInTerm && applied == core.commitIndex
+        return hasAllCommitted && clusterTime(at: now) <= settledTime
     }
 
     /// How long ago the state here was the newest for certain; nil if that was never asked in this life.

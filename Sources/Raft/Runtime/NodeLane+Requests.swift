@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Platform
+
 // What other threads hand in.
 extension NodeLane where Machine: ~Copyable {
     func takeInputs(at now: Moment) {
@@ -132,6 +134,15 @@ extension NodeLane where Machine: ~Copyable {
             nextReader += 1
         case .overloaded, nil: reader.failure(.overloaded)
         }
+    }
+
+    /// Takes a read in between turns, unless it would get ahead of something.
+    func readAtOnce(_ consistency: ReadConsistency, _ reader: Reader) {
+        guard !member.hasYetToServe, !member.hasActions, !keepsRequests, requests.count == 0 else {
+            return request(.read(consistency, Patience(), reader))
+        }
+        read(consistency, Patience(), reader, at: moment)
+        wake()
     }
 
     private func withdrawRead(_ call: any RevocableCall) {

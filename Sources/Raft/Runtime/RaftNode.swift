@@ -181,6 +181,18 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             .read(consistency, patience(timeout), .init(body: body, failure: failure)))
     }
 
+    /// As ``readInParts(_:timeout:body:failure:)``, only for the loop's own thread, and not from a callback of the node.
+    /// - Parameter atOnce: Whether a read that has to wait for nothing is answered before this returns.
+    package func readInParts(
+        _ consistency: ReadConsistency, atOnce: Bool,
+        body: @escaping @Sendable (borrowing Machine, ReadContext) -> Bool,
+        failure: @escaping @Sendable (ReadError) -> Void
+    ) {
+        guard atOnce else { return readInParts(consistency, body: body, failure: failure) }
+        precondition(loop.isCurrent, "a read at once on another thread than the loop's")
+        lane.readAtOnce(consistency, .init(body: body, failure: failure))
+    }
+
     /// Whether a ``DiskStateMachine`` could read all that it wanted to; only on the loop.
     ///
     /// Who is shown the machine in a callback asks this after he has looked. If it is false, the machine may have taken

@@ -21,6 +21,7 @@ extension LogJudge {
     /// A leader has a member campaign: one that has all of its log on disk.
     mutating func told(_ successor: MemberID, by leader: Int, in term: Term) {
         successorsTold += 1
+        ghosts[leader].toldSuccessorIn = term
         // It may have gone on meanwhile, in the same turn.
         guard ghosts[leader].isHandingOver else { return }
         checkMatch(ghosts[leader].memory.lastIndex, of: successor, leader: leader, in: term)

@@ -88,6 +88,8 @@ struct LogJudge {
         var lastQuestionOfEarlierLives: UInt64 = 0
         /// Whether it leads and wants another member to.
         var isHandingOver = false
+        /// The last term in which it has told another member to campaign.
+        var toldSuccessorIn: Term?
         /// Who decides, as the log in memory says.
         var electorates: [Electorate] = []
         /// Whether that has changed in its last turn.

@@ -14,6 +14,14 @@ extension World {
             let voters = leader.replica?.core.configuration
         else { return }
         let ends = leader.worldTime(end)
+        // No promise holds against a successor, however late the order reaches it.
+        if logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {
+            fail(
+                "a leader that has told a successor to campaign has no lease",
+                found: "\(leader.id) has one until \(ends.nanoseconds) ns",
+                expected: "none in term \(glance.hardState.term)")
+            return
+        }
         func keeps(_ voter: MemberID) -> Bool {
             // Who does not run promises anew when it comes back.
             guard voter != leader.id,

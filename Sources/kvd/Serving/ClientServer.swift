@@ -19,6 +19,8 @@ final class ClientServer: @unchecked Sendable {
     private let buffer: UnsafeMutableRawBufferPointer
     private var spareMemory = SpareMemory()
     private var lastTurn: UInt64 = 0
+    /// Whether reads were answered since `collect` began.
+    private var hasAnswered = false
     private var drain: Drain?
     private var writeTimes = DurationHistogram()
     private var readTimes = DurationHistogram()
@@ -206,6 +208,11 @@ final class ClientServer: @unchecked Sendable {
 
     private func collect() -> Turn {
         beginTurn()
+        // Only one round: answers may let further commands begin, and the member has to have its turn.
+        hasAnswered = false
+        if let round = gateway.takeReads() { submit(round, atOnce: true) }
+        // What a lease has answered leaves right away; but room is given out once a turn.
+        if hasAnswered, !gateway.isShortOfRoom { gateway.flush(to: sockets) }
         // Long commands have taken their time in this turn: the member has them in the next.
         submitRounds(withWrites: !gateway.hasLongWrites)
         return .idle
@@ -248,7 +255,7 @@ final class ClientServer: @unchecked Sendable {
                 gateway.finishWrites(number, results)
             }
         }
-        while let round = gateway.takeReads() { submit(round) }
+        while let round = gateway.takeReads() { submit(round, atOnce: false) }
     }
 
     private func submitRareRounds() {
@@ -309,13 +316,14 @@ final class ClientServer: @unchecked Sendable {
         Interval(nanoseconds: SystemClock.monotonicNanoseconds() - start)
     }
 
-    private func submit(_ round: ReadRound) {
+    private func submit(_ round: ReadRound, atOnce: Bool) {
         if round.asksForStatus { learnStatus() }
         let (number, count) = (round.number, round.count)
         let start = SystemClock.monotonicNanoseconds()
-        node.readInParts(round.consistency) { [self] store, context in
+        node.readInParts(round.consistency, atOnce: atOnce) { [self] store, context in
             let isDone = gateway.answerReads(number, from: store, at: context.appliedIndex)
             if isDone { readTimes.add(Self.time(since: start), count: count) }
+            hasAnswered = true
             return isDone
         } failure: { [self] error in
             gateway.failReads(number, error)

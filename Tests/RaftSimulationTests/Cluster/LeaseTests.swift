@@ -56,6 +56,17 @@ import Testing
         cluster.finish()
     }
 
+    @Test(arguments: [(-10_000, false), (-500_000, true)] as [(Int64, Bool)])
+    func `it is seen to break where clocks differ by more than is stated`(
+        drift: Int64, breaks: Bool
+    ) {
+        let cluster = Self.cluster(seed: 1)
+        cluster.inject(.driftClock(.member(cluster.requireLeader()), partsPerMillion: drift))
+        cluster.run(for: .seconds(2))
+        let broken = breaks ? "a lease rests on the promises of a majority" : nil
+        #expect(cluster.failure?.property == broken)
+    }
+
     /// A judge compares every answer with what others have committed by then.
     @Test(arguments: 1...20)
     func `nobody else leads while it lasts, whoever loses sight of the leader or is started anew`(

@@ -93,10 +93,15 @@ struct HearingReplica: ~Copyable {
     }
 
     /// The process is killed and started again.
-    mutating func restart() throws {
+    /// - Parameter state: What it finds in a snapshot that its log follows.
+    mutating func restart(restoring state: (any RestoredState)? = nil) throws {
         log.close()
-        let recovered: RecoveredLog
+        var recovered: RecoveredLog
         (log, recovered) = try Self.recover(disk)
+        if let state {
+            let snapshot = Snapshot(last: recovered.origin.last, byteCount: 100, checksum: 1)
+            recovered.state = (snapshot, state)
+        }
         replica = Self.replica(recovered, replica.options, at: now)
     }
 

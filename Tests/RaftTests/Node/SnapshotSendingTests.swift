@@ -30,6 +30,13 @@ import Testing
         }
     }
 
+    @Test func `a log grows to the state that is asked for though nobody writes`() throws {
+        var leader = try HearingReplica.started(isLeader: true)
+        let request = SnapshotRequest(term: Term(1), needed: LogIndex(5))
+        leader.replica.receive(request, from: HearingReplica.ids[1], at: leader.now)
+        #expect(leader.replica.core.log.lastIndex == LogIndex(5))
+    }
+
     @Test func `what comes behind a lost part is not taken`() {
         let last = LogEnd(term: Term(1), index: LogIndex(1))
         let snapshot = Snapshot(last: last, byteCount: 300, checksum: 1)
