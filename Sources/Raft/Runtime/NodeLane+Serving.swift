@@ -214,10 +214,10 @@ extension NodeLane where Machine: ~Copyable {
         }
         let need = member.snapshotNeed()
         if need == .nothing, !isCapturing { return false }
-        // As long as the turn has taken: a write needs several short turns, and beside long ones a state must get written too.
-        let start = SystemClock.monotonicNanoseconds()
-        let shares = Self.capturingNanoseconds
-        let end = start + min(max(start - loop.now, shares.lowerBound), shares.upperBound)
+        // A large state would never be written beside many changes if it did not take more time in the end.
+        capturingTurns = need == .begin ? 0 : capturingTurns + 1
+        let share = Self.capturingNanoseconds * (capturingTurns < 500 ? 1 : 3)
+        let end = SystemClock.monotonicNanoseconds() + share
         let part = applier.capture(need) { byteCount in
             byteCount >= Self.capturedBytes || SystemClock.monotonicNanoseconds() >= end
         }
@@ -233,7 +233,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     /// What a snapshot may add to a turn.
-    private static var capturingNanoseconds: ClosedRange<UInt64> { 500_000...3_000_000 }
+    private static var capturingNanoseconds: UInt64 { 1_000_000 }
     /// How long a part of it may be.
     private static var capturedBytes: Int { 256 << 10 }
 

@@ -63,6 +63,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var proposalTimes = ProposalTimes()
     /// Whether the state is being written into a snapshot: see ``keepsRequests``.
     var isCapturing = false
+    /// For how many turns it has been.
+    var capturingTurns = 0
     /// Whether the state machine may have something left to do that no command waits for: see ``keepsRequests``.
     var mayHaveLeftovers = true
     var pending = ProposalCallers<Machine.Output>()
