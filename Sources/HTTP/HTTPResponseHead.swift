@@ -20,11 +20,20 @@ public struct HTTPResponseHead: Sendable, Equatable {
     /// Tells a client that waits with its body to send it.
     public static let goOn = Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)
 
+    /// Fields as they travel: for those that many responses have.
+    public static func lines(_ fields: [(name: String, value: String)]) -> [UInt8] {
+        fields.reduce(into: []) { append($1.name, $1.value, to: &$0) }
+    }
+
     /// Appends the head as it travels, the empty line included.
-    public func append(to out: inout [UInt8]) {
+    /// - Parameters:
+    ///   - out: Keeps what it has.
+    ///   - lines: Fields that come first, made by ``lines(_:)``.
+    public func append(to out: inout [UInt8], beginningWith lines: [UInt8] = []) {
         out +=
             (status == .ok
             ? "HTTP/1.1 200 OK\r\n" : "HTTP/1.1 \(status.rawValue) \(status.reason)\r\n").utf8
+        out += lines
         for field in fields { Self.append(field.name, field.value, to: &out) }
         if let length { Self.append("Content-Length", String(length), to: &out) }
         if closes { Self.append("Connection", "close", to: &out) }

@@ -113,8 +113,8 @@ def body(options):
 
 def options(parser):
     parser.add_argument("--pairs", type=int, default=15, help="of SETs with and without watchers")
-    parser.add_argument("--http-pairs", type=int, default=5, help="of HTTP and Redis' protocol, for GET and for PUT")
+    parser.add_argument("--http-pairs", type=int, default=15, help="of HTTP and Redis' protocol, for GET and for PUT")
 
 
 if __name__ == "__main__":
-    run(__doc__, body, options, limit=400)
+    run(__doc__, body, options, limit=600)

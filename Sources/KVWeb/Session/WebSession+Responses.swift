@@ -79,7 +79,7 @@ extension WebSession {
         if let revision = exchange.revision {
             fields.append(("X-KV-Revision", String(revision)))
         }
-        beginResponse(.ok, "application/octet-stream", length: count, fields)
+        beginResponse(.ok, Self.valueLines, length: count, fields)
         self.exchange?.isSendingValue = exchange.head.method != .head
     }
 
@@ -123,12 +123,24 @@ extension WebSession {
         _ status: HTTPStatus, _ type: String?, length: Int?,
         _ fields: [(name: String, value: String)]
     ) {
+        beginResponse(status, type.map(Self.lines) ?? Self.commonLines, length: length, fields)
+    }
+
+    private static let commonLines = HTTPResponseHead.lines([
+        ("Cache-Control", "no-store"), ("X-Content-Type-Options", "nosniff"),
+    ])
+    private static let valueLines = lines(ofType: "application/octet-stream")
+
+    private static func lines(ofType type: String) -> [UInt8] {
+        HTTPResponseHead.lines([("Content-Type", type)]) + commonLines
+    }
+
+    private mutating func beginResponse(
+        _ status: HTTPStatus, _ lines: [UInt8], length: Int?,
+        _ fields: [(name: String, value: String)]
+    ) {
         var head = HTTPResponseHead(status, length: length)
-        head.fields.reserveCapacity(8)
-        if let type { head.fields.append(("Content-Type", type)) }
-        head.fields.append(("Cache-Control", "no-store"))
-        head.fields.append(("X-Content-Type-Options", "nosniff"))
-        head.fields += fields
+        head.fields = fields
         if let exchange {
             // The rest of a request that was refused is not waited for.
             if !exchange.isWhole, exchange.head.body != .length(0) { self.exchange?.closes = true }
@@ -141,7 +153,7 @@ extension WebSession {
         }
         head.closes = exchange?.closes ?? true
         exchange?.isAnswered = true
-        output.append { head.append(to: &$0) }
+        output.append { head.append(to: &$0, beginningWith: lines) }
     }
 
     mutating func show(_ page: WebPage) {

@@ -132,7 +132,7 @@ package struct WebSession: ~Copyable {
     /// Begins what waits, once the request before it is answered.
     package mutating func goOn(_ site: WebSite) {
         if socket != nil { return readMessages() }
-        guard !unread.isEmpty || exchange != nil else { return }
+        guard !unread.isEmpty || exchange?.isWhole == false else { return }
         var bytes: [UInt8] = []
         swap(&bytes, &unread)
         var offset = 0
