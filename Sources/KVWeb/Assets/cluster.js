@@ -7,6 +7,8 @@ const PATIENCE = 1500
 const ROUND = 500
 /** How often members are asked in the first seconds without a leader: an election is over in less than a round. */
 const HASTE = 100
+/** Commands a second from which members have better things to do. */
+const BUSY = 1000
 /** So many entries are on their way to everybody when there is something to do. */
 const UNDER_WAY = 100
 /** How often a member is asked that nobody hears of: a browser complains about each attempt. */
@@ -24,12 +26,13 @@ export class Cluster extends EventTarget {
   #ledAt = 0
 
   start() {
-    let wasSpared = false
+    let spared = 0
     const round = async () => {
       if (!this.needsPassword && (!document.hidden || !this.history.length)) {
-        // Figures are new enough once a second; that a leader is gone is to be seen sooner.
-        wasSpared = !wasSpared && await this.#leadsOn()
-        if (!wasSpared) await this.#ask()
+        // Figures are new enough once a second, of a busy cluster every other; that a leader is gone is to be seen sooner.
+        const {writes, reads} = this.history.at(-1) ?? {}
+        spared = spared < (writes + reads > BUSY ? 3 : 1) && await this.#leadsOn() ? spared + 1 : 0
+        if (!spared) await this.#ask()
       }
       if (this.leader) this.#ledAt = performance.now()
       setTimeout(round, !this.leader && performance.now() - this.#ledAt < 3000 ? HASTE : ROUND)
@@ -107,12 +110,12 @@ export class Cluster extends EventTarget {
     this.dispatchEvent(new Event('change'))
   }
 
-  /** Whether all answered the last time, and their leader still leads. */
+  /** Whether all answered the last time, and their leader still leads and hears them. */
   async #leadsOn() {
     const {leader} = this
     if (!leader || ![...this.members.values()].every(m => m.isReached)) return false
     const report = await this.#report(this.members.get(leader.id), ROUND)
-    return report?.role === 'leader' && report.term === leader.term
+    return report?.role === 'leader' && report.term === leader.term && !report.members.some(m => m.silentMs >= ROUND)
   }
 
   #isHomeKnown() { return [...this.members.values()].some(m => m.base === this.#home) }

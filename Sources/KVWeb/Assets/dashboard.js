@@ -107,9 +107,10 @@ function showMembers() {
     element.classList.toggle('trouble', member.isAway)
     const canvas = element.querySelector('canvas')
     canvas.setAttribute('aria-label', `Member ${member.id}: ${state} ${detail}`)
-    drawMember(canvas, cluster.history, member.id)
   }
 }
+
+const SERIES = {writes: m => m.writes, reads: m => m.reads, latency: m => m.slow}
 
 function showTraffic() {
   write($('beginning'), `${duration(span(cluster.history))} ago`)
@@ -120,16 +121,22 @@ function showTraffic() {
     reads: `${rate(now.reads)} a second`,
     latency: now.slow === null ? 'none just now' : time(now.slow),
   }
-  const values = {writes: m => m.writes, reads: m => m.reads, latency: m => m.slow}
   for (const element of document.querySelectorAll('[data-series]')) {
     const {series} = element.dataset
     write(element.querySelector('p span'), texts[series])
     // The scale of the picture.
-    const peak = Math.max(...cluster.history.map(values[series]))
+    const peak = Math.max(...cluster.history.map(SERIES[series]))
     write(element.querySelector('p small'), peak ? `peak ${(series === 'latency' ? time : rate)(peak)}` : '')
     const canvas = element.querySelector('canvas')
     canvas.setAttribute('aria-label', `${element.querySelector('h2').textContent}: ${texts[series]}`)
-    drawSeries(canvas, cluster.history, values[series])
+  }
+}
+
+/** After all texts: a picture asks for its size, which has the page laid out anew if any has changed. */
+function draw() {
+  for (const {id} of cluster.members.values()) drawMember($(`member-${id}`).querySelector('canvas'), cluster.history, id)
+  for (const element of document.querySelectorAll('[data-series]')) {
+    drawSeries(element.querySelector('canvas'), cluster.history, SERIES[element.dataset.series])
   }
 }
 
@@ -148,6 +155,7 @@ function show() {
   showMembers()
   showTraffic()
   members.show()
+  draw()
 }
 
 $('sign-in').addEventListener('submit', async event => {

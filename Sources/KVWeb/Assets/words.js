@@ -2,7 +2,9 @@
 
 // Figures and members as people say them.
 
-export const number = value => Math.round(value).toLocaleString('en')
+const format = new Intl.NumberFormat('en')
+
+export const number = value => format.format(Math.round(value))
 
 export const rate = value => value > 0 && value < 10 ? value.toFixed(1) : number(value)
 
