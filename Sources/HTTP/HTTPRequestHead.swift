@@ -52,7 +52,10 @@ public struct HTTPRequestHead: Sendable, Equatable {
 
     /// The value of a header field, whose name is given in small letters; nil if it is not there.
     public subscript(name: StaticString) -> ArraySlice<UInt8>? {
-        fields.first { Self.matches(bytes[$0.name], name) }.map { bytes[$0.value] }
+        for field in fields where field.name.count == name.utf8CodeUnitCount {
+            if Self.matches(bytes[field.name], name) { return bytes[field.value] }
+        }
+        return nil
     }
 
     /// Whether text is a word that is given in small letters, in any case.

@@ -42,11 +42,12 @@ extension HTTPRequestParser {
             (line.lowerBound..<first).allSatisfy({ ASCII.isTokenCharacter(bytes[$0]) })
         else { throw .malformedRequestLine }
         let version = text(bytes, last + 1..<line.upperBound)
-        guard version.hasPrefix("HTTP/"), version.utf8.count == 8 else {
-            throw .malformedRequestLine
+        guard version == "HTTP/1.1" || version == "HTTP/1.0" else {
+            let isVersion = version.hasPrefix("HTTP/") && version.utf8.count == 8
+            throw isVersion ? .unknownVersion : .malformedRequestLine
         }
-        guard version == "HTTP/1.1" || version == "HTTP/1.0" else { throw .unknownVersion }
-        guard let method = HTTPMethod(rawValue: text(bytes, line.lowerBound..<first)) else {
+        let name = text(bytes, line.lowerBound..<first)
+        guard let method = name == "GET" ? .get : HTTPMethod(rawValue: name) else {
             throw .unknownMethod
         }
         let target = first + 1..<last

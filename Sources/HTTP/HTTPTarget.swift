@@ -22,6 +22,7 @@ public struct HTTPTarget: Sendable, Equatable {
 
     /// The parameters of the query in their order, decoded; nil if one of them can't be.
     public var parameters: [(name: String, value: [UInt8])]? {
+        if query.isEmpty { return [] }
         var parameters: [(name: String, value: [UInt8])] = []
         for part in query.split(separator: UInt8(ascii: "&")) {
             let equals = part.firstIndex(of: UInt8(ascii: "=")) ?? part.endIndex
@@ -35,6 +36,9 @@ public struct HTTPTarget: Sendable, Equatable {
 
     /// - Parameter plusIsSpace: As forms have it, in queries.
     private static func decode(_ text: ArraySlice<UInt8>, plusIsSpace: Bool) -> [UInt8]? {
+        guard text.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
+            return Array(text)
+        }
         var decoded: [UInt8] = []
         decoded.reserveCapacity(text.count)
         var rest = text

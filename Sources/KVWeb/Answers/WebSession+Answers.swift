@@ -6,7 +6,7 @@ internal import Raft
 extension WebSession {
     /// Answers what ``takeQuestion()`` asked for.
     package mutating func answer(_ report: MemberReport) {
-        guard let exchange, !exchange.isAnswered, case .question(let question) = exchange.route
+        guard let exchange, !progress.isAnswered, case .question(let question) = exchange.route
         else { return }
         switch question {
         case .cluster: respond(.ok, "application/json", report.cluster.text + "\n")

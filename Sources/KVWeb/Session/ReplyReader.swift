@@ -53,19 +53,28 @@ struct ReplyReader {
 
     /// What the line says that has come to its end.
     private mutating func part(_ line: UnsafeRawBufferPointer) -> Part {
-        let text = unsafe String(
-            decoding: UnsafeRawBufferPointer(rebasing: line.dropFirst().dropLast(2)), as: UTF8.self)
+        let rest = unsafe UnsafeRawBufferPointer(rebasing: line.dropFirst().dropLast(2))
         switch unsafe line.first {
-        case UInt8(ascii: "-"): return .error(text)
-        case UInt8(ascii: ":"): return .integer(Int64(text) ?? 0)
+        case UInt8(ascii: "-"): return unsafe .error(String(decoding: rest, as: UTF8.self))
+        case UInt8(ascii: ":"): return unsafe .integer(Self.number(rest))
         case UInt8(ascii: "$"):
-            guard let count = Int(text), count >= 0 else { return .null }
+            let count = unsafe Int(Self.number(rest))
+            guard count >= 0 else { return .null }
             left = count + Self.lineBreakBytes
             return .value(count)
         case UInt8(ascii: "*"):
-            let count = Int(text) ?? 0
+            let count = unsafe Int(Self.number(rest))
             return count < 0 ? .null : .list(count)
-        default: return .status(text)
+        default: return unsafe .status(String(decoding: rest, as: UTF8.self))
         }
+    }
+
+    /// The gateway has written it: nothing can be wrong with it.
+    private static func number(_ text: UnsafeRawBufferPointer) -> Int64 {
+        let isNegative = unsafe text.first == UInt8(ascii: "-")
+        let size = unsafe text.dropFirst(isNegative ? 1 : 0).reduce(Int64(0)) {
+            10 &* $0 &+ Int64($1 & 0xf)
+        }
+        return isNegative ? 0 &- size : size
     }
 }

@@ -2,31 +2,16 @@
 
 internal import HTTP
 
-/// A request and what has become of it so far. A class: it is large, and looked at for every part of a reply.
+/// A request and what was gathered for it so far. A class, as it is large.
 final class WebExchange {
     let head: HTTPRequestHead
     /// What is asked for; nil if that can't be told or is refused.
     var route: WebRoute?
 
-    /// The replies that the gateway owes, the next first.
-    var awaited: [Awaited] = []
-    /// Whether all of the request has come.
-    var isWhole = false
-    /// Whether the response has begun.
-    var isAnswered = false
-    /// Whether the value that the gateway sends is the response's body.
-    var isSendingValue = false
-    /// Whether the connection ends with it.
-    var closes: Bool
-
     /// What comes behind the value in the command that sets it.
     var tail: [UInt8] = []
     /// A value whose length was not said, as far as it has come.
     var collected: [UInt8] = []
-    /// In how many milliseconds the key expires.
-    var lifetime: Int64?
-    /// Which revision it has.
-    var revision: Int64?
 
     /// The keys that were found so far.
     var listing = KeyListing()
@@ -68,15 +53,34 @@ final class WebExchange {
     /// The longest value whose length is not said before: as much as may be held for any connection.
     static let maximumCollectedBytes = 64 << 10
 
-    init(_ head: HTTPRequestHead) {
-        self.head = head
-        closes = !head.keepsAlive
-        awaited.reserveCapacity(4)
-    }
+    init(_ head: HTTPRequestHead) { self.head = head }
 
     /// Whether its body is sent to the gateway as it comes.
     var isStreamed: Bool {
-        if case .write = route, case .length = head.body { return !isAnswered }
+        if case .write = route, case .length = head.body { return true }
         return false
+    }
+}
+
+extension WebExchange {
+    /// How far it has come. Apart from the rest, as every part of a reply looks at it.
+    struct Progress {
+        /// The replies that the gateway owes, the next first.
+        var awaited: [Awaited] = []
+        /// Whether all of the request has come.
+        var isWhole = false
+        /// Whether the response has begun.
+        var isAnswered = false
+        /// Whether the value that the gateway sends is the response's body.
+        var isSendingValue = false
+        /// Whether the connection ends with it.
+        var closes = false
+        /// In how many milliseconds the key expires.
+        var lifetime: Int64?
+        /// Which revision it has.
+        var revision: Int64?
+
+        /// That between two requests: nothing is owed.
+        static var over: Progress { Progress(isWhole: true, isAnswered: true) }
     }
 }

@@ -10,17 +10,17 @@ extension WebSession {
         guard !isClosing else { return }
         switch part {
         case .error(let text):
-            exchange?.awaited.removeFirst()
+            progress.awaited.removeFirst()
             if socket != nil { return endSocket(.goingAway) }
             // Who may not ask at all has been told so.
-            if exchange?.isAnswered ?? false { return concludeExchange() }
+            if progress.isAnswered { return concludeExchange() }
             fail(WebError(reply: text))
         case .status:
             if case .events(_, let handshake?) = exchange?.route {
                 beginResponse(.switchingProtocols, nil, length: nil, handshake.fields)
                 socket = WebSocketParser(maximumMessageBytes: Self.maximumMessageBytes)
             } else {
-                exchange?.closes = true
+                progress.closes = true
                 beginResponse(.ok, "text/event-stream", length: nil, [])
             }
         case .integer, .null, .list, .value, .bytes, .valueEnd:

@@ -8,6 +8,8 @@ extension WebSession {
     /// A request begins.
     mutating func begin(_ head: HTTPRequestHead, _ site: WebSite) {
         exchange = WebExchange(head)
+        progress = WebExchange.Progress(closes: !head.keepsAlive)
+        progress.awaited.reserveCapacity(4)
         if let refusal = site.refusal(of: head, knownHost: knownHost) {
             // Whoever it is, it is told nothing more.
             return fail(refusal, closes: true)
@@ -31,7 +33,7 @@ extension WebSession {
             ask(head)
             // Before all of the store is written to the disk for him.
             RequestWriter.append(["KV.SNAPSHOT", "READ"], to: &commands)
-            exchange?.awaited.append(.right)
+            progress.awaited.append(.right)
         case .question: ask(head)
         case .read(let key, let isStale):
             ask(head, isStale: isStale)
@@ -46,7 +48,7 @@ extension WebSession {
         case .events(let words, _):
             ask(head)
             RequestWriter.append(words, to: &commands)
-            exchange?.awaited.append(.events)
+            progress.awaited.append(.events)
         case .write(let change): write(change, head)
         case .delete(let change):
             ask(head)
@@ -54,7 +56,7 @@ extension WebSession {
         case .change(let words):
             ask(head)
             RequestWriter.append(words, to: &commands)
-            exchange?.awaited.append(.outcome)
+            progress.awaited.append(.outcome)
         }
         if head.expectsContinue, head.body != .length(0), !isClosing {
             output.append { $0 += HTTPResponseHead.goOn }
@@ -68,7 +70,7 @@ extension WebSession {
         if credentials != self.credentials {
             // First of all: a wrong password leaves a connection what it was.
             RequestWriter.append(["RESET"], to: &commands)
-            exchange?.awaited.append(.permit)
+            progress.awaited.append(.permit)
             if let credentials {
                 gate([Array("AUTH".utf8), credentials.user, credentials.password], .signIn)
             }
@@ -78,13 +80,13 @@ extension WebSession {
         // A read is refused by its own commands as soon, and is linearizable unless something else was said.
         if case .read = exchange?.route, !hasReadStale { return }
         RequestWriter.append([isStale ? "READONLY" : "READWRITE"], to: &commands)
-        exchange?.awaited.append(.permit)
+        progress.awaited.append(.permit)
     }
 
     /// Adds a command without whose success nothing that follows may be carried out.
     private mutating func gate(_ words: [[UInt8]], _ awaited: WebExchange.Awaited) {
         RequestWriter.append(words, to: &commands)
-        exchange?.awaited.append(awaited)
+        progress.awaited.append(awaited)
         gates.append(commands)
         commands = []
     }
@@ -95,10 +97,10 @@ extension WebSession {
     ) {
         if change.revision != nil {
             gate([Array("MULTI".utf8)], .transaction)
-            exchange?.awaited += [.permit, .permit, .condition]
+            progress.awaited += [.permit, .permit, .condition]
         }
         commands += bytes
-        exchange?.awaited.append(last)
+        progress.awaited.append(last)
     }
 
     /// All of a command but its last argument.
@@ -118,7 +120,7 @@ extension WebSession {
     ) {
         commands += opening
         ReplyWriter().bulk(last, to: &commands)
-        exchange?.awaited.append(awaited)
+        progress.awaited.append(awaited)
     }
 
     /// What fits all keys with a prefix.
@@ -137,7 +139,7 @@ extension WebSession {
 
     /// A part of the body has come.
     mutating func takeBody(_ bytes: ArraySlice<UInt8>) {
-        guard let exchange, !exchange.isAnswered, case .write = exchange.route else { return }
+        guard let exchange, !progress.isAnswered, case .write = exchange.route else { return }
         if exchange.isStreamed {
             commands += bytes
         } else if exchange.collected.count + bytes.count > WebExchange.maximumCollectedBytes {
@@ -154,7 +156,7 @@ extension WebSession {
 
     /// All of the request has come.
     mutating func endRequest() {
-        guard let exchange, !exchange.isAnswered else { return concludeExchange() }
+        guard let exchange, !progress.isAnswered else { return concludeExchange() }
         switch exchange.route {
         case .page(let page): show(page)
         case .liveness: respond(.ok, "text/plain; charset=utf-8", "ok\n")

@@ -6,44 +6,44 @@ internal import HTTP
 extension WebSession {
     /// Takes a reply, or the beginning or the end of a value.
     mutating func take(_ part: ReplyReader.Part) {
-        guard let awaited = exchange?.awaited.first else { return }
+        guard let awaited = progress.awaited.first else { return }
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }
         switch (part, awaited) {
         case (.error, .signIn), (.error, .transaction):
             (gates, commands) = ([], [])
             if awaited == .signIn { credentials = nil }
-            self.exchange?.awaited = [awaited]
+            progress.awaited = [awaited]
         case (_, .signIn), (_, .transaction): gates.removeFirst()
-        case (.error, _): if awaited == .condition { self.exchange?.awaited.removeLast() }
+        case (.error, _): if awaited == .condition { progress.awaited.removeLast() }
         case (_, .keys):
             guard self.exchange?.listing.take(part) ?? false else { return }
         case (_, .outcome):
             guard self.exchange?.outcome.take(part) ?? false else { return }
         case (.list, .condition):
-            self.exchange?.awaited[0] = .permit
+            progress.awaited[0] = .permit
             return
         // Then nothing is said of the change.
-        case (.null, .condition): self.exchange?.awaited.removeLast()
+        case (.null, .condition): progress.awaited.removeLast()
         // Its end is still to come.
         case (.value, _): return beginValue(part)
         case (_, _): break
         }
-        self.exchange?.awaited.removeFirst()
-        guard exchange?.isAnswered == false else { return concludeExchange() }
+        progress.awaited.removeFirst()
+        guard !progress.isAnswered else { return concludeExchange() }
         switch (part, awaited) {
         case (.error(let text), _) where awaited != .right || !text.hasPrefix("ERR"):
             fail(WebError(reply: text))
         case (_, .signIn), (_, .transaction): break
         case (_, .permit), (_, .right):
-            if self.exchange?.awaited.isEmpty ?? false,
+            if progress.awaited.isEmpty,
                 case .question(let question) = exchange?.route
             {
                 self.question = question
             }
         case (.integer(let milliseconds), .lifetime):
-            if milliseconds >= 0 { self.exchange?.lifetime = milliseconds }
-        case (.integer(let revision), .revision): self.exchange?.revision = revision
+            if milliseconds >= 0 { progress.lifetime = milliseconds }
+        case (.integer(let revision), .revision): progress.revision = revision
         case (_, .keys):
             respond(.ok, "application/json", (self.exchange?.listing.json.text ?? "") + "\n")
         case (_, .outcome):
@@ -70,17 +70,17 @@ extension WebSession {
     private static let absent = WebError(.notFound, "NOTFOUND", "there is no such key")
 
     private mutating func beginValue(_ part: ReplyReader.Part) {
-        guard case .value(let count) = part, let exchange, !exchange.isAnswered else { return }
+        guard case .value(let count) = part, let exchange, !progress.isAnswered else { return }
         var fields: [(name: String, value: String)] = []
-        if let lifetime = exchange.lifetime {
+        if let lifetime = progress.lifetime {
             let fraction = String(lifetime % 1000 + 1000).dropFirst()
             fields.append(("X-KV-TTL", "\(lifetime / 1000).\(fraction)"))
         }
-        if let revision = exchange.revision {
+        if let revision = progress.revision {
             fields.append(("X-KV-Revision", String(revision)))
         }
         beginResponse(.ok, Self.valueLines, length: count, fields)
-        self.exchange?.isSendingValue = exchange.head.method != .head
+        progress.isSendingValue = exchange.head.method != .head
     }
 
     /// Sends a response without a body.
@@ -108,7 +108,7 @@ extension WebSession {
     /// Tells the client why its request is not fulfilled.
     /// - Parameter closes: Whether the connection can't go on.
     mutating func fail(_ error: WebError, closes: Bool = false) {
-        if closes { exchange?.closes = true }
+        if closes { progress.closes = true }
         var fields: [(name: String, value: String)] = []
         if error.status == .unauthorized {
             fields.append(("WWW-Authenticate", "Basic realm=\"kvd\", charset=\"UTF-8\""))
@@ -143,7 +143,7 @@ extension WebSession {
         head.fields = fields
         if let exchange {
             // The rest of a request that was refused is not waited for.
-            if !exchange.isWhole, exchange.head.body != .length(0) { self.exchange?.closes = true }
+            if !progress.isWhole, exchange.head.body != .length(0) { progress.closes = true }
             if exchange.route != nil, let origin = WebSite.origin(of: exchange.head) {
                 head.fields += [
                     ("Access-Control-Allow-Origin", origin), ("Vary", "Origin"),
@@ -151,8 +151,8 @@ extension WebSession {
                 ]
             }
         }
-        head.closes = exchange?.closes ?? true
-        exchange?.isAnswered = true
+        head.closes = exchange == nil || progress.closes
+        progress.isAnswered = true
         output.append { head.append(to: &$0, beginningWith: lines) }
     }
 

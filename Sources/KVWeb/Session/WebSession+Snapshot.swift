@@ -31,7 +31,7 @@ extension WebSession {
                 "KV.SNAPSHOT", "READ", "\(backup.index)", "\(backup.offset)",
                 "\(BackupProgress.maximumPartBytes)",
             ], to: &commands)
-        exchange?.awaited = [.snapshotPart]
+        progress.awaited = [.snapshotPart]
     }
 
     /// Takes a reply to that, but for the bytes.
@@ -39,7 +39,7 @@ extension WebSession {
         guard let exchange, let backup = exchange.backup else { return }
         switch part {
         case .value(let count):
-            if !exchange.isAnswered {
+            if !progress.isAnswered {
                 beginResponse(
                     .ok, "application/octet-stream", length: nil,
                     [
@@ -48,7 +48,7 @@ extension WebSession {
                     ])
             }
             self.exchange?.backup?.partBytes = count
-            self.exchange?.isSendingValue = true
+            progress.isSendingValue = true
             if count > 0 { output.append { $0 += "\(String(count, radix: 16))\r\n".utf8 } }
         case .valueEnd:
             let count = backup.partBytes
@@ -56,12 +56,12 @@ extension WebSession {
             self.exchange?.backup?.offset += count
             guard count < BackupProgress.maximumPartBytes else { return askForSnapshotPart() }
             output.append { $0 += "0\r\n\r\n".utf8 }
-            self.exchange?.awaited = []
+            progress.awaited = []
             concludeExchange()
         case .error(let text):
-            self.exchange?.awaited = []
+            progress.awaited = []
             // What was sent must not be taken for all.
-            if exchange.isAnswered { breakOff() } else { fail(WebError(reply: text)) }
+            if progress.isAnswered { breakOff() } else { fail(WebError(reply: text)) }
         case .status, .integer, .null, .list, .bytes: break
         }
     }

@@ -20,6 +20,7 @@ package struct WebSession: ~Copyable {
     private var parser: HTTPRequestParser
     var unread: [UInt8] = []
     var exchange: WebExchange?
+    var progress = WebExchange.Progress.over
     private var replies = ReplyReader()
     /// Understands the client once it speaks WebSocket.
     var socket: WebSocketParser?
@@ -62,10 +63,10 @@ package struct WebSession: ~Copyable {
         return !hasInputEnded && gates.isEmpty && (goesOnReading || unread.isEmpty)
     }
     /// Whether a request is under way, or the next may begin: not while the client leaves responses lying.
-    private var goesOnReading: Bool { exchange.map { !$0.isWhole } ?? takesReplies }
+    private var goesOnReading: Bool { exchange == nil ? takesReplies : !progress.isWhole }
     /// Whether the client gets events.
     package var isWatching: Bool {
-        exchange.map { $0.isAnswered && $0.awaited.first == .events } ?? false
+        progress.isAnswered && progress.awaited.first == .events
     }
     /// Whether the gateway's replies can be taken.
     package var takesReplies: Bool { output.count < WebOutput.limit }
@@ -75,13 +76,15 @@ package struct WebSession: ~Copyable {
     /// closed, or the response may be lost.
     package var hasRefusedInput: Bool {
         guard isClosing, !hasInputEnded else { return false }
-        return socket != nil || exchange.map { !$0.isWhole } ?? parser.isInside
+        return socket != nil || isReceiving
     }
 
     /// Whether the client neither sends nor awaits anything.
     package var isIdle: Bool { exchange == nil && !parser.isInside && !hasOutput }
     /// Whether the client is in the middle of a request.
-    package var isReceiving: Bool { exchange.map { !$0.isWhole } ?? parser.isInside }
+    package var isReceiving: Bool { exchange == nil ? parser.isInside : !progress.isWhole }
+    /// Whether ``goOn(_:)`` may find something to do.
+    package var hasUnread: Bool { !unread.isEmpty || !progress.isWhole }
     /// Whether there is something to hand over.
     package var hasCommands: Bool { !(gates.first ?? commands).isEmpty || question != nil }
 
@@ -90,11 +93,11 @@ package struct WebSession: ~Copyable {
     package mutating func inputEnded() -> Bool {
         hasInputEnded = true
         if socket != nil { return !isClosing || !hasOutput }
-        guard let exchange, exchange.isWhole, !isWatching else {
+        guard exchange != nil, progress.isWhole, !isWatching else {
             isClosing = true
             return !hasOutput
         }
-        self.exchange?.closes = true
+        progress.closes = true
         return false
     }
 
@@ -132,7 +135,7 @@ package struct WebSession: ~Copyable {
     /// Begins what waits, once the request before it is answered.
     package mutating func goOn(_ site: WebSite) {
         if socket != nil { return readMessages() }
-        guard !unread.isEmpty || exchange?.isWhole == false else { return }
+        guard hasUnread else { return }
         var bytes: [UInt8] = []
         swap(&bytes, &unread)
         var offset = 0
@@ -149,13 +152,13 @@ package struct WebSession: ~Copyable {
                 offset += consumed
             case .end(let consumed):
                 offset += consumed
-                exchange?.isWhole = true
+                progress.isWhole = true
                 endRequest()
             case .incomplete: isIncomplete = true
             case .failure(let error): fail(WebError(error), closes: true)
             }
         }
-        bytes.removeFirst(offset)
+        bytes.removeSubrange(..<offset)
         unread = bytes
     }
 
@@ -185,13 +188,13 @@ package struct WebSession: ~Copyable {
             taken += next.taken
             switch next.part {
             case .bytes(let range):
-                if exchange?.awaited.first == .keys {
+                if progress.awaited.first == .keys {
                     unsafe exchange?.listing.take(UnsafeRawBufferPointer(rebasing: rest[range]))
                 }
-                if exchange?.awaited.first == .events {
+                if progress.awaited.first == .events {
                     unsafe exchange?.events.take(UnsafeRawBufferPointer(rebasing: rest[range]))
                 }
-                guard exchange?.isSendingValue ?? false else { break }
+                guard progress.isSendingValue else { break }
                 output.append {
                     unsafe $0.append(contentsOf: UnsafeRawBufferPointer(rebasing: rest[range]))
                 }
@@ -214,10 +217,10 @@ package struct WebSession: ~Copyable {
         guard let exchange, !isClosing else { return isClosing = true }
         if socket != nil {
             endSocket(.goingAway)
-        } else if exchange.isAnswered {
+        } else if progress.isAnswered {
             breakOff()
         } else {
-            let isWrite = exchange.isWhole && exchange.route?.isWrite ?? false
+            let isWrite = progress.isWhole && exchange.route?.isWrite ?? false
             fail(.lost(isWrite: isWrite), closes: true)
         }
     }
@@ -230,11 +233,11 @@ package struct WebSession: ~Copyable {
 
     /// Ends the exchange, if the request has come and the response is complete.
     mutating func concludeExchange() {
-        guard let exchange, exchange.isAnswered, exchange.awaited.first != .events,
-            !exchange.isSendingValue || exchange.awaited.isEmpty
+        guard exchange != nil, progress.isAnswered, progress.awaited.first != .events,
+            !progress.isSendingValue || progress.awaited.isEmpty
         else { return }
-        if exchange.closes { return isClosing = true }
-        if exchange.isWhole, exchange.awaited.isEmpty { self.exchange = nil }
+        if progress.closes { return isClosing = true }
+        if progress.isWhole, progress.awaited.isEmpty { (exchange, progress) = (nil, .over) }
     }
 }
 
@@ -270,7 +273,7 @@ extension WebSession {
 
     private var stage: Stage {
         if hasOutput || isClosing { return .client }
-        if let exchange { return exchange.isWhole ? .member : .client }
+        if exchange != nil { return progress.isWhole ? .member : .client }
         return parser.isInside ? .head(requestCount) : .idle
     }
 

@@ -94,7 +94,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
             server.clients.writable(id)
             hasWork = true
         }
-        session.goOn(server.site)
+        if session.hasUnread { session.goOn(server.site) }
         if session.hasCommands {
             pass()
             hasWork = true
