@@ -69,6 +69,11 @@ def check_slow(member):
         for _ in range(CROWD):
             last = stack.enter_context(send(member, b"PUT /v1/kv/a HTTP/1.1\r\nX: " + b"a" * 7000))
         expect_statuses(member, b"")
+        # Those who come together do not push each other out.
+        member.pause()
+        together = [stack.enter_context(send(member, request("GET /livez"))) for _ in range(5)]
+        member.resume()
+        expect(all(b" 200 " in one.recv(100) for one in together), "a newcomer had to go for the next")
         poll = select.poll()
         poll.register(last, select.POLLIN)
         wait_until("an end to a head that comes drop by drop", lambda: last.send(b"a") and poll.poll(700), 30, 0)

@@ -54,7 +54,9 @@ final class HTTPServer: @unchecked Sendable {
         learnPages()
         if connections.count >= Self.maximumConnections {
             // Rather somebody who has long been about to ask than whoever comes now, perhaps to see whether all is well.
-            let waiting = connections.first { $0.isIdle } ?? connections.first { $0.isReceiving }
+            // The newest may look idle only because they were not read yet.
+            let idle = connections.dropLast(Self.maximumConnections / 4).first { $0.isIdle }
+            let waiting = idle ?? connections.first { $0.isReceiving || $0.isIdle }
             (waiting ?? connections.last { $0.isLasting })?.close()
         }
         let isTaken =
