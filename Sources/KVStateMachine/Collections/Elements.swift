@@ -67,13 +67,10 @@ extension Elements {
         }
         var (node, place, bytes) = (root, place, 0)
         while !node.isPage {
-            var index = 0
-            while place >= node.branches[index].extent.count {
-                place -= node.branches[index].extent.count
-                bytes += node.branches[index].extent.bytes
-                index += 1
-            }
-            node = node.branches[index].node
+            let branch = node.branch(holding: place)
+            place -= branch.start
+            bytes += branch.bytes
+            node = node.branches[branch.index].node
         }
         return bytes + node.page.offset(ofElement: place, type)
     }
@@ -82,12 +79,9 @@ extension Elements {
         guard var node = root else { return (page, place) }
         var place = place
         while !node.isPage {
-            var index = 0
-            while place >= node.branches[index].extent.count {
-                place -= node.branches[index].extent.count
-                index += 1
-            }
-            node = node.branches[index].node
+            let branch = node.branch(holding: place)
+            place -= branch.start
+            node = node.branches[branch.index].node
         }
         return (node.page, place)
     }
@@ -100,9 +94,9 @@ extension Elements {
         var page = page
         if var node = root {
             while !node.isPage {
-                let index = node.lastBranch(before: key)
-                for before in 0..<index { start += node.branches[before].extent.count }
-                node = node.branches[index].node
+                let branch = node.branch(before: key)
+                start += branch.start
+                node = node.branches[branch.index].node
             }
             page = node.page
         }
@@ -143,28 +137,6 @@ extension Elements {
     }
 }
 
-extension TreeNode {
-    /// The last node below whose first element comes before a key; the first if none does.
-    fileprivate func lastBranch(before key: ElementKey) -> Int {
-        var (lower, upper) = (0, branches.count)
-        while lower < upper {
-            let middle = (lower + upper) / 2
-            let word = branches[middle].word
-            let isBefore =
-                word == key.word
-                ? branches[middle].node.isFirst(before: key) : word < key.word
-            if isBefore { lower = middle + 1 } else { upper = middle }
-        }
-        return max(0, lower - 1)
-    }
-
-    private func isFirst(before key: ElementKey) -> Bool {
-        var node = self
-        while let first = node.branches.first { node = first.node }
-        return node.page.hasElement(at: 0, type, before: key)
-    }
-}
-
 // MARK: - Visiting
 
 extension Elements {
@@ -187,14 +159,16 @@ extension Elements {
     ) -> Bool {
         if node.isPage { return visit(places, of: node.page, node.type, isReversed, body) }
         var edge = isReversed ? node.extent.count : 0
-        for step in 0..<node.branches.count {
-            let branch = node.branches[isReversed ? node.branches.count - 1 - step : step]
-            let start = isReversed ? edge - branch.extent.count : edge
-            let end = start + branch.extent.count
+        let branches = node.branches
+        for step in branches.indices {
+            if isReversed ? edge <= places.lowerBound : edge >= places.upperBound { break }
+            let index = isReversed ? branches.count - 1 - step : step
+            let start = isReversed ? edge - branches[index].extent.count : edge
+            let end = start + branches[index].extent.count
             edge = isReversed ? start : end
             guard places.lowerBound < end, places.upperBound > start else { continue }
             let its = max(places.lowerBound, start) - start..<min(places.upperBound, end) - start
-            guard visit(its, of: branch.node, isReversed, body) else { return false }
+            guard visit(its, of: branches[index].node, isReversed, body) else { return false }
         }
         return true
     }

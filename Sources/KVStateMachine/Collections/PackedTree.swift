@@ -10,7 +10,7 @@ final class PackedTree {
     /// The scores of a large sorted set's members, by name: a hash of its own.
     @safe @exclusivity(unchecked) private(set) var scores: PackedTree?
     /// Whether there is something else in it than when this was last made false.
-    var isChanged = false
+    @safe @exclusivity(unchecked) var isChanged = false
     /// Bytes of nodes that had to be copied because somebody else has them, since they were last taken.
     @safe @exclusivity(unchecked) private var copiedBytes = 0
     /// Nodes that went with all that is below them, and are too much to be freed at once.
@@ -72,13 +72,18 @@ extension PackedTree {
 
     private func insert(_ element: ByteView, at place: Int, in node: TreeNode) -> [TreeNode] {
         if node.isPage { return node.insert(element, at: place) }
-        var (index, start) = (0, 0)
-        while place > start + node.branches[index].extent.count {
-            start += node.branches[index].extent.count
-            index += 1
-        }
+        // Between two nodes it goes to the end of the first.
+        let (index, start, _) = node.branch(holding: place - 1)
         let below = node.changeable(index, &copiedBytes)
         return node.update(index, followedBy: insert(element, at: place - start, in: below))
+    }
+
+    private func overwrite(_ element: ByteView, at place: Int, in node: TreeNode) {
+        if node.isPage { return node.overwrite(element, at: place) }
+        let (index, start, _) = node.branch(holding: place)
+        overwrite(element, at: place - start, in: node.changeable(index, &copiedBytes))
+        node.update(index)
+        node.sumUp()
     }
 
     /// Takes elements out.
@@ -101,12 +106,9 @@ extension PackedTree {
     /// - Parameter places: Some of the node's elements, not all.
     private func remove(_ places: Range<Int>, from node: TreeNode) {
         if node.isPage { return node.remove(places) }
-        var (index, start) = (0, 0)
-        while places.lowerBound >= start + node.branches[index].extent.count {
-            start += node.branches[index].extent.count
-            index += 1
-        }
-        var first = places.lowerBound - start
+        let branch = node.branch(holding: places.lowerBound)
+        var index = branch.index
+        var first = places.lowerBound - branch.start
         var left = places.count
         while left > 0 {
             let count = node.branches[index].extent.count
@@ -166,6 +168,7 @@ extension PackedTree {
 
     /// Gives the nodes that were removed since the last call.
     func takeRemoved() -> [TreeNode] {
+        guard !removed.isEmpty else { return scores?.takeRemoved() ?? [] }
         defer { removed = [] }
         return removed + (scores?.takeRemoved() ?? [])
     }
@@ -186,6 +189,10 @@ extension PackedTree {
         let (place, old) = elements.search(key)
         if old != nil, type == .set { return false }
         key.withElement(type, value) { element in
+            if old?.bytes.count == element.count {
+                isChanged = true
+                return overwrite(element, at: place, in: changeableRoot())
+            }
             if old != nil { remove(place..<place + 1) }
             insert(element, at: place)
         }

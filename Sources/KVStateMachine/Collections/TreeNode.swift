@@ -88,12 +88,58 @@
     var memoryBytes: Int { capacity + branches.count * MemoryLayout<Branch>.stride + 128 }
 
     /// Adds up what is below.
-    func sumUp() { extent = branches.reduce(Extent()) { $0 + $1.extent } }
+    func sumUp() {
+        // Here and below by index, in a local array: anything else counts a reference for each branch.
+        let branches = branches
+        var sum = Extent()
+        for index in branches.indices { sum = sum + branches[index].extent }
+        extent = sum
+    }
 }
 
 // MARK: - Nodes with nodes below
 
 extension TreeNode {
+    /// The node below that has the element at a place; there is one.
+    /// - Returns: With how many elements and bytes come before that node.
+    func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
+        let branches = branches
+        var (index, start, bytes) = (0, 0, 0)
+        while place >= start + branches[index].extent.count {
+            start += branches[index].extent.count
+            bytes += branches[index].extent.bytes
+            index += 1
+        }
+        return (index, start, bytes)
+    }
+
+    /// The last node below whose first element comes before a key; the first if none does.
+    /// - Returns: With how many elements come before that node.
+    func branch(before key: ElementKey) -> (index: Int, start: Int) {
+        let branches = branches
+        var (index, start) = (0, 0)
+        while index + 1 < branches.count, branches[index + 1].word < key.word {
+            start += branches[index].extent.count
+            index += 1
+        }
+        // Many may begin with the same word, and to tell them apart takes a way down.
+        var (lower, upper) = (index + 1, branches.count)
+        while lower < upper, branches[lower].word == key.word {
+            let middle = (lower + upper) / 2
+            let isBefore =
+                branches[middle].word == key.word && branches[middle].node.isFirst(before: key)
+            if isBefore { lower = middle + 1 } else { upper = middle }
+        }
+        for passed in index..<lower - 1 { start += branches[passed].extent.count }
+        return (lower - 1, start)
+    }
+
+    private func isFirst(before key: ElementKey) -> Bool {
+        var node = self
+        while let first = node.branches.first { node = first.node }
+        return node.page.hasElement(at: 0, type, before: key)
+    }
+
     /// Gives a node below, to be changed: nobody else has it.
     /// - Parameter copied: Grows by the bytes that had to be copied for that.
     func changeable(_ index: Int, _ copied: inout Int) -> TreeNode {
@@ -167,7 +213,7 @@ extension TreeNode {
             if place <= extent.count { return insert(element, at: place) + [next] }
             return [next] + next.insert(element, at: place - extent.count)
         }
-        let offset = page.offset(ofElement: place, type)
+        let offset = place == extent.count ? used : page.offset(ofElement: place, type)
         splice(offset..<offset, element)
         if place == 0 {
             extent = its + extent
@@ -177,6 +223,15 @@ extension TreeNode {
             extent = Extent(page: page, type)
         }
         return []
+    }
+
+    /// Gives the element at a place other bytes, as many; not in a list.
+    func overwrite(_ element: ByteView, at place: Int) {
+        let offset = page.offset(ofElement: place, type)
+        let old = offset..<page.endOfElement(at: offset, type)
+        precondition(old.count == element.count, "\(element.count) bytes for \(old.count)")
+        extent = extent.without(first: Extent(page[old], type)) + Extent(element, type)
+        splice(old, element)
     }
 
     /// Takes elements out of the page.

@@ -150,7 +150,7 @@ extension CommandSpec {
 
     /// Where their keys are, by place, and whether it is only one.
     static let keyPositions = all.map(\.keys)
-    static let hasOneKey = keyPositions.map { $0 == .one }
+    static let hasOneKey = keyPositions.map { $0.first == 1 && $0.last == 1 && !$0.areNotedApart }
 
     /// How many arguments belong to each key, that one included, by place.
     static let argumentsPerKey = all.map(\.keys.step)
