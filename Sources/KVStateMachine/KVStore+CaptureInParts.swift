@@ -45,8 +45,8 @@ struct CaptureInParts {
 }
 
 extension KVStore {
-    /// How much memory may be there for nothing but a capture: 48 MiB.
-    package static let maximumCaptureBytes = 48 << 20
+    /// How much memory may be there for nothing but a capture, however little data there is: 48 MiB.
+    package static let assuredCaptureBytes = 48 << 20
 
     /// Freezes the state to be written in parts, while commands go on changing it.
     ///
@@ -69,11 +69,13 @@ extension KVStore {
 
     /// Writes the next part of the state as it was at ``beginCapture()``.
     /// - Parameter steps: About how many keys, fewer if they are long: a long value is written in parts.
-    /// - Returns: `overrun` if more than ``maximumCaptureBytes`` are there for nothing but the capture: values that have
-    ///   been replaced since, and databases that were emptied.
+    /// - Returns: `overrun` if more than 48 MiB, and more than a quarter of what the data takes, are there for nothing but the
+    ///   capture: values that have been replaced since, and databases that were emptied.
     public mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
     {
-        guard captureBytes <= Self.maximumCaptureBytes else { return .overrun }
+        // The more there is to write, the more changes meanwhile.
+        let kept = captureBytes
+        guard kept <= Self.assuredCaptureBytes || kept <= datasetBytes / 4 else { return .overrun }
         guard steps > 0 else { return .more }
         return passCapture(steps, to: &writer) ? .done : .more
     }

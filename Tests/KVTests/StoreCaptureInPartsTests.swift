@@ -155,7 +155,7 @@ private struct Changes {
         change: String
     ) throws {
         let kv = StoreBench()
-        let value = [UInt8](repeating: 7, count: KVStore.maximumCaptureBytes / 3 + 1)
+        let value = [UInt8](repeating: 7, count: KVStore.assuredCaptureBytes / 3 + 1)
         for key in ["a", "b", "c"] { try kv.run("SET \(key)", value) }
         var writer = ByteWriter()
         #expect(kv.beginCapture())
@@ -171,6 +171,19 @@ private struct Changes {
         let progress = try kv.writeParts(10, to: &writer)
         #expect(progress == .done)
         #expect(writer.bytes == kv.captured)
+    }
+
+    @Test func `may keep more of a large store, up to a quarter of it`() throws {
+        let kv = StoreBench()
+        let value = [UInt8](repeating: 7, count: KVStore.assuredCaptureBytes / 3 + 1)
+        for key in 0..<17 { try kv.run("SET \(key)", value) }
+        var writer = ByteWriter()
+        #expect(kv.beginCapture())
+        try kv.run("MSET 0 a 1 b 2 c")
+        #expect(kv.writeCapture(0, to: &writer) == .more)
+        try kv.run("SET 3 d")
+        #expect(kv.writeCapture(0, to: &writer) == .overrun)
+        kv.store.endCapture()
     }
 
     @Test func `begin at once although one that was given up has left something to do`() throws {

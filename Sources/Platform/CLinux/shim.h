@@ -97,6 +97,14 @@ static inline int clinux_get_status_flags(int fd) { return fcntl(fd, F_GETFL); }
 
 static inline int clinux_set_status_flags(int fd, int flags) { return fcntl(fd, F_SETFL, flags); }
 
+// Whether nobody else has the file open, in any process: only then is a lease for writing granted. Who came upon the
+// lease in that moment would send a signal; SIGURG is one that ends no process.
+static inline _Bool clinux_is_only_user(int fd) {
+    enum { set_signal = 10, set_lease = 1024 };
+    return fcntl(fd, set_signal, SIGURG) == 0 && fcntl(fd, set_lease, F_WRLCK) == 0
+        && fcntl(fd, set_lease, F_UNLCK) == 0;
+}
+
 // ioctl too. Zeros where the terminal does not know.
 static inline void clinux_terminal_size(int fd, int *columns, int *rows) {
     struct winsize size = {0, 0, 0, 0};

@@ -144,7 +144,7 @@ extension Files {
         return String(decoding: buffer.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    private static func parent(of path: String) -> String? {
+    static func parent(of path: String) -> String? {
         let trimmed = path.reversed().drop { $0 == "/" }
         guard let slash = trimmed.firstIndex(of: "/") else { return nil }
         let above = String(trimmed[slash...].reversed())

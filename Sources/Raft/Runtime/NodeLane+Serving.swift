@@ -192,6 +192,7 @@ extension NodeLane where Machine: ~Copyable {
             applier.isHalfway ? try applier.proceed() : try applier.apply(entry, awaiting: stream)
         guard let result else { return }
         applying.removeFirst(1)
+        capturePace.applied(entry.bytes.count, at: now.monotonic)
         if result.wantsSnapshot { member.replica?.machineWantsSnapshot() }
         member.applied(
             entry, own: result.outputs.last?.sequence, deadline: result.deadline,
@@ -205,36 +206,40 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     /// Has some more of a snapshot written, if one is due or being taken.
-    /// - Returns: Whether there is more to do at once.
-    func capture(at now: Moment) -> Bool {
+    /// - Returns: When there is more to do; nil if something else has to happen first.
+    func capture(at now: Moment) -> MonotonicTime? {
         if let failure = applier.stateFailure {
             member.couldNotApply(failure)
             carryOut(at: now)
-            return false
+            return nil
         }
         let need = member.snapshotNeed()
-        if need == .nothing, !isCapturing { return false }
-        // A large state would never be written beside many changes if it did not take more time in the end.
-        capturingTurns = need == .begin ? 0 : capturingTurns + 1
-        let share = Self.capturingNanoseconds * (capturingTurns < 500 ? 1 : 3)
-        let end = SystemClock.monotonicNanoseconds() + share
+        if need == .nothing, !isCapturing { return nil }
+        var end = monotonicTime
+        if need == .part {
+            switch capturePace.step(at: end) {
+            case .rest(let until): return until
+            case .work(let slice): end = end + slice
+            }
+        }
+        var written = 0
         let part = applier.capture(need) { byteCount in
-            byteCount >= Self.capturedBytes || SystemClock.monotonicNanoseconds() >= end
+            written = byteCount
+            return byteCount >= Self.capturedBytes || monotonicTime >= end
         }
         mayHaveLeftovers = true
         guard let part else {
             if need == .nothing { isCapturing = false }
-            return false
+            return nil
         }
         isCapturing = part.progress == .more
+        capturePace.wrote(written, isFirst: part.isFirst, part.progress, at: monotonicTime)
         member.replica?.addToSnapshot(part)
         carryOut(at: now)
-        return isCapturing
+        return isCapturing ? now.monotonic : nil
     }
 
-    /// What a snapshot may add to a turn.
-    private static var capturingNanoseconds: UInt64 { 1_000_000 }
-    /// How long a part of it may be.
+    /// How long a part of a snapshot may be.
     private static var capturedBytes: Int { 256 << 10 }
 
     func tellCurious(_ status: NodeStatus) {

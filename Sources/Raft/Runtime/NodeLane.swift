@@ -63,8 +63,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var proposalTimes = ProposalTimes()
     /// Whether the state is being written into a snapshot: see ``keepsRequests``.
     var isCapturing = false
-    /// For how many turns it has been.
-    var capturingTurns = 0
+    var capturePace = CapturePace()
     /// Whether the state machine may have something left to do that no command waits for: see ``keepsRequests``.
     var mayHaveLeftovers = true
     var pending = ProposalCallers<Machine.Output>()
@@ -221,16 +220,15 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             member.endTurn(at: now)
             carryOut(at: now)
         }
-        let hasMoreToCapture = capture(at: now)
+        let nextCapture = capture(at: now)
         if mayHaveLeftovers { mayHaveLeftovers = applier.clearLeftovers() }
-        let end = MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds())
-        turnTimes.add(end - now.monotonic)
+        turnTimes.add(monotonicTime - now.monotonic)
         var deadline = member.nextDeadline(at: now)
         if keepsRequests, let first = early.deadline { deadline = min(deadline ?? first, first) }
+        if let nextCapture { deadline = min(deadline ?? nextCapture, nextCapture) }
         return Turn(
             deadline: deadline?.nanoseconds,
-            again: mayHaveLeftovers || hasMoreToCapture || isBeingRead || !applying.isEmpty
-                || member.hasBacklog())
+            again: mayHaveLeftovers || isBeingRead || !applying.isEmpty || member.hasBacklog())
     }
 
     func ended(_ error: RaftError?) {
@@ -246,14 +244,16 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     }
 
     /// The moment after a time from now on, however long that is; from any thread.
-    func deadline(in interval: Interval) -> MonotonicTime {
-        MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds()) + interval
+    func deadline(in interval: Interval) -> MonotonicTime { monotonicTime + interval }
+
+    var monotonicTime: MonotonicTime {
+        MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds())
     }
 
     /// What the clocks show. Never what they showed when the loop's turn began: time would go back.
     var moment: Moment {
         Moment(
-            monotonic: MonotonicTime(nanoseconds: SystemClock.monotonicNanoseconds()),
+            monotonic: monotonicTime,
             wall: ClusterTime(milliseconds: SystemClock.wallMilliseconds()))
     }
 }

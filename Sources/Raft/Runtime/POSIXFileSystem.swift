@@ -42,10 +42,12 @@ public final class POSIXFileSystem: FileSystem {
         try attempt("size", file) { fd throws(SystemError) in try Files.size(fd) }
     }
 
-    /// What the system says of the directory's file system, or of the one it will be created in.
+    /// What the system says of the directory's file system, or of the one it will be created in; room that is on its way back is free.
     public func space() -> FileSystemSpace? {
         (try? Files.space(at: root)).map {
-            FileSystemSpace(capacity: $0.capacity, freeBytes: $0.freeBytes)
+            FileSystemSpace(
+                capacity: $0.capacity,
+                freeBytes: min($0.capacity, $0.freeBytes + Files.returningBytes))
         }
     }
 
@@ -88,10 +90,10 @@ public final class POSIXFileSystem: FileSystem {
         }
     }
 
-    /// Removes a file.
+    /// Removes a file; unless room is short, that of a large one comes back a moment later, so that no sync waits for it.
     public func remove(_ path: String) throws(FileError) {
         try attempt("remove", path) { () throws(SystemError) in
-            try Files.unlink(self.path(path))
+            try Files.unlinkGradually(self.path(path))
         }
     }
 
