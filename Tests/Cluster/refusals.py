@@ -13,7 +13,7 @@ from pathlib import Path
 
 import environment  # noqa: F401
 
-from cluster import Cluster, binary, clean_environment, expect, free_ports
+from cluster import Cluster, binary, clean_environment, expect, free_ports, wait_until
 from script import run, say
 
 WITHIN = 2.0
@@ -208,6 +208,36 @@ def check_unequal_lists(refusals):
             [*odd.arguments(), *LOG_LEVEL], ["initial members"])
 
 
+def check_wiped_founder(refusals):
+    """A founder that has lost its disk, and founded another cluster by itself, keeps nobody out who has the data."""
+    with Cluster(size=1) as cluster:
+        founder = cluster.start().leader()
+        joiners = [cluster.newcomer(*free_ports(2)) for _ in range(2)]
+        for member in joiners:
+            member.contacts = ",".join(other.peer_address for other in [founder, *joiners])
+            member.start()
+            member.wait_ready(20)
+        wait_until("all vote", lambda: founder.status().get("raft_voters") == "1,2,3", 20)
+        with founder.connect() as connection:
+            connection.call("SET", "kept", "1")
+        cluster.wait_caught_up()
+        for member in [founder, *joiners]:
+            member.kill()
+        shutil.rmtree(founder.data)
+        founder.start()
+        founder.wait_ready()
+        joiners[0].contacts, contacts = founder.peer_address, joiners[0].contacts
+        refusals.check(
+            "a member's directory, and only another cluster to join", 3,
+            [*joiners[0].arguments(), *LOG_LEVEL], ["lost its disk"])
+        joiners[0].contacts = contacts
+        for member in joiners:
+            member.start()
+        joiners[0].wait_ready(20)
+        with joiners[0].connect() as connection:
+            expect(connection.call("GET", "kept") == b"1", "those who have the data do not serve it")
+
+
 def body(_):
     refusals = Refusals()
     folder = Path(tempfile.mkdtemp(prefix="kvd-refusals-"))
@@ -216,6 +246,7 @@ def body(_):
         check_ports(refusals, folder)
         check_directories(refusals)
         check_unequal_lists(refusals)
+        check_wiped_founder(refusals)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     expect(

@@ -69,7 +69,9 @@ extension Gateway {
     ) {
         switch result {
         case .failure(let error):
-            finishMembers(number, isError: true) { $0.error("ERR \(error)", to: &$1) }
+            finishMembers(number, isError: true) {
+                $0.error("\(Self.code(of: error)) \(error)", to: &$1)
+            }
         case .success(let outcome):
             finishMembers(number, isError: false) { writer, out in
                 writer.beginArray(1 + 2 * outcome.invitations.count, to: &out)
@@ -81,6 +83,17 @@ extension Gateway {
                     writer.bulk(bytes.bytes, to: &out)
                 }
             }
+        }
+    }
+
+    private static func code(of error: MembershipError) -> String {
+        switch error {
+        case .outcomeUnknown: "INDOUBT"
+        case .noLeader, .stopped: "CLUSTERDOWN"
+        case .overloaded: "BUSY"
+        case .unknownMember, .votesAlready, .learnsAlready, .unusableAddress, .addressInUse,
+            .noVoterLeft, .tooMany, .outdated, .noMajority:
+            "ERR"
         }
     }
 
@@ -186,7 +199,14 @@ extension Gateway {
     private static func isAddress(_ text: String) -> Bool {
         guard text.utf8.count <= 255, let colon = text.lastIndex(of: ":"), colon > text.startIndex
         else { return false }
-        return UInt16(text[colon...].dropFirst()) ?? 0 > 0
+        var host = text[..<colon]
+        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
+        // Written in one way only, as addresses are compared as they are.
+        let port = text[colon...].dropFirst()
+        return !host.isEmpty && UInt16(port).map { $0 > 0 && "\($0)" == port } ?? false
+            && host.allSatisfy {
+                $0.isASCII && ($0.isLetter || $0.isNumber || ".-_:%".contains($0))
+            }
     }
 
     private static var wrongMemberArity: String { ErrorText.wrongArity("kv.member") }

@@ -67,11 +67,14 @@ enum Joining {
                 + "\(patienceNanoseconds / 1_000_000_000) s; the last reason: \(problem)")
     }
 
-    /// The directory is a member's already: of the cluster that is meant, if anybody can say.
+    /// The directory is a member's already: of the cluster that is meant, if anybody can say. One that has lost its disk and
+    /// founded another cluster must not keep those from starting that have the data.
     private static func check(
         _ founding: Founding, _ options: ServerOptions, _ tls: TLSContext?, _ contacts: [String]
     ) throws(RaftError) {
-        for contact in contacts where contact != options.advertisedPeerAddress {
+        let others = contacts.filter { $0 != options.advertisedPeerAddress }
+        var strangers: [String] = []
+        for contact in others {
             guard
                 let other = try? TCPInquiry.member(
                     at: contact, secret: options.clusterSecret, tls: tls,
@@ -79,11 +82,16 @@ enum Joining {
                 let cluster = other.cluster
             else { continue }
             guard cluster != founding.identity.cluster else { return }
-            throw RaftError(
-                .foreignCluster,
-                "\(options.dataDirectory) holds the data of \(founding.identity), but \(contact) belongs to "
-                    + "cluster \(cluster): choose a directory that is empty or not there yet")
+            strangers.append("\(contact) belongs to cluster \(cluster)")
         }
+        guard strangers.count > others.count / 2 else { return }
+        throw RaftError(
+            .foreignCluster,
+            "\(options.dataDirectory) holds the data of \(founding.identity), but "
+                + strangers.joined(separator: ", ")
+                + ". If a member there has lost its disk, stop it, start this one, and then that one with "
+                + "an empty directory and --join; to join the other cluster, choose another directory"
+        )
     }
 
     private static func invitation(
