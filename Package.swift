@@ -13,6 +13,12 @@ let common: [SwiftSetting] = [
 /// For targets whose code must say `unsafe` wherever it leaves the safe language.
 let strict: [SwiftSetting] = common + [.strictMemorySafety()]
 
+/// For the simulated world, a web of classes in which checks of exclusive access take a tenth of all time. Debug builds, and so
+/// all tests, have them; so has, in every build, the code that is simulated.
+let unchecked: [SwiftSetting] = [
+    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
+]
+
 let package = Package(
     name: "swift-raft",
     products: [
@@ -40,7 +46,7 @@ let package = Package(
             swiftSettings: strict),
         .target(
             name: "RaftSimulation", dependencies: ["Raft", "RaftTransport", "Platform"],
-            swiftSettings: strict),
+            swiftSettings: strict + unchecked),
         .target(name: "Linearizability", swiftSettings: strict),
 
         // Lua 5.1 as Redis' scripts know it. Knows nothing of the others.
@@ -76,13 +82,17 @@ let package = Package(
                 "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft", "Platform",
             ],
             swiftSettings: common),
-        .executableTarget(
-            name: "raftsim",
+        .target(
+            name: "KVSimulation",
             dependencies: [
                 "RaftSimulation", "Linearizability", "KVServer", "KVStateMachine", "KVClient",
                 "RESP", "Raft",
             ],
-            swiftSettings: common),
+            swiftSettings: common + unchecked),
+        // An eighth faster with the runtime linked in; tests could not be linked with that, so they have the target above.
+        .executableTarget(
+            name: "raftsim", dependencies: ["KVSimulation"], swiftSettings: common,
+            linkerSettings: [.unsafeFlags(["-static-stdlib"], .when(configuration: .release))]),
 
         // Programs that show how the libraries are used.
         .executableTarget(
@@ -144,7 +154,7 @@ let package = Package(
         .testTarget(
             name: "RaftSimulationTests",
             dependencies: [
-                "Raft", "RaftSimulation", "RaftTransport", "Platform", "raftsim",
+                "Raft", "RaftSimulation", "RaftTransport", "Platform", "KVSimulation",
                 "Linearizability", "KVStateMachine", "Certificates",
             ],
             exclude: ["Cases"],

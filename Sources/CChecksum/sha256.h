@@ -103,6 +103,8 @@ static inline void cchecksum_sha256_portable(
                 + (cchecksum_turned(b, 17) ^ cchecksum_turned(b, 19) ^ b >> 10);
         }
         memcpy(s, state, 32);
+        // Unrolled, the state stays in registers.
+#pragma clang loop unroll(full)
         for (int i = 0; i < 64; i++) {
             const uint32_t first = s[7] + cchecksum_sha256_constants[i] + w[i]
                 + (cchecksum_turned(s[4], 6) ^ cchecksum_turned(s[4], 11) ^ cchecksum_turned(s[4], 25))
@@ -110,8 +112,8 @@ static inline void cchecksum_sha256_portable(
             const uint32_t second =
                 (cchecksum_turned(s[0], 2) ^ cchecksum_turned(s[0], 13) ^ cchecksum_turned(s[0], 22))
                 + ((s[0] & s[1]) ^ (s[0] & s[2]) ^ (s[1] & s[2]));
-            memmove(s + 1, s, 28);
-            s[4] += first;
+            s[7] = s[6], s[6] = s[5], s[5] = s[4], s[4] = s[3] + first;
+            s[3] = s[2], s[2] = s[1], s[1] = s[0];
             s[0] = first + second;
         }
         for (int i = 0; i < 8; i++) state[i] += s[i];

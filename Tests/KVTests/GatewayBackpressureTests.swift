@@ -94,6 +94,22 @@ import Testing
         #expect(harness.isIdle)
     }
 
+    @Test func `a held read is asked again however much waits behind it`() {
+        let harness = GatewayHarness { $0.maximumOutputBytes = 1000 }
+        let (writer, reader) = (harness.connect(), harness.connect())
+        let value = String(repeating: "a", count: 600)
+        let echo = String(repeating: "e", count: 1200)
+        #expect(writer.call("SET k \(value)") == "+OK")
+        reader.take(0)
+        reader.ask("GET k", "GET k", "GET k", "ECHO \(echo)")
+        harness.run()
+        #expect(reader.answer == "")
+        reader.take(nil)
+        harness.run()
+        let expected = String(repeating: "$600|\(value)|", count: 3) + "$1200|\(echo)"
+        #expect(reader.answer == expected)
+    }
+
     @Test func `reads that answer with values wait when many are in the log`() {
         let harness = GatewayHarness { $0.maximumLogReads = 2 }
         let client = harness.connect()

@@ -157,7 +157,36 @@ import Testing
         options.segmentBytes = 3 << 20
         let syncs = rig.disk.count(of: .sync)
         try WriteAheadLog.prepareSegment(in: rig.disk, options: options)
-        #expect(rig.disk.count(of: .sync) == syncs + 3)
+        #expect(rig.disk.count(of: .sync) == syncs + 6)
+    }
+
+    @Test func `a spare segment grows while the middle half of the current one is written`() throws
+    {
+        var rig = StorageRig()
+        rig.options.segmentBytes = 256 << 10
+        rig.options.firstSegmentBytes = 256 << 10
+        try rig.start()
+        var sizes: [Int] = []
+        for _ in 0..<14 {
+            try rig.perform([rig.job(term: 1, appending: [16_000])])
+            let (made, due) = (sizes.last ?? 0, rig.log.spareBytesDue)
+            if due > made {
+                try WriteAheadLog.prepareSegment(made..<due, in: rig.disk, options: rig.options)
+            }
+            sizes.append(rig.disk.visibleImage("wal/spare")?.count ?? 0)
+        }
+        #expect(sizes.map { $0 >> 15 } == [0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8, 8, 8, 8])
+    }
+
+    @Test func `a spare segment that cannot grow gives back what it has`() throws {
+        var rig = StorageRig()
+        try rig.start()
+        try WriteAheadLog.prepareSegment(0..<1024, in: rig.disk, options: rig.options)
+        rig.disk.fill(.everything)
+        #expect(throws: FileError.self) {
+            try WriteAheadLog.prepareSegment(1024..<2048, in: rig.disk, options: rig.options)
+        }
+        #expect(rig.disk.visibleImage("wal/spare") == nil)
     }
 
     @Test func `a roll without a spare waits for a small segment`() throws {

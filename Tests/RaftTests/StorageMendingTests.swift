@@ -79,6 +79,22 @@ import Testing
         #expect(mended > 10 * refused)
     }
 
+    /// Others may have committed it, counting on this member.
+    @Test func `what is lost is missed though the member never knew it to be committed`() throws {
+        var rig = StorageRig()
+        let members = (1...3).map { Peer(id: StorageRig.member($0), address: "host\($0):1") }
+        rig.founding = Founding(rig.identity, from: Origin(members: members))
+        try rig.start()
+        try rig.perform([rig.job(term: 1, appending: [100])])
+        for _ in 0..<8 { try rig.perform([rig.job(appending: [100])]) }
+        try rig.log.mark()
+        rig.disk.kill()
+        rig.disk.flipBit("wal/0000000000000001.log", at: 512 + 150, bit: 0)
+        let recovered = try Self.recover(rig)
+        #expect(!recovered.isWhole)
+        #expect(recovered.lastIndex == LogIndex(9))
+    }
+
     /// Where one can't be read, the rest of its page can't either.
     @Test(arguments: 1...10)
     func `whichever sector can't be read, no promise is forgotten`(seed: UInt64) throws {

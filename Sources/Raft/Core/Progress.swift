@@ -69,6 +69,9 @@ package struct Progress: Sendable {
         lastContact = now
     }
 
+    /// How many append messages are on their way.
+    package var inflightCount: Int { inflight.count }
+
     /// Whether another append message may leave.
     package func canSend(_ options: CoreOptions) -> Bool {
         switch mode {

@@ -3,7 +3,7 @@
 extension RaftCore {
     /// What is wrong with the state, in one sentence; nil if nothing is.
     ///
-    /// Checked after every event in debug builds and in simulation.
+    /// Checked after every event in debug builds, and after every turn in simulation.
     package var invariantViolation: String? {
         if commitIndex > log.lastIndex { return "commit \(commitIndex) beyond \(log.lastIndex)" }
         if matched > log.lastIndex { return "matched \(matched) beyond \(log.lastIndex)" }

@@ -159,7 +159,8 @@ extension RaftCore {
         }
     }
 
-    private func send(
+    // Mutating only so that the core is not copied for it.
+    private mutating func send(
         _ through: LogIndex, byteCount: Int, to progress: inout Progress,
         at now: MonotonicTime, into effects: inout Effects
     ) {

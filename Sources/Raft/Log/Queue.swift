@@ -4,6 +4,7 @@
 ///
 /// An array with a moving head: removing from the front is amortised O(1), and what was removed is
 /// released no later than when as much again has been. Inlinable, so that it is specialised in every module.
+@usableFromInline
 package struct Queue<Element> {
     @usableFromInline var storage: [Element] = []
     @usableFromInline var head = 0

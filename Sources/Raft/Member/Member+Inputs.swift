@@ -16,7 +16,7 @@ extension Member {
             // Not earlier: whatever is written next would wait for the mark, on a slow disk for long.
             if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
             if takesPart { replica?.logJobsDone(done, at: now) }
-        case .needsSpare: if takesPart { replica?.prepareSegment() }
+        case .needsSpare(let part): if takesPart { replica?.prepareSegment(part) }
         case .needsRoom: lacksRoom(for: .log, at: now)
         case .foundRoom: hasRoom(for: .log)
         case .failed(let error): fail(error)
@@ -31,18 +31,24 @@ extension Member {
         guard takesPart else { return }
         switch done {
         case .read(let read, let entries): replica?.logReadDone(read, entries, at: now)
+        case .preparedPartOfSegment: actions.append(.write(.spare(.grown)))
         case .preparedSegment(let freeBytes):
             hasRoom(for: .spare)
             warnIfScarce(freeBytes)
-            actions.append(.write(.spareIsReady))
+            actions.append(.write(.spare(.ready)))
         case .failedToPrepareSegment(let error):
             if error.reason == .noSpace { return lacksRoom(for: .spare, at: now) }
             hasRoom(for: .spare)
             actions.append(.tell(.diskTrouble("\(error)")))
-            actions.append(.write(.spareFailed))
+            actions.append(.write(.spare(.failed)))
         // A client's business, and none of the member's.
         case .removedSegments, .snapshotLent, .cameToRest: break
-        case .snapshotAdopted(let snapshot, let error): adopted(snapshot, error)
+        case .snapshotDamaged(let index, let error):
+            replica?.snapshotDamaged(index)
+            actions.append(.tell(.diskTrouble("\(error)")))
+        case .snapshotAdopted(let snapshot, let error):
+            replica?.snapshotExamined(snapshot, at: now)
+            adopted(snapshot, error)
         case .snapshotAppended: replica?.snapshotPartWritten()
         case .snapshotFinished(let snapshot, let state):
             if let state { actions.append(.rest(on: state)) }

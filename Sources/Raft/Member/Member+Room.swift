@@ -35,8 +35,8 @@ extension Member {
         for need in due {
             switch need {
             case .log: actions.append(.write(.tryAgain))
-            // Recovery throws a spare away, and whoever takes part orders one.
-            case .spare: if takesPart { replica?.prepareSegment() }
+            // Recovery throws a spare away, and whoever takes part orders one. All of it: only that shows that there is room.
+            case .spare: if takesPart { replica?.prepareSegment(0..<logOptions.segmentBytes) }
             }
         }
         if !due.isEmpty { replica?.leaveToOneWithRoom(at: now) }

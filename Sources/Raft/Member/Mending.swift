@@ -130,9 +130,10 @@ extension Member {
             guard let error else { return recover(mending.founding) }
             mend { $0.receiving = nil }
             actions.append(.tell(.diskTrouble("\(error)")))
-        case .read, .preparedSegment, .failedToPrepareSegment, .removedSegments, .cameToRest,
-            .snapshotAppended,
-            .snapshotFinished, .snapshotFailed, .snapshotRead, .snapshotLent, .keptOnly, .digested,
+        case .read, .preparedPartOfSegment, .preparedSegment, .failedToPrepareSegment,
+            .removedSegments, .cameToRest, .snapshotAppended,
+            .snapshotFinished, .snapshotFailed, .snapshotRead, .snapshotLent, .snapshotDamaged,
+            .keptOnly, .digested,
             .failed:
             break
         }

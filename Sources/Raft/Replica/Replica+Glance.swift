@@ -9,8 +9,9 @@ extension Replica {
         package let hardState: HardState
         package let role: Role
         package let leader: MemberID?
-        /// Whether it leads and wants another member to.
-        package let isHandingOver: Bool
+        /// If it leads and wants another member to: until when.
+        package let handOverEnd: MonotonicTime?
+        package var isHandingOver: Bool { handOverEnd != nil }
         package let log: TermIndex
         package let window: LogWindow
         /// The entry that brought the members whom it goes by.
@@ -58,6 +59,15 @@ extension Replica {
     @inline(never)
     package mutating func glanceAtPromise() -> MonotonicTime { core.promisedUntil }
 
+    /// Until when it takes itself for the only leader, and among whom; nil if it would have to ask.
+    @inline(never)
+    package mutating func glanceAtLease(
+        at now: Moment
+    ) -> (end: MonotonicTime, voters: Configuration)? {
+        guard let end = core.leaseEnd(at: now.monotonic) else { return nil }
+        return (end, core.configuration)
+    }
+
     /// What cluster time it is, see ``clusterTime(at:)``.
     @inline(never)
     package mutating func glanceAtClock(at now: Moment) -> ClusterTime { clusterTime(at: now) }
@@ -67,6 +77,22 @@ extension Replica {
     package mutating func glanceAtRoom(at now: Moment) -> Bool {
         guard isDiskFull || !fullMembers.isEmpty else { return false }
         return refusesGrowth(at: now)
+    }
+
+    /// What is wrong with the core, see ``RaftCore/invariantViolation``.
+    @inline(never)
+    package mutating func glanceAtInvariants() -> String? { core.invariantViolation }
+
+    /// How many reads wait for a leader to be confirmed, and how many parts of a snapshot for the disk.
+    @inline(never)
+    package mutating func glanceAtQueues() -> (reads: Int, snapshotParts: Int) {
+        (core.leadership?.reads.waiting.count ?? 0, snapshots.taking?.unwritten ?? 0)
+    }
+
+    /// Whether it has whole segments that hold nothing after an entry.
+    @inline(never)
+    package mutating func glanceAtSegments(before index: LogIndex) -> Bool {
+        map.firstNeeded(after: index) != nil
     }
 
     /// Whether nothing that a client waits for is under way, see ``isQuiet``.
@@ -94,7 +120,7 @@ extension Replica {
     package mutating func glance() -> Glance {
         Glance(
             hardState: core.hardState, role: core.role, leader: core.leader,
-            isHandingOver: core.isHandingOver, log: core.log, window: window,
+            handOverEnd: core.leadership?.transfer?.deadline, log: core.log, window: window,
             configuredAt: core.configurations.newest.index,
             commitIndex: core.commitIndex,
             durableIndex: core.durability.durableIndex,

@@ -14,6 +14,8 @@ struct MembershipCall: Sendable {
 
     /// Names the call in ``ReplicaOutput/memberships``.
     let token: UInt64
+    /// Names it to the leader, with the member's life: the answer to what an earlier one asked may come to this one.
+    let id: UInt64
     let changes: [MembershipChange]
     let expected: LogIndex?
     let deadline: MonotonicTime
@@ -51,7 +53,7 @@ extension Replica {
         guard memberships.calls.count < Memberships.most else { throw .overloaded }
         memberships.calls.append(
             MembershipCall(
-                token: token, changes: changes, expected: expected,
+                token: token, id: stream.boot << 40 | token, changes: changes, expected: expected,
                 deadline: now.monotonic + options.proposalTimeout))
     }
 
@@ -79,7 +81,15 @@ extension Replica {
 
     /// Gives up all who want other members.
     mutating func closeMembershipCalls(_ error: MembershipError) {
-        for call in memberships.calls { output.memberships.append((call.token, .failure(error))) }
+        for call in memberships.calls {
+            let error: MembershipError =
+                switch call.stage {
+                case .waiting: error
+                case .asked, .begun: .outcomeUnknown
+                case .refused(let refusal): refusal
+                }
+            output.memberships.append((call.token, .failure(error)))
+        }
         memberships.calls.removeAll()
     }
 }
@@ -93,7 +103,7 @@ extension Replica {
             guard case .waiting = call.stage else { continue }
             memberships.calls[place].stage = .asked(core.term)
             let request = MembershipRequest(
-                term: core.term, id: call.token, changes: call.changes, expected: call.expected)
+                term: core.term, id: call.id, changes: call.changes, expected: call.expected)
             if leader == member {
                 take(request, from: member, at: now)
             } else {
@@ -153,7 +163,7 @@ extension Replica {
     }
 
     private mutating func take(_ reply: MembershipReply) {
-        for place in memberships.calls.indices where memberships.calls[place].token == reply.id {
+        for place in memberships.calls.indices where memberships.calls[place].id == reply.id {
             guard case .asked(reply.term) = memberships.calls[place].stage else { continue }
             switch reply.result {
             case .success(let entry): memberships.calls[place].stage = .begun(entry)

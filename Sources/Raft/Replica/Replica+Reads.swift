@@ -27,8 +27,8 @@ extension Replica {
                 }
             case .stale: return .readable
             case .recent(let age):
-                // Behind reads that wait, it would be answered from an older state than they are.
-                if reads.isEmpty, let known = stateAge(at: now), known <= age { return .readable }
+                // Also past reads that wait: without a majority there always are some.
+                if let known = stateAge(at: now), known <= age { return .readable }
             }
         }
         guard reads.count < options.core.waitingReads else { return .overloaded }

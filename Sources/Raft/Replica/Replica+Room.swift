@@ -49,9 +49,9 @@ extension Replica {
 
 // What a full disk can do without.
 extension Replica {
-    /// Has a segment made ahead, if that leaves room for the next snapshot: without one the log would never get shorter.
-    mutating func prepareSegment() {
-        output.readerJobs.append(.prepareSegment(reserve: snapshotReserve))
+    /// Has a part of a segment made ahead, if all of it leaves room for the next snapshot: without one the log would never get shorter.
+    mutating func prepareSegment(_ part: Range<Int>) {
+        output.readerJobs.append(.prepareSegment(part, reserve: snapshotReserve))
     }
 
     /// How many bytes the next snapshot may take: a state grows by no more than the log brings.
@@ -79,11 +79,7 @@ extension Replica {
     /// The newest snapshot is the only one, and whole: it needs no more of the log than follows it.
     /// - Parameter snapshot: Nil if it is damaged, and needs all there is.
     mutating func keptOnly(_ snapshot: Snapshot?, at now: Moment) {
-        guard let snapshot else {
-            snapshots.isNewestDamaged = true
-            snapshots.isWanted = true
-            return
-        }
+        guard let snapshot else { return snapshotDamaged(snapshotIndex) }
         guard snapshots.newest == snapshot else { return }
         snapshots.previous = snapshot.last
         compactLog(through: snapshot.last.index, at: now)

@@ -108,6 +108,13 @@ extension Replica {
         }
     }
 
+    /// The snapshot up to an entry has turned out not to be what was written.
+    mutating func snapshotDamaged(_ index: LogIndex) {
+        guard index == snapshotIndex else { return }
+        snapshots.isNewestDamaged = true
+        snapshots.isWanted = true
+    }
+
     mutating func snapshotPartWritten() { snapshots.taking?.unwritten -= 1 }
 
     /// The snapshot that was being taken will not be.
@@ -289,12 +296,20 @@ extension Replica {
 
     /// - Parameter byteCount: So much of what is received is in the file.
     mutating func snapshotReceived(_ byteCount: Int, at now: Moment) {
-        guard let snapshot = snapshots.receiving?.snapshot else { return }
+        // More than has come is of another snapshot, which came before.
+        guard let receiving = snapshots.receiving, byteCount <= receiving.expected else { return }
+        guard byteCount < receiving.snapshot.byteCount else {
+            return output.readerJobs.append(.snapshot(.adopt(receiving.snapshot)))
+        }
         snapshots.receiving?.written = byteCount
-        acknowledge(snapshot, byteCount: byteCount, at: now)
-        guard byteCount == snapshot.byteCount else { return }
-        snapshots.receiving = nil
-        output.readerJobs.append(.snapshot(.adopt(snapshot)))
+        acknowledge(receiving.snapshot, byteCount: byteCount, at: now)
+    }
+
+    /// What was received has been looked at. Only now the leader hears that all is there: it would go on with entries, have
+    /// them rejected, and take that for a sign that the snapshot was of no use.
+    mutating func snapshotExamined(_ snapshot: Snapshot, at now: Moment) {
+        if snapshots.receiving?.snapshot == snapshot { snapshots.receiving = nil }
+        acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
     }
 
     /// What was received could not be written: it begins anew, but not at once.

@@ -9,7 +9,9 @@ extension NodeLane where Machine: ~Copyable {
             switch report {
             case .log(let done): member.take(done, at: now)
             case .reader(.snapshotLent(let bytes)): finishSnapshotRead(bytes)
-            case .reader(let done): member.take(done, at: now)
+            case .reader(let done):
+                member.take(done, at: now)
+                if case .snapshotDamaged = done { finishSnapshotRead(nil) }
             }
         }
         for event in takenArrivals { member.take(event, at: now) }

@@ -8,8 +8,8 @@ package struct LogReader: Sendable {
     /// Something to do.
     package enum Job: Sendable {
         case read(ReplicaLogRead)
-        /// Make a spare segment, if so many bytes are left beside it.
-        case prepareSegment(reserve: Int)
+        /// Make these bytes of a spare segment, if so many are left beside all of it.
+        case prepareSegment(Range<Int>, reserve: Int)
         /// Remove segments before this one: nobody needs what they hold.
         case removeSegments(before: UInt64)
         /// Say when all is done that was asked for before.
@@ -47,6 +47,7 @@ package struct LogReader: Sendable {
     /// What was done.
     package enum Done: Sendable {
         case read(ReplicaLogRead, [LogEntry])
+        case preparedPartOfSegment
         /// So many bytes are free now, if anybody can tell.
         case preparedSegment(free: Int?)
         /// Not fatal: without a spare the log makes its next segment itself.
@@ -63,6 +64,8 @@ package struct LogReader: Sendable {
         case snapshotRead(Snapshot, from: Int, [UInt8], for: MemberID)
         /// Nil if the snapshot is not there any more.
         case snapshotLent([UInt8]?)
+        /// In place of its last part: what was lent of it is not what was written.
+        case snapshotDamaged(LogIndex, RaftError)
         /// So many bytes of it are there.
         case snapshotReceived(Int)
         case snapshotNotReceived(FileError)
@@ -99,10 +102,11 @@ package struct LogReader: Sendable {
             } catch {
                 return .failed(error)
             }
-        case .prepareSegment(let reserve):
+        case .prepareSegment(let part, let reserve):
             do throws(FileError) {
                 try WriteAheadLog.prepareSegment(
-                    in: fileSystem, options: options, reserve: reserve)
+                    part, in: fileSystem, options: options, reserve: reserve)
+                guard part.upperBound == options.segmentBytes else { return .preparedPartOfSegment }
                 return .preparedSegment(free: fileSystem.space()?.freeBytes)
             } catch {
                 return .failedToPrepareSegment(error)
@@ -135,7 +139,12 @@ package struct LogReader: Sendable {
             let bytes = (try? snapshots.read(snapshot, from: offset, count: count)) ?? []
             return .snapshotRead(snapshot, from: offset, bytes, for: member)
         case .lend(let index, let offset, let count):
-            return .snapshotLent(try? snapshots.lend(index, from: offset, count: count))
+            do throws(RaftError) {
+                return .snapshotLent(try snapshots.lend(index, from: offset, count: count))
+            } catch {
+                return error.code == .logDamaged
+                    ? .snapshotDamaged(index, error) : .snapshotLent(nil)
+            }
         case .receive(let bytes, let offset):
             do throws(FileError) { try snapshots.receive(bytes, at: offset) } catch {
                 return .snapshotNotReceived(error)

@@ -16,12 +16,17 @@ package struct LogWriter: Sendable {
         case perform(LogJob)
         /// Note how far the log is durable.
         case mark
-        /// A spare segment has been made.
-        case spareIsReady
-        /// A spare segment could not be made.
-        case spareFailed
+        /// Something has come of what was ordered of a spare segment.
+        case spare(SpareOutcome)
         /// There may be room by now for what waits.
         case tryAgain
+    }
+
+    /// What has come of an order for a spare segment.
+    package enum SpareOutcome: Sendable {
+        case grown
+        case ready
+        case failed
     }
 
     /// What was done.
@@ -31,8 +36,8 @@ package struct LogWriter: Sendable {
         case recovered(RecoveredLog)
         case stored
         case performed(LogJobsDone)
-        /// A spare segment should be made.
-        case needsSpare
+        /// These bytes of a spare segment should be made.
+        case needsSpare(Range<Int>)
         /// There is no room for what is to be written.
         case needsRoom
         /// What there was no room for is written.
@@ -67,8 +72,10 @@ package struct LogWriter: Sendable {
     private var log: WriteAheadLog?
     /// What ended the work.
     package private(set) var failure: RaftError?
-    /// The segment for whose successor a spare was ordered, so that a failure is not retried at once.
-    private var spareOrderedIn: UInt64 = 0
+    /// The segment in which a spare could not be made, so that it is not retried at once.
+    private var spareFailedIn: UInt64 = 0
+    /// How many bytes of the next spare were ordered.
+    private var spareBytes = 0
     /// Spares are made one at a time: two at once would write into the same file.
     private var isSpareUnderWay = false
     private var ownsDirectory = false
@@ -109,6 +116,7 @@ package struct LogWriter: Sendable {
                 try runAll(jobs, together: false, report)
                 if waiting.isEmpty { report(.foundRoom) }
             }
+            if let part = orderSpare() { report(.needsSpare(part)) }
         } catch {
             failure = error
             report(.failed(error))
@@ -122,10 +130,9 @@ package struct LogWriter: Sendable {
         for job in batch {
             switch job {
             case .tryAgain: mayHaveRoom = true
-            case .spareIsReady:
-                noteSpare(isReady: true)
-                mayHaveRoom = true
-            case .spareFailed: noteSpare(isReady: false)
+            case .spare(let outcome):
+                note(outcome)
+                if outcome == .ready { mayHaveRoom = true }
             case .recover:
                 // The log is left behind, and nobody has been promised what waits.
                 waiting = [job]
@@ -136,9 +143,26 @@ package struct LogWriter: Sendable {
         return mayHaveRoom
     }
 
-    private mutating func noteSpare(isReady: Bool) {
-        if isReady { log?.spareIsReady() }
+    private mutating func note(_ outcome: SpareOutcome) {
         isSpareUnderWay = false
+        switch outcome {
+        case .grown: return
+        case .ready: log?.spareIsReady()
+        case .failed: spareFailedIn = log?.segment.life.number ?? 0
+        }
+        spareBytes = 0
+    }
+
+    /// Takes what is to be made of a spare now, if anything.
+    private mutating func orderSpare() -> Range<Int>? {
+        guard !isSpareUnderWay, var due = log?.spareBytesDue,
+            spareFailedIn != log?.segment.life.number
+        else { return nil }
+        // Where room is short, a part of one is of no use: it becomes whole, or goes.
+        if !waiting.isEmpty, spareBytes > 0 { due = log?.options.segmentBytes ?? 0 }
+        guard due > spareBytes else { return nil }
+        defer { (isSpareUnderWay, spareBytes) = (true, due) }
+        return spareBytes..<due
     }
 
     /// - Parameter together: Whether jobs that follow one another in the log share a sync.
@@ -179,8 +203,7 @@ package struct LogWriter: Sendable {
             report(.stored)
         case .mark:
             try attempt { () throws(FileError) in try log?.mark() }
-        case .spareIsReady: noteSpare(isReady: true)
-        case .spareFailed: noteSpare(isReady: false)
+        case .spare(let outcome): note(outcome)
         case .tryAgain: break
         case .perform:
             var jobs: [LogJob] = []
@@ -191,13 +214,6 @@ package struct LogWriter: Sendable {
             }
             let done = try attempt { () throws(FileError) in try log?.perform(jobs) }
             if let done { report(.performed(done)) }
-            if let log, log.needsSpare, !isSpareUnderWay,
-                spareOrderedIn != log.segment.life.number
-            {
-                spareOrderedIn = log.segment.life.number
-                isSpareUnderWay = true
-                report(.needsSpare)
-            }
             return end
         }
         return position + 1
@@ -206,7 +222,7 @@ package struct LogWriter: Sendable {
     private mutating func recover(_ request: RecoveryRequest) throws(RaftError) -> RecoveredLog {
         log?.close()
         log = nil
-        (isSpareUnderWay, spareOrderedIn) = (false, 0)
+        (isSpareUnderWay, spareFailedIn, spareBytes) = (false, 0, 0)
         let founding = request.founding
         let identity = founding.identity
         var damage: [(index: LogIndex, error: RaftError)] = []
@@ -328,7 +344,7 @@ extension LogWriter.Job {
     fileprivate var mayWait: Bool {
         switch self {
         case .recover, .perform, .mark: true
-        case .load, .store, .spareIsReady, .spareFailed, .tryAgain: false
+        case .load, .store, .spare, .tryAgain: false
         }
     }
 }

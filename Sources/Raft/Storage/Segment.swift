@@ -25,7 +25,7 @@ struct Segment: Sendable {
         let file =
             useSpare ? try fileSystem.open(path, .update) : try fileSystem.replace(path)
         do throws(FileError) {
-            if !useSpare { try fileSystem.fill(file, to: header.capacity) }
+            if !useSpare { try fileSystem.fill(file, 0..<header.capacity) }
             try fileSystem.write(file, at: 0, header.block)
             if !batches.isEmpty {
                 try fileSystem.write(file, at: SegmentHeader.blockLength, batches)
@@ -49,25 +49,33 @@ struct Segment: Sendable {
 }
 
 extension WriteAheadLog {
-    /// Makes a spare segment, so that the log need not wait for zeros when the current one is full.
+    /// Makes a spare segment or some more of it, so that the log need not wait for zeros when the current one is full.
     ///
-    /// Meant for another thread than the log's; call it when ``needsSpare`` says so, one at a time, and
-    /// tell the log by ``spareIsReady()``. After an error the log makes do without; try again later.
-    /// - Parameter reserve: How many bytes are to be left for others, as far as anybody can tell.
+    /// Meant for another thread than the log's; call it when ``spareBytesDue`` says so, one at a time, and
+    /// tell the log by ``spareIsReady()`` when it is whole. After an error the log makes do without; try again later.
+    /// - Parameters:
+    ///   - part: Which bytes; those before them were made by earlier calls. Nil for all.
+    ///   - reserve: How many bytes are to be left for others beside all of it, as far as anybody can tell.
     package static func prepareSegment(
-        in fileSystem: any FileSystem, options: Options, reserve: Int = 0
+        _ part: Range<Int>? = nil, in fileSystem: any FileSystem, options: Options, reserve: Int = 0
     ) throws(FileError) {
-        if let space = fileSystem.space(), space.freeBytes < options.segmentBytes + reserve {
-            throw FileError("write", Storage.sparePath, .noSpace)
-        }
-        let file = try fileSystem.replace(Storage.sparePath)
-        defer { fileSystem.close(file) }
+        let part = part ?? 0..<options.segmentBytes
+        let path = Storage.sparePath
         do throws(FileError) {
-            try fileSystem.fill(file, to: options.segmentBytes, isBesideLog: true)
+            if part.lowerBound == 0, let space = fileSystem.space(),
+                space.freeBytes < options.segmentBytes + reserve
+            {
+                throw FileError("write", path, .noSpace)
+            }
+            let file =
+                part.lowerBound == 0
+                ? try fileSystem.replace(path) : try fileSystem.open(path, .update)
+            defer { fileSystem.close(file) }
+            try fileSystem.fill(file, part, isBesideLog: true)
             try fileSystem.sync(file)
         } catch {
             // A part of it must not take what room is left.
-            try? fileSystem.remove(Storage.sparePath)
+            try? fileSystem.remove(path)
             throw error
         }
     }
@@ -77,7 +85,20 @@ extension WriteAheadLog {
         !hasSpare && failure == nil && segment.end.position.offset >= segment.capacity / 4
     }
 
-    /// Tells the log that ``prepareSegment(in:options:)`` has returned.
+    /// How much of a spare should be there by now: it grows while the middle half of the current segment is written.
+    ///
+    /// Made in one go it would take all of the disk for a while, and on all members in the same moment.
+    package var spareBytesDue: Int {
+        guard needsSpare else { return 0 }
+        // A few more of that size would be there first.
+        guard lastWriteBytes < segment.capacity / 8 else { return options.segmentBytes }
+        let step = max(options.segmentBytes / 128, 32 << 10)
+        let steps = options.segmentBytes / step
+        let way = segment.end.position.offset - segment.capacity / 4
+        return min(options.segmentBytes, (1 + 2 * way * steps / segment.capacity) * step)
+    }
+
+    /// Tells the log that ``prepareSegment(_:in:options:reserve:)`` has made all of a spare.
     package mutating func spareIsReady() { hasSpare = true }
 
     /// Ends the current segment and begins one that can hold `bytes` of batches.

@@ -38,6 +38,10 @@ struct SnapshotStore: Sendable {
         let file: FileHandle
         /// Whether some was taken since the last snapshot was finished.
         var isInUse = true
+        /// So many bytes from its beginning on were taken, and this is their checksum.
+        var checked = 0
+        var checksum: UInt32 = 0
+        var isDamaged = false
     }
 
     init(fileSystem: any FileSystem, identity: Identity) {
@@ -47,9 +51,7 @@ struct SnapshotStore: Sendable {
 
     /// The file of a snapshot; names sort as indexes do.
     static func path(_ index: LogIndex) -> String {
-        let digits = String(index.rawValue)
-        let zeros = Substring("0000000000000000".utf8.dropFirst(digits.utf8.count))
-        return "\(directory)/\(zeros)\(digits).state"
+        Storage.path(index.rawValue, in: directory, ending: ".state")
     }
 
     /// Up to which entries there are snapshots, the newest first.
@@ -262,27 +264,61 @@ extension SnapshotStore {
 
     /// Reads a part of a snapshot for somebody who may take long over it: until a snapshot is finished and no part was
     /// read since the one before, the file stays, though it may have been thrown away.
+    /// - Throws: `.logDamaged` in place of the last part, if those before it were taken in order and are not what was
+    ///   written; `.inputOutput`.
     mutating func lend(
         _ index: LogIndex, from offset: Int, count: Int
-    ) throws(FileError) -> [UInt8] {
-        var place = lent.firstIndex { $0.index == index }
-        if place == nil {
-            let file = try fileSystem.open(Self.path(index), .read)
-            if lent.count == Self.mostLent { fileSystem.close(lent.removeFirst().file) }
-            place = lent.count
-            lent.append(Lent(index: index, file: file))
+    ) throws(RaftError) -> [UInt8] {
+        let (bytes, isDamaged) = try reporting { () throws(FileError) in
+            let place = try place(lending: index)
+            let bytes = try lend(at: place, from: offset, count: count)
+            return (bytes, lent[place].isDamaged)
         }
-        guard let place else { return [] }
+        guard isDamaged else { return bytes }
+        throw .damage(Self.path(index), at: 0, "it is not what was written")
+    }
+
+    private mutating func place(lending index: LogIndex) throws(FileError) -> Int {
+        if let place = lent.firstIndex(where: { $0.index == index }) { return place }
+        let file = try fileSystem.open(Self.path(index), .read)
+        if lent.count == Self.mostLent { fileSystem.close(lent.removeFirst().file) }
+        lent.append(Lent(index: index, file: file))
+        return lent.count - 1
+    }
+
+    private mutating func lend(
+        at place: Int, from offset: Int, count: Int
+    ) throws(FileError) -> [UInt8] {
         lent[place].isInUse = true
-        let size = try fileSystem.size(of: lent[place].file)
-        guard 0..<size ~= offset, count > 0 else { return [] }
+        let file = lent[place].file
+        let size = try fileSystem.size(of: file)
         var bytes: [UInt8] = []
-        _ = try fileSystem.read(
-            lent[place].file, at: offset, count: min(count, size - offset), into: &bytes)
+        if 0..<size ~= offset, count > 0 {
+            _ = try fileSystem.read(
+                file, at: offset, count: min(count, size - offset), into: &bytes)
+        }
+        let body = max(0, size - 4)
+        if offset == 0, lent[place].checked >= body { lent[place].checked = 0 }
+        let checked = lent[place].checked
+        if checked > body { lent[place].isDamaged = true }
+        guard 0...checked ~= offset else { return bytes }
+        let end = min(offset + bytes.count, body)
+        guard checked < end || body == 0 else { return bytes }
+        let checksum = CRC32C.checksum(
+            bytes, in: checked - offset..<end - offset,
+            continuing: checked == 0 ? 0 : lent[place].checksum)
+        (lent[place].checked, lent[place].checksum) = (end, checksum)
+        guard end == body else { return bytes }
+        var (written, expected) = ([UInt8](), ByteWriter())
+        _ = try fileSystem.read(file, at: body, count: 4, into: &written)
+        expected.write(checksum)
+        lent[place].isDamaged = written != expected.bytes
         return bytes
     }
 
     private mutating func closeUnused() {
+        // One that is damaged may just have been written anew.
+        for place in lent.indices where lent[place].isDamaged { lent[place].isInUse = false }
         for unused in lent where !unused.isInUse { fileSystem.close(unused.file) }
         lent.removeAll { !$0.isInUse }
         for place in lent.indices { lent[place].isInUse = false }

@@ -12,13 +12,13 @@
 package enum Storage {
     static let lockPath = "LOCK"
     static let logDirectory = "wal"
-    /// A segment made ahead of need, see ``WriteAheadLog/prepareSegment(in:options:)``.
+    /// A segment made ahead of need, see ``WriteAheadLog/prepareSegment(_:in:options:reserve:)``.
     static let sparePath = "wal/spare"
     /// A segment that is being made.
     static let nextPath = "wal/next"
     /// How much of a long file is written before it is synced. A sync of the log waits behind all that the disk was
     /// given before: behind a whole segment, for half a second.
-    static let bytesPerSync = 1 << 20
+    static let bytesPerSync = 512 << 10
 
     /// Takes the directory for this process, until it ends.
     /// - Throws: `.directoryLocked` if another process has it, `.directoryUnusable` or `.inputOutput`
@@ -75,9 +75,20 @@ package enum Storage {
 
     /// The file of a segment; names sort as numbers do.
     static func segmentPath(_ number: UInt64) -> String {
-        let digits = String(number)
-        let zeros = Substring("0000000000000000".utf8.dropFirst(digits.utf8.count))
-        return "\(logDirectory)/\(zeros)\(digits).log"
+        path(number, in: logDirectory, ending: ".log")
+    }
+
+    /// The file of something that has a number, in sixteen digits at least.
+    static func path(_ number: UInt64, in directory: String, ending: String) -> String {
+        let digits = String(number).utf8
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(48)
+        bytes += directory.utf8
+        bytes.append(UInt8(ascii: "/"))
+        bytes += repeatElement(UInt8(ascii: "0"), count: max(0, 16 - digits.count))
+        bytes += digits
+        bytes += ending.utf8
+        return String(decoding: bytes, as: UTF8.self)
     }
 
     /// The numbers of the segments in the directory, rising; other files are none of our business.
@@ -159,15 +170,16 @@ extension FileSystem {
 
     /// Writes zeros, so that later writes change no metadata and their sync costs one flush.
     /// - Parameter isBesideLog: Whether the log is written meanwhile, and must get its turns at the disk.
-    func fill(_ file: FileHandle, to size: Int, isBesideLog: Bool = false) throws(FileError) {
+    func fill(_ file: FileHandle, _ part: Range<Int>, isBesideLog: Bool = false) throws(FileError) {
         // Linux caches a file in pieces as large as they were written, and each later write and sync goes through a whole one.
-        let zeros = [UInt8](repeating: 0, count: min(size, 64 << 10))
-        var offset = 0
-        while offset < size {
-            if isBesideLog, offset > 0, offset % Storage.bytesPerSync == 0 { try sync(file) }
-            let count = min(zeros.count, size - offset)
-            try write(file, at: offset, count == zeros.count ? zeros : Array(zeros[..<count]))
-            offset += count
+        let zeros = [UInt8](repeating: 0, count: min(part.count, 64 << 10))
+        var done = 0
+        while done < part.count {
+            if isBesideLog, done > 0, done % Storage.bytesPerSync == 0 { try sync(file) }
+            let count = min(zeros.count, part.count - done)
+            let bytes = count == zeros.count ? zeros : Array(zeros[..<count])
+            try write(file, at: part.lowerBound + done, bytes)
+            done += count
         }
     }
 }

@@ -40,6 +40,8 @@ package struct WriteAheadLog: Sendable {
     /// Whether ``lastSync`` stands in the files.
     var isMarked = true
     var hasSpare = false
+    /// How many bytes the last sync of jobs has brought.
+    private(set) var lastWriteBytes = 0
     /// Whether nothing is known of what stands in the segment after ``lastSync``: that is written anew into another.
     var isSegmentSpent = false
     /// Why the log is fenced, if it is.
@@ -95,6 +97,7 @@ package struct WriteAheadLog: Sendable {
             throw giveUp(error)
         }
         isMarked = false
+        lastWriteBytes = bytes
         return LogJobsDone(through: jobs[jobs.count - 1].sequence, placements: placements)
     }
 

@@ -21,9 +21,11 @@ public struct ByteWriter: Sendable {
     /// Writes an integer in as many bytes as its type has.
     @inlinable
     public mutating func write(_ value: some FixedWidthInteger) {
-        // Byte by byte is half the work of a few bytes at once.
-        for shift in stride(from: 0, to: value.bitWidth, by: 8) {
-            bytes.append(UInt8(truncatingIfNeeded: value >> shift))
+        let width = value.bitWidth / 8
+        guard width > 1 else { return bytes.append(UInt8(truncatingIfNeeded: value)) }
+        unsafe write(upTo: width) { free in
+            unsafe withUnsafeBytes(of: value.littleEndian) { unsafe free.copyMemory(from: $0) }
+            return width
         }
     }
 

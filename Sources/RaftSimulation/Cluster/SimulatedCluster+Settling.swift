@@ -153,7 +153,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     private func hasEndedCalls(of core: [SimulatedMember]) -> Bool {
-        world.openUserCalls == 0 && core.allSatisfy(\.transfers.isEmpty)
+        world.openUserCalls == 0 && core.allSatisfy { $0.transfers.isEmpty }
             && core.allSatisfy { world.calls.openCounts[$0.position] == 0 }
     }
 

@@ -13,6 +13,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandMarks(of: core)
         demandRoom(of: core)
         demandTransfer(of: core)
+        demandSnapshots(of: core)
+        demandEconomy(of: core)
     }
 
     private var electionTimeout: Interval { world.profile.options.core.electionTimeoutMaximum }

@@ -28,8 +28,8 @@ struct SimulatedDiskState {
     var incidents = DiskIncidents()
     private var lastHandle: Int32 = 0
 
-    /// What a path names.
-    func entry(_ path: String) -> SimulatedDirectory.Target? {
+    /// What a path names; mutating as ``opened(_:_:)`` is.
+    mutating func entry(_ path: String) -> SimulatedDirectory.Target? {
         let (directory, name) = Self.split(path)
         return directories[directory]?.visible[name]
     }

@@ -7,7 +7,9 @@ internal import Raft
 extension LogJudge {
     /// Whether a frame may show that one of the rules is broken; most are of the term that all are in, which stands at
     /// the beginning of a message.
-    func isTelling(_ frame: Frame, to member: Int) -> Bool {
+    ///
+    /// Mutating only so that the caller's access does not copy the whole judge.
+    mutating func isTelling(_ frame: Frame, to member: Int) -> Bool {
         let start = FrameHeader.length
         guard frame.channel == .control, frame.head.count >= start + 8 else { return false }
         let term = unsafe frame.head.withUnsafeBytes {

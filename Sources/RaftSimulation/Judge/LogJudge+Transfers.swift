@@ -6,9 +6,10 @@ internal import Raft
 extension LogJudge {
     /// Where a member stands after a turn; to be called before ``sees(_:_:_:of:leads:)``.
     mutating func checkTransfer(_ glance: Replica.Glance, of member: Int) {
-        let wasHandingOver = ghosts[member].isHandingOver
-        ghosts[member].isHandingOver = glance.isHandingOver
-        guard wasHandingOver, glance.isHandingOver,
+        let before = ghosts[member].handOverEnd
+        ghosts[member].handOverEnd = glance.handOverEnd
+        // One may end and the next begin in the same turn.
+        guard before != nil, glance.handOverEnd == before,
             glance.hardState.term == ghosts[member].memory.hardState.term,
             glance.log.lastIndex > ghosts[member].memory.lastIndex
         else { return }
@@ -23,7 +24,7 @@ extension LogJudge {
         successorsTold += 1
         ghosts[leader].toldSuccessorIn = term
         // It may have gone on meanwhile, in the same turn.
-        guard ghosts[leader].isHandingOver else { return }
+        guard ghosts[leader].handOverEnd != nil else { return }
         checkMatch(ghosts[leader].memory.lastIndex, of: successor, leader: leader, in: term)
     }
 }

@@ -87,7 +87,7 @@ struct LogJudge {
         var lastQuestion: UInt64 = 0
         var lastQuestionOfEarlierLives: UInt64 = 0
         /// Whether it leads and wants another member to.
-        var isHandingOver = false
+        var handOverEnd: MonotonicTime?
         /// The last term in which it has told another member to campaign.
         var toldSuccessorIn: Term?
         /// Who decides, as the log in memory says.

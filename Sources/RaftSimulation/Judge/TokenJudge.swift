@@ -67,7 +67,9 @@ struct TokenJudge {
     ) {
         // Its member's stream has ended: nobody looks at its token.
         if case .refused(.outcomeUnknown) = record.outcome { return }
-        let name = "a command with token \(hexadecimal(record.token.bytes)) at \(entry.index)"
+        var name: String {
+            "a command with token \(Self.hexadecimal(record.token.bytes)) at \(entry.index)"
+        }
         forgetOver(at: entry.time)
         let known = uses[record.token.bytes]
         let due = due(record, known, entry.time)
@@ -150,7 +152,7 @@ struct TokenJudge {
         }
     }
 
-    private func hexadecimal(_ bytes: [UInt8]) -> String {
+    private static func hexadecimal(_ bytes: [UInt8]) -> String {
         bytes.map { String($0, radix: 16) }.joined(separator: ".")
     }
 }

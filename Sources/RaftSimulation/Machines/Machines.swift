@@ -36,6 +36,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     private var codecs: CodecJudge
     let workload: SimulationWorkload<Machine>
     private let hasInvariants: Bool
+    private let staysOnDisk = Machine._disk != nil
     let front: SimulatedFront<Machine>?
     var users: [any SimulatedUser] = []
     /// What clients have called; looked up by call.
@@ -119,7 +120,9 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
 
     func rest(_ member: Int, on state: StoredState) { stations[member].applier.rest(on: state) }
 
-    func stateFailure(_ member: Int) -> RaftError? { stations[member].applier.stateFailure }
+    func stateFailure(_ member: Int) -> RaftError? {
+        staysOnDisk ? storedStateFailure(member) : nil
+    }
 
     func apply(
         _ entry: LogEntry, on member: Int, awaiting stream: StreamID
@@ -153,6 +156,11 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
                 found: "not so after entry \(entry.index) on member \(ids[member])",
                 expected: "it holds after every entry")
         }
+    }
+
+    @inline(never)
+    private func storedStateFailure(_ member: Int) -> RaftError? {
+        stations[member].applier.stateFailure
     }
 
     /// Has a member's server look at its machine.

@@ -60,8 +60,8 @@ final class SimulatedEndpoint {
     /// When the time of one of its connections comes.
     var deadline: MonotonicTime? {
         var earliest: MonotonicTime?
-        for dialer in dialers {
-            if let deadline = dialer.link.deadline {
+        for index in dialers.indices {
+            if let deadline = dialers[index].link.deadline {
                 earliest = min(earliest ?? deadline, deadline)
             }
         }

@@ -10,7 +10,6 @@ extension SimulatedNetwork {
         _ action: OutboundLink.Action, _ index: Int, _ endpoint: SimulatedEndpoint,
         at now: MonotonicTime, into heap: inout EventHeap<WorldEvent>
     ) {
-        let peer = endpoint.dialers[index].link.peer
         switch action {
         case .none: return
         case .dial: dial(index, endpoint, at: now, into: &heap)
@@ -26,6 +25,7 @@ extension SimulatedNetwork {
             if let connection = endpoint.dialers[index].connection {
                 judgeAcquaintance(connection, by: .dialer)
             }
+            let peer = endpoint.dialers[index].link.peer
             endpoint.acquaintances.found(peer)
             let channel = endpoint.dialers[index].link.channel
             reports.append(
@@ -36,6 +36,7 @@ extension SimulatedNetwork {
         case .close: closeByDialer(index, endpoint, at: now, into: &heap)
         case .closeRefused(let refusal):
             closeByDialer(index, endpoint, at: now, into: &heap)
+            let peer = endpoint.dialers[index].link.peer
             let text = "no connection to member \(peer): \(refusal.text)"
             reportOnce(endpoint, peer, TransportRefusal(refusal.cause, text))
         }

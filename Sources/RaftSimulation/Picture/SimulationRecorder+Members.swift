@@ -169,7 +169,7 @@ extension SimulationRecorder {
             case .recover: parts.append("recover")
             case .store: parts.append("store identity")
             case .mark: parts.append("mark the end")
-            case .spareIsReady, .spareFailed, .tryAgain: break
+            case .spare, .tryAgain: break
             case .perform(let job):
                 hardState = job.hardState
                 if let index = job.truncateFrom { parts.append("truncate from \(index)") }

@@ -4,17 +4,16 @@ internal import Raft
 
 /// What is to happen, earliest first; what happens at the same time happens in the order it was added.
 struct EventHeap<Element> {
+    /// Small, as it is moved about: the element stays where it is.
     private struct Item {
-        let time: MonotonicTime
-        let order: UInt64
-        let element: Element
-
-        static func precedes(_ a: Item, _ b: Item) -> Bool {
-            a.time == b.time ? a.order < b.order : a.time < b.time
-        }
+        /// The time above, the order below.
+        let rank: UInt128
+        let slot: Int
     }
 
     private var items: [Item] = []
+    private var elements: [Element] = []
+    private var freeSlots: [Int] = []
     private var added: UInt64 = 0
 
     /// How many things are to happen.
@@ -24,13 +23,15 @@ struct EventHeap<Element> {
     /// - Complexity: O(log n).
     mutating func push(_ element: Element, at time: MonotonicTime) {
         added += 1
-        let item = Item(time: time, order: added, element: element)
+        let slot = freeSlots.isEmpty ? elements.count : freeSlots.removeLast()
+        if slot == elements.count { elements.append(element) } else { elements[slot] = element }
+        let item = Item(rank: UInt128(time.nanoseconds) << 64 | UInt128(added), slot: slot)
         items.append(item)
         var heap = items.mutableSpan
         var position = heap.count - 1
         while position > 0 {
-            let parent = (position - 1) / 2
-            guard Item.precedes(item, heap[parent]) else { break }
+            let parent = (position - 1) >> 1
+            guard item.rank < heap[parent].rank else { break }
             heap[position] = heap[parent]
             position = parent
         }
@@ -40,21 +41,27 @@ struct EventHeap<Element> {
     /// Takes the earliest, unless it happens after `end`.
     /// - Complexity: O(log n).
     mutating func pop(before end: MonotonicTime) -> (time: MonotonicTime, element: Element)? {
-        guard let first = items.first, first.time <= end, let last = items.popLast() else {
-            return nil
-        }
-        guard !items.isEmpty else { return (first.time, first.element) }
+        guard let first = items.first else { return nil }
+        let time = MonotonicTime(nanoseconds: UInt64(truncatingIfNeeded: first.rank >> 64))
+        guard time <= end else { return nil }
+        let last = items.removeLast()
+        if !items.isEmpty { sink(last) }
+        freeSlots.append(first.slot)
+        return (time, elements[first.slot])
+    }
+
+    /// Puts an item in the place of the first, and then where it belongs.
+    private mutating func sink(_ item: Item) {
         var heap = items.mutableSpan
         var position = 0
         while true {
             var child = 2 * position + 1
             guard child < heap.count else { break }
-            if child + 1 < heap.count, Item.precedes(heap[child + 1], heap[child]) { child += 1 }
-            guard Item.precedes(heap[child], last) else { break }
+            if child + 1 < heap.count { child += heap[child + 1].rank < heap[child].rank ? 1 : 0 }
+            guard heap[child].rank < item.rank else { break }
             heap[position] = heap[child]
             position = child
         }
-        heap[position] = last
-        return (first.time, first.element)
+        heap[position] = item
     }
 }

@@ -84,6 +84,13 @@ final class SimulatedMember {
     var hasJoined = false
     /// How many snapshots it has written since it went on from another one's.
     var ownSnapshots = 2
+    /// What those stand for that it has written since its state began.
+    var snapshots: [LogIndex] = []
+    /// How large the newest is; nil if it has only read that.
+    var snapshotBytes: Int?
+    /// Whether it has said in this life that its disk has failed it.
+    var hadDiskTrouble = false
+    var sentFrames = 0
     /// Whether it has said that its disk hangs, and not that it answers again.
     var isDiskSilent = false
     /// How often it has led others to a commit since then, and how far.
@@ -188,6 +195,7 @@ final class SimulatedMember {
         isClosing = false
         mayDespair = false
         isDiskSilent = false
+        hadDiskTrouble = false
         silentCommits = 0
         inputs.removeAll()
         pending = ProposalCallers()

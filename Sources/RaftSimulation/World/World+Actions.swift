@@ -57,6 +57,8 @@ extension World {
     ) {
         member.stream = member.replica?.stream
         member.applying.removeAll()
+        member.snapshots.removeAll()
+        member.snapshotBytes = state == nil ? 0 : nil
         requireWhole(member)
         if state == nil { judgeFounding(of: member, at: origin) }
         logs.begins(member.position, at: origin)
@@ -89,10 +91,12 @@ extension World {
         case .diskHasRoom: mark(.diskHadRoomAgain)
         case .membersChanged, .removed: break
         case .recovered, .waitingForMembers, .initialMembersIgnored, .joined, .roleChanged,
-            .refused, .diskTrouble, .diskFillsUp, .beginsWithBackup, .clock, .machineVersionRose:
+            .refused, .diskFillsUp, .beginsWithBackup, .clock, .machineVersionRose:
             break
-        case .snapshotTaken:
+        case .diskTrouble: member.hadDiskTrouble = true
+        case .snapshotTaken(let index, let byteCount):
             mark(.snapshotTaken)
+            judgeCompaction(of: member, through: index, byteCount)
             member.ownSnapshots += 1
         case .snapshotInstalled: mark(.snapshotInstalled)
         case .stateMissing: mark(.stateMissing)

@@ -190,6 +190,7 @@ extension World {
             case .apply: mark(.fetchedToApply)
             case .follower: mark(.fetchedForFollower)
             }
+        case .preparedPartOfSegment: break
         case .preparedSegment: mark(.spareMade)
         case .snapshotRead(_, let offset, _, _): if offset > 0 { mark(.snapshotSentInParts) }
         case .keptOnly(_, let error):
@@ -197,7 +198,7 @@ extension World {
             mark(.keptOneSnapshot)
             member.ownSnapshots = min(member.ownSnapshots, 1)
         case .failedToPrepareSegment, .removedSegments, .cameToRest, .digested, .snapshotAppended,
-            .snapshotFinished, .snapshotFailed, .snapshotLent, .snapshotReceived,
+            .snapshotFinished, .snapshotFailed, .snapshotLent, .snapshotDamaged, .snapshotReceived,
             .snapshotNotReceived, .snapshotAdopted, .failed:
             break
         }

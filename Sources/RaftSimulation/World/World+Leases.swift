@@ -10,8 +10,7 @@ extension World {
         of leader: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
         guard profile.options.core.usesLeases, glance.role == .leader,
-            let end = leader.replica?.core.leaseEnd(at: moment.monotonic),
-            let voters = leader.replica?.core.configuration
+            let (end, voters) = leader.replica?.glanceAtLease(at: moment)
         else { return }
         let ends = leader.worldTime(end)
         // No promise holds against a successor, however late the order reaches it.

@@ -104,8 +104,10 @@ extension World {
         guard !member.logTaken.isEmpty || !member.readerJobs.isEmpty else { return }
         let operations = Int(member.random.next(below: 10))
         member.disk.stop(after: member.disk.operationCount + operations)
-        if case .prepareSegment? = member.readerJobs.first, member.random.next(below: 2) == 0 {
-            _ = member.reader?.run(.prepareSegment(reserve: 0))
+        if let job = member.readerJobs.first, case .prepareSegment = job,
+            member.random.next(below: 2) == 0
+        {
+            _ = member.reader?.run(job)
         }
         _ = performLogJobs(of: member)
     }

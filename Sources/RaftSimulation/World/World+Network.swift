@@ -6,6 +6,7 @@ internal import Raft
 extension World {
     func send(_ frame: Frame, from member: SimulatedMember) {
         recorder?.sent(frame, from: member.id, at: now)
+        member.sentFrames += 1
         if network.profile.isOrdered { return network.send(frame, from: member.position, at: now) }
         guard let to = ids.firstIndex(of: frame.peer) else { return }
         network.sendUnordered(frame, from: member.position, to: to, at: now, into: &heap)
@@ -34,7 +35,7 @@ extension World {
                 recorder?.arrived(frame, at: member.id, now)
                 trace.add(
                     .frame, member.id, at: now, UInt64(frame.peer.rawValue),
-                    UInt64(frame.bytes.count > 1 ? frame.bytes[1] : 0), UInt64(frame.bytes.count))
+                    UInt64(frame.head.count > 1 ? frame.head[1] : 0), UInt64(frame.byteCount))
             case .connected(let peer, let channel):
                 trace.add(
                     .connected, member.id, at: now, UInt64(peer.rawValue), UInt64(channel.rawValue))

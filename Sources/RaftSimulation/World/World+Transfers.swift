@@ -45,7 +45,7 @@ extension World {
     func judgeTransfers(
         of member: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
     ) {
-        if glance.isHandingOver { judgeHandOver(of: member, at: moment) }
+        if let end = glance.handOverEnd { judgeHandOver(of: member, until: end, at: moment) }
         guard let call = member.transfers.first, call.until < moment.monotonic else { return }
         fail(
             "whoever wants another leader is told in time",
@@ -70,10 +70,11 @@ extension World {
             expected: "another leader")
     }
 
-    private func judgeHandOver(of member: SimulatedMember, at moment: Moment) {
+    private func judgeHandOver(
+        of member: SimulatedMember, until deadline: MonotonicTime, at moment: Moment
+    ) {
         // It looks whenever it sends heartbeats, as long as it does.
         guard member.process.takesPart,
-            let deadline = member.replica?.core.leadership?.transfer?.deadline,
             deadline + profile.options.core.heartbeatInterval * 2 <= moment.monotonic
         else { return }
         fail(

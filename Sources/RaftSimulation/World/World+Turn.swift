@@ -38,6 +38,7 @@ extension World {
             judgeLease(of: member, glance, at: moment)
             judgeMemberships(of: member, at: moment)
             judgePending(member)
+            judgeBounds(of: member, glance)
             trace.add(
                 .turn, member.id, at: now, glance.log.lastIndex.rawValue,
                 glance.commitIndex.rawValue, glance.applied.rawValue,

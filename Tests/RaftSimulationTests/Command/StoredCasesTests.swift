@@ -4,7 +4,7 @@ import FoundationEssentials
 import RaftSimulation
 import Testing
 
-@testable import raftsim
+@testable import KVSimulation
 
 /// The cases in `Tests/RaftSimulationTests/Cases`: each once failed, or fails under a change that must
 /// never be made, as its note says.

@@ -4,7 +4,7 @@ import KVStateMachine
 import Raft
 import Testing
 
-@testable import raftsim
+@testable import KVSimulation
 
 @Suite struct `The store of the simulated world` {
     private func increment(_ store: inout VersionedStore, _ index: UInt64) throws {

@@ -64,6 +64,26 @@ import Testing
         }
     }
 
+    // §3.10. It would override the promises that the new leader's lease rests on.
+    @Test func `a former leader's order to campaign is not obeyed`() {
+        var member = LoneCore()
+        let heartbeat = Heartbeat(term: Term(2), commit: .zero, round: 0)
+        member.step(.received(.heartbeat(heartbeat), from: LoneCore.voters[2]))
+        member.step(.received(.timeoutNow(TimeoutNow(term: Term(1))), from: voter))
+        #expect(member.core.role == .follower)
+    }
+
+    // §6.4.1.
+    @Test func `each answer to a heartbeat renews the promise that it speaks of`() {
+        var options = CoreOptions()
+        options.usesLeases = true
+        var member = LoneCore(options)
+        member.now = member.now + options.heartbeatInterval
+        let heartbeat = Heartbeat(term: Term(1), commit: .zero, round: 1)
+        member.step(.received(.heartbeat(heartbeat), from: voter))
+        #expect(member.core.promisedUntil == member.now + options.electionTimeoutMinimum)
+    }
+
     // Figure 3.1.
     @Test func `who gives its vote leaves the candidate time to win`() {
         var member = LoneCore()
@@ -73,5 +93,21 @@ import Testing
         let earliest = member.now + member.core.options.electionTimeoutMinimum
         #expect(member.core.hardState.vote == voter)
         #expect(member.core.deadline >= earliest)
+    }
+
+    // §3.4. Members whose timeouts are equal split the vote again and again.
+    @Test func `every election timeout is drawn anew, between the shortest and the longest`() {
+        var member = LoneCore()
+        let options = member.core.options
+        var timeouts: Set<UInt64> = []
+        for _ in 0..<20 {
+            member.now = member.core.deadline
+            member.step(.deadlinePassed)
+            let timeout: Interval = member.core.deadline - member.now
+            #expect(timeout >= options.electionTimeoutMinimum)
+            #expect(timeout <= options.electionTimeoutMaximum)
+            timeouts.insert(timeout.nanoseconds)
+        }
+        #expect(timeouts.count > 10)
     }
 }

@@ -232,7 +232,32 @@ import Testing
 /// Faults that leave some member with a majority that it can talk to (Howard and Abraham, "Raft does not guarantee
 /// liveness in the face of network faults", 2020; Ng, Haridi and Carbone, "Omni-Paxos", 2023).
 @Suite struct `Partial partitions` {
-    // Five servers of Howard and Abraham: 4 hears only 2, and 5 only 3. Neither may disturb who leads.
+    // The five servers of Howard and Abraham: leader 4 reaches only 2, and 5 nobody. As long as 2 hears the leader it
+    // refuses 1 and 3 their pre-votes, so the leader has to step down by itself.
+    @Test func `a leader that reaches one of five makes way for the three that reach each other`() {
+        var script = Script()
+        let before: String = script.run(
+            """
+            > members 5
+            > start
+            > elect 4
+            > cut 5
+            > cut 4->1
+            > cut 1->4
+            > cut 4->3
+            > cut 3->4
+            > run 4000
+            > show
+            """)
+        let leaders = (1...5).filter { before.contains("  \($0) leader t") }
+        #expect(leaders.count == 1)
+        #expect(!leaders.contains(4))
+        let after = String(script.run("> run 4000").dropFirst(before.count))
+        #expect(!after.contains(" is candidate "))
+        #expect(!after.contains("VIOLATION"))
+    }
+
+    // Of five members, 4 hears only 2, and 5 only 3. Neither may disturb who leads.
     @Test func `members that hear followers only do not depose their leader`() {
         play(
             """

@@ -2,6 +2,8 @@
 
 import Testing
 
+@testable import Raft
+
 // Which entries survive, and when they are committed (dissertation §3.5, §3.6).
 @Suite struct `Replication scenarios` {
     // Figure 3.7. Missing entries, surplus entries, and both: all logs become the leader's.
@@ -292,5 +294,22 @@ import Testing
               2 follower t4 of 1 commit 5 log 1 2 4 4 4
               3 follower t4 of 1 commit 5 log 1 2 4 4 4
             """)
+    }
+
+    // §3.5. Before an entry of term 2 the leader has none of term 3.
+    @Test func `a rejection skips the entries of later terms than the one asked about`() {
+        var member = LoneCore()
+        let entries = [Term(1), Term(3), Term(3)].map {
+            EntryStub(term: $0, byteCount: 50, meaning: nil)
+        }
+        let first = AppendHeader(term: Term(3), previous: .zero, commit: .zero, attempt: 1)
+        member.step(.receivedEntries(first, entries, from: LoneCore.voters[1]))
+        let asked = LogEnd(term: Term(2), index: LogIndex(3))
+        let probe = AppendHeader(term: Term(4), previous: asked, commit: .zero, attempt: 1)
+        member.step(.receivedEntries(probe, [], from: LoneCore.voters[2]))
+        let hint = LogEnd(term: Term(1), index: LogIndex(1))
+        let rejection = AppendRejected(term: Term(4), rejected: asked.index, hint: hint, attempt: 1)
+        let answer = Effect.send(.appendRejected(rejection), to: LoneCore.voters[2])
+        #expect(member.effects.contains(answer))
     }
 }

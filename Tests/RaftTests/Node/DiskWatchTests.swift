@@ -80,9 +80,9 @@ import Testing
         #expect(leader.replica.stateAge(at: leader.now) == .milliseconds(1))
         #expect(leader.replica.read(2, .recent(within: limit), at: leader.now) == .readable)
         #expect(leader.replica.read(3, at: leader.now) == .waits)
-        #expect(leader.replica.read(4, .recent(within: limit), at: leader.now) == .waits)
+        // What others wait for is none of its business.
+        #expect(leader.replica.read(4, .recent(within: limit), at: leader.now) == .readable)
         leader.replica.withdrawRead(3)
-        leader.replica.withdrawRead(4)
         leader.pass(.milliseconds(30))
         #expect(leader.replica.read(5, .recent(within: limit), at: leader.now) == .waits)
     }

@@ -52,6 +52,20 @@ import Testing
         }
     }
 
+    @Test func `an offer is accepted when its id is on disk, however often it comes before`() {
+        var bootstrap = makeBootstrap(1, with: ["a", "b", "c"])
+        let cluster = ClusterID(high: 1, low: 2)
+        let offer = BootstrapMessage.offer(
+            cluster, fingerprint: bootstrap.fingerprint, versions: Versions())
+        let acceptance = Bootstrap.Action.send(.accepted(cluster), to: ids[0])
+        for _ in 0..<2 {
+            let actions = bootstrap.receive(offer, from: ids[0])
+            #expect(!actions.contains(acceptance))
+        }
+        let actions = bootstrap.stored()
+        #expect(actions == [acceptance])
+    }
+
     @Test func `members with equal lists wait for the others`() {
         let list = ["a", "b", "c"]
         #expect(greet(makeBootstrap(0, with: list), makeBootstrap(1, with: list)) == [nil, nil])

@@ -53,6 +53,23 @@ import Testing
         #expect(error == RaftError(.transport, "the port is taken"))
     }
 
+    @Test func `a member that was asked to end does not begin anew with a state that arrives`()
+        throws
+    {
+        var member = try Self.loaded(try Self.established())
+        var founding = try Self.established()
+        founding.isEstablished = false
+        let (_, recovered) = try WriteAheadLog.recover(
+            in: StorageDisk(), founding: founding, salt: 1)
+        member.take(.recovered(recovered), at: Self.now)
+        member.stop(at: Self.now)
+        let last = LogEnd(term: Term(1), index: LogIndex(9))
+        let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
+        member.take(.snapshotAdopted(snapshot, nil), at: Self.now)
+        let isEnding = member.isEnding
+        #expect(isEnding)
+    }
+
     @Test func `a member that closes has nothing left to apply, whatever is committed`() throws {
         var member = try Self.loaded(try Self.established())
         while member.nextAction() != nil {}

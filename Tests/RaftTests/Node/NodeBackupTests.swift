@@ -122,6 +122,35 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a damaged snapshot is not given to its end, and is written anew`(isCut: Bool)
+        async throws
+    {
+        let running = try await group.startAll()
+        let node = running[0].node
+        let index = try await snapshot(of: node)
+        let path = "\(group.peers[0].id)/\(SnapshotStore.path(index))"
+        let file = try files.open(path, .update)
+        let size = try files.size(of: file)
+        if isCut {
+            try files.truncate(file, to: size - 20)
+        } else {
+            try files.write(file, at: size / 2, Array("damage".utf8))
+        }
+        files.close(file)
+        func length(of index: LogIndex) async -> Int? {
+            var offset = 0
+            while let bytes = await part(of: index, from: offset, of: node) {
+                if bytes.isEmpty { return offset }
+                offset += bytes.count
+            }
+            return nil
+        }
+        #expect(await length(of: index) == nil)
+        try await waitUntil { await length(of: await node.status().snapshotIndex) ?? 0 >= size }
+        for member in running { try await member.stop() }
+    }
+
     @Test func `a snapshot stays for whoever takes it away, whatever comes after it`()
         async throws
     {

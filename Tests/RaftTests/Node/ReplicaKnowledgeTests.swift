@@ -42,6 +42,62 @@ import Testing
         }
     }
 
+    @Test func `the answer to what a former life asked settles nothing`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        var ids: [UInt64] = []
+        for life in 0..<2 {
+            if life > 0 { try member.restart() }
+            try member.hear(member.append([], commit: 1))
+            try member.replica.changeMembers(
+                [.remove(HearingReplica.ids[2])], after: nil, for: 1, at: member.now)
+            member.frames = []
+            member.pass(.milliseconds(1))
+            for frame in member.frames {
+                if case .membership(.request(let request)) = try WireMessage.decode(frame.bytes).1 {
+                    ids.append(request.id)
+                }
+            }
+        }
+        try #require(ids.count == 2)
+        for (id, waiting) in zip(ids, [1, 0]) {
+            let reply = MembershipReply(term: Term(1), id: id, result: .failure(.overloaded))
+            try member.hear(.membership(.reply(reply)))
+            let count = member.replica.memberships.calls.count
+            #expect(count == waiting)
+        }
+    }
+
+    @Test func `at its end it does not call a change undone that a leader was asked for`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        let changes = [MembershipChange.remove(HearingReplica.ids[2])]
+        try member.replica.changeMembers(changes, after: nil, for: 1, at: member.now)
+        member.pass(.milliseconds(1))
+        try member.replica.changeMembers(changes, after: nil, for: 2, at: member.now)
+        member.replica.close(.stopped, .stopped)
+        var errors: [MembershipError] = []
+        for (_, result) in member.replica.takeOutput().memberships {
+            if case .failure(let error) = result { errors.append(error) }
+        }
+        #expect(errors == [.outcomeUnknown, .stopped])
+    }
+
+    @Test func `members whose entry was replaced do not come back with a restart`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        var writer = ByteWriter()
+        member.replica.core.configuration.write(to: &writer)
+        let previous = member.replica.core.logEnd
+        try member.hear(member.append([(.configuration, writer.bytes)], commit: 1))
+        let header = AppendHeader(
+            term: Term(2), previous: previous, commit: LogIndex(1), attempt: 1)
+        let other = LogEntry(
+            kind: .termStart, group: .first, term: Term(2), index: LogIndex(2),
+            time: member.now.wall, commands: [[]])
+        try member.hear(.entries(header, [other]), from: HearingReplica.ids[2])
+        try member.restart()
+        let index = member.replica.core.configurations.newest.index
+        #expect(index == .zero)
+    }
+
     @Test func `it believes that it was removed only from who knows newer members`() throws {
         var member = try HearingReplica.started(isLeader: false)
         var writer = ByteWriter()

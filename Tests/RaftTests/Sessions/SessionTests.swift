@@ -166,8 +166,11 @@ import Testing
         limits.sessions = 2
         var member = SessionMember(limits)
         let old = member.open(lifetime: .seconds(60))
+        member.time += 500
         let brief = member.open(lifetime: .seconds(1))
-        member.time += 1000
+        // It is over between two sweeps: only the need for room finds that out.
+        member.pass(500)
+        member.time += 500
         _ = member.open()
         #expect(member.operate(.keepAlive(old)) == .success(old))
         #expect(member.operate(.keepAlive(brief)) == .failure(.rejected(.sessionEnded)))

@@ -25,7 +25,7 @@ struct TokenTable: Sendable {
     private var slots: [Use?] = []
     private var freeSlots: [Int] = []
     /// Looked up only.
-    private var slotOfToken: [[UInt8]: Int] = [:]
+    private var slotOfToken: [Name: Int] = [:]
     private var ends = EndOrder()
     /// How many bytes the tokens and replies take.
     private(set) var byteCount = 0
@@ -47,7 +47,7 @@ struct TokenTable: Sendable {
     mutating func use(
         _ token: CommandToken, for command: UInt64, at index: LogIndex, _ now: ClusterTime
     ) -> SessionTable.Decision {
-        if let slot = slotOfToken[token.bytes], let use = slots[slot] {
+        if let slot = slotOfToken[Name(token.bytes)], let use = slots[slot] {
             if use.end > now {
                 guard use.command == command else { return .refuse(.rejected(.tokenMismatch)) }
                 return .answer(
@@ -99,7 +99,7 @@ struct TokenTable: Sendable {
         let slot = freeSlots.popLast() ?? slots.count
         if slot == slots.count { slots.append(nil) }
         slots[slot] = use
-        slotOfToken[use.token] = slot
+        slotOfToken[Name(use.token)] = slot
         ends.insert(slot, at: use.end)
         byteCount += use.byteCount
         digest &+= use.digest
@@ -109,7 +109,7 @@ struct TokenTable: Sendable {
         guard let slot = ends.popFirst(), let use = slots[slot] else { return }
         slots[slot] = nil
         freeSlots.append(slot)
-        slotOfToken[use.token] = nil
+        slotOfToken[Name(use.token)] = nil
         byteCount -= use.byteCount
         digest &-= use.digest
     }
@@ -159,7 +159,7 @@ extension TokenTable {
                 end: ClusterTime(milliseconds: try reader.read()),
                 reply: try Optional<[UInt8]>(from: &reader))
             guard CommandToken.lengths.contains(use.token.count), use.begin < use.end,
-                last <= use.end, slotOfToken[use.token] == nil, count < limits.tokens
+                last <= use.end, slotOfToken[Name(use.token)] == nil, count < limits.tokens
             else {
                 throw DecodingFailure(
                     "at most \(limits.tokens) tokens in order, each once", at: offset)
@@ -167,5 +167,16 @@ extension TokenTable {
             last = use.end
             add(use)
         }
+    }
+}
+
+/// A token's bytes, hashed at once: an array hashes them one by one.
+private struct Name: Hashable {
+    private let bytes: [UInt8]
+
+    init(_ bytes: [UInt8]) { self.bytes = bytes }
+
+    func hash(into hasher: inout Hasher) {
+        unsafe bytes.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
     }
 }

@@ -22,6 +22,9 @@ final class KVKeeper: SimulatedUser {
     private var isPausing = false
     private var belongings: KVBelongings
 
+    /// Collections with long elements are made of several pieces soon.
+    private static let padding = String(repeating: "x", count: 300)
+
     init(number: Int, front: KVFront, random: SplitMix64) {
         self.number = number
         self.front = front
@@ -58,8 +61,7 @@ final class KVKeeper: SimulatedUser {
     private func draw(_ turn: inout UserTurn) {
         guard let ticket = turn.nextCall() else { return }
         var random = ticket.random
-        // Collections with long elements are made of several pieces soon.
-        let padding = String(repeating: "x", count: number % 2 == 0 ? 0 : 300)
+        let padding = number % 2 == 0 ? "" : Self.padding
         let earlier = ticket.number - Int(random.next(below: 8))
         let deed = KVDeed.draw(
             &random, number: ticket.number, name: "\(ticket.number)\(padding)",

@@ -7,8 +7,7 @@ import RaftSimulation
 
 /// The gateway that ships, at the end of simulated sockets.
 final class KVServerOfMember: SimulatedServer<VersionedStore> {
-    /// Not checked for exclusive access, of which every turn has a dozen: whatever it calls, nothing comes back here.
-    @exclusivity(unchecked) private var gateway: Gateway
+    private var gateway: Gateway
     private var random: SplitMix64
     /// Looked up only.
     private var ids: [Connection: ConnectionID] = [:]
@@ -17,9 +16,9 @@ final class KVServerOfMember: SimulatedServer<VersionedStore> {
 
     /// Collects what the gateway sends; now and then takes only a part, as a full socket does.
     private final class Sink: ConnectionSink {
-        @exclusivity(unchecked) var outputs: [(ConnectionID, [UInt8]?)] = []
+        var outputs: [(ConnectionID, [UInt8]?)] = []
         /// Those whose gateway wants to know when they take output.
-        @exclusivity(unchecked) var waiting: [ConnectionID] = []
+        var waiting: [ConnectionID] = []
         var random = SplitMix64(seed: 0)
 
         func write(_ bytes: UnsafeRawBufferPointer, to connection: ConnectionID) -> Int? {

@@ -3,11 +3,12 @@
 import KVStateMachine
 import RaftSimulation
 
-@main struct RaftSim {
-    /// The simulator of the key-value store.
+/// The simulator of the key-value store.
+package enum RaftSim {
     static let command = SimulationCommand<VersionedStore>(
         name: "raftsim", environment: (),
         workload: .usersAndSessions)
 
-    static func main() { command.main() }
+    /// Does what the command line says, and ends the process.
+    package static func main() { command.main() }
 }
