@@ -86,7 +86,11 @@ def laggard(options):
         leader = cluster.leader()
         write(leader, 3 * options.keys, options.keys)
         away = cluster.followers()[0]
+        with away.connect() as connection:
+            connection.call("SET", "deleted meanwhile", "1")
         away.kill()
+        with leader.connect() as connection:
+            connection.call("DEL", "deleted meanwhile")
         term = leader.info()["raft_term"]
         write(leader, 2 * options.keys, options.keys)
         beat = Heartbeat(leader)
@@ -109,6 +113,8 @@ def laggard(options):
             f"{seconds:.1f} s beside {pressure.written / seconds:,.0f} writes a second; the longest time without a commit was "
             f"{beat.longest * 1000:.0f} ms")
         expect("goes on from a snapshot" in text, "it was not sent a snapshot")
+        with away.connect() as connection:
+            expect(connection.call("GET", "deleted meanwhile") is None, "the snapshot was merged into what was there")
         expect(leader.info()["raft_term"] == term, "there was another election")
         expect(beat.longest < 1, f"nothing was committed for {beat.longest:.1f} s")
         cluster.wait_equal()

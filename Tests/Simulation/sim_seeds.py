@@ -8,7 +8,7 @@ from raftsim import Failure, Run
 
 from script import run, say
 
-MINUTES = 10
+MINUTES = 20
 MEGABYTES = 300
 SECONDS, ACKNOWLEDGED, FAULTS = 60, 1000, 10
 
