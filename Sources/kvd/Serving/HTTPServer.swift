@@ -105,6 +105,6 @@ final class HTTPServer: @unchecked Sendable {
 
     /// Pages of other members may speak to this one as soon as it knows where they are.
     private func learnPages() {
-        site = WebSite(names: names, pages: reporter.addresses.compactMap(\.http))
+        site = WebSite(names: names, pages: reporter.pages)
     }
 }

@@ -50,6 +50,14 @@ final class MemberReporter: @unchecked Sendable {
         }
     }
 
+    /// Where the members' dashboards are. A newcomer goes by who has connected to it: it is asked before it has the log
+    /// that says who is a member.
+    var pages: [String] {
+        guard node.configuration == nil else { return addresses.compactMap(\.http) }
+        return transport.contacts.sorted { $0.key < $1.key }
+            .compactMap { MemberAddresses($0.key, peer: "", contact: $0.value).http }
+    }
+
     /// Where clients find the members, as far as that is known.
     var places: [MemberPlace] {
         addresses.compactMap { member in
