@@ -109,9 +109,9 @@ extension Member {
     }
 
     mutating func recover(_ founding: Founding) {
-        phase = .recovering(founding)
         // Who accepted a member that had no cluster yet has not said that theirs is the same.
-        foreignMembers = ForeignMembers()
+        if case .founding = phase { foreignMembers = ForeignMembers() }
+        phase = .recovering(founding)
         actions.append(.write(.recover(request(founding))))
     }
 
