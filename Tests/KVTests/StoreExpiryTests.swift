@@ -20,6 +20,12 @@ import Testing
         #expect(kv.store.statistics.expired == 1)
     }
 
+    @Test func `keys of all shards go at their time though nobody looks at them`() throws {
+        for key in 0..<200 { try kv.set("k\(key)", "v", "PX 100") }
+        kv.pass(100)
+        #expect(kv.store.statistics.expired == 200)
+    }
+
     @Test func `an absolute time is kept as it is`() throws {
         try kv.set("k", "v", "PXAT \(kv.now + 700)")
         kv.pass(699)

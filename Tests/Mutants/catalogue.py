@@ -10,6 +10,7 @@ Each `[[mutant]]` has
     property  the property that should notice it first
     step      only if it cannot be made yet: what has to exist before
     test      only if simulated worlds meet it too rarely: the name of the test that notices it
+    fallback  only if simulated worlds take many seeds: a test that is tried when those that were allowed have passed
     change    one or more `[[mutant.change]]`, each with `file`, `original` (occurs exactly once in the
               file), `mutated`, and for a single expression that stands outside any function, or that
               all of a long function is not worth repeating for, `form = "expression"`
@@ -48,6 +49,7 @@ class Mutant:
     property: str
     step: str | None
     test: str | None
+    fallback: str | None
     changes: tuple[Change, ...]
 
     @property
@@ -82,7 +84,7 @@ def _order(name):
 
 def _mutant(number, entry):
     name = entry["name"]
-    known = {"name", "title", "breaks", "property", "step", "test", "change"}
+    known = {"name", "title", "breaks", "property", "step", "test", "fallback", "change"}
     if unknown := set(entry) - known:
         raise CatalogueError(f"{name} has {', '.join(sorted(unknown))}, which nobody knows")
     changes = []
@@ -96,4 +98,4 @@ def _mutant(number, entry):
     if bool(changes) == ("step" in entry):
         raise CatalogueError(f"{name} needs either changes, or the step that it waits for")
     return Mutant(number, name, entry["title"], entry["breaks"], entry["property"],
-                  entry.get("step"), entry.get("test"), tuple(changes))
+                  entry.get("step"), entry.get("test"), entry.get("fallback"), tuple(changes))

@@ -132,9 +132,10 @@ class Hunter:
 def try_test(package, mutant):
     """Runs the test that is to notice a mutant, which has to pass without it."""
     start = time.monotonic()
-    outputs = [_run_test(package, mutant.test, number) for number in (0, mutant.number)]
+    test = mutant.test or mutant.fallback
+    outputs = [_run_test(package, test, number) for number in (0, mutant.number)]
     is_found = outputs[0] is None and outputs[1] is not None
-    return Verdict("test" if is_found else None, f"test: {mutant.test}" if is_found else "survived",
+    return Verdict("test" if is_found else None, f"test: {test}" if is_found else "survived",
                    (outputs[1] if is_found else outputs[0]) or "", 0, time.monotonic() - start)
 
 

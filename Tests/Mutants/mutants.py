@@ -5,7 +5,8 @@
 Copies the package, puts every mutant of `catalogue/` behind a number, builds `raftsim` once, and lets
 it run seeds with each mutant at work until one fails. A mutant that survives is a defect of the
 simulator: a fault that never comes, a property that nobody checks. For the few that worlds meet too
-rarely the catalogue names a test instead.
+rarely the catalogue names a test instead; for those that take many seeds, one to fall back on, so that a
+run with few of them, such as `--seeds 50`, is whole too.
 """
 
 import argparse
@@ -90,18 +91,19 @@ def check_unmutated(program, arguments):
 
 
 def hunt_all(hunter, mutants, jobs):
-    def judge(mutant):
-        verdict = (try_test(hunter.package, mutant) if mutant.test
-                   else hunter.hunt(mutant.number))
+    def judged(mutant, verdict):
         print(report.line(mutant, verdict), flush=True)
         return mutant, verdict
 
     with ThreadPoolExecutor(jobs) as pool:
-        results = list(pool.map(judge, [mutant for mutant in mutants if not mutant.test]))
-    tested = [mutant for mutant in mutants if mutant.test]
+        hunted = list(pool.map(lambda mutant: judged(mutant, hunter.hunt(mutant.number)),
+                               [mutant for mutant in mutants if not mutant.test]))
+    left = [mutant for mutant, verdict in hunted if verdict.seed is None and mutant.fallback]
+    tested = [mutant for mutant in mutants if mutant.test] + left
     if tested:
         scratch.build_tests(hunter.package)
-    return results + [judge(mutant) for mutant in tested]
+    return [(mutant, verdict) for mutant, verdict in hunted if mutant not in left] + [
+        judged(mutant, try_test(hunter.package, mutant)) for mutant in tested]
 
 
 if __name__ == "__main__":

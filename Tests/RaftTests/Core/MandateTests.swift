@@ -84,6 +84,20 @@ import Testing
         #expect(member.core.promisedUntil == member.now + options.electionTimeoutMinimum)
     }
 
+    // The same member may lead again, and count its attempts from the beginning.
+    @Test func `the rejection of an earlier term's append names no attempt`() {
+        var member = LoneCore()
+        let heartbeat = Heartbeat(term: Term(2), commit: .zero, round: 0)
+        member.step(.received(.heartbeat(heartbeat), from: voter))
+        let header = AppendHeader(term: Term(1), previous: .zero, commit: .zero, attempt: 5)
+        member.step(.receivedEntries(header, [], from: voter))
+        var attempts: [UInt64] = []
+        for case .send(.appendRejected(let rejection), _) in member.effects {
+            attempts.append(rejection.attempt)
+        }
+        #expect(attempts == [0])
+    }
+
     // Figure 3.1.
     @Test func `who gives its vote leaves the candidate time to win`() {
         var member = LoneCore()

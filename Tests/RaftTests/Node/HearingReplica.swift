@@ -29,20 +29,21 @@ struct HearingReplica: ~Copyable {
 
     private init(
         _ disk: RaftSimulation.SimulatedDisk, _ log: WriteAheadLog, _ recovered: RecoveredLog,
-        _ options: ReplicaOptions
+        _ options: ReplicaOptions, _ abilities: Abilities
     ) {
         self.disk = disk
         self.log = log
-        replica = Self.replica(recovered, options, at: now)
+        replica = Self.replica(recovered, options, abilities, at: now)
     }
 
     /// - Parameter isLeader: Leads, or else follows member 2; either way in term 1, which has begun with an entry.
     static func started(
-        isLeader: Bool, _ options: ReplicaOptions = ReplicaOptions()
+        isLeader: Bool, _ options: ReplicaOptions = ReplicaOptions(),
+        abilities: Abilities = Abilities()
     ) throws -> HearingReplica {
         let disk = RaftSimulation.SimulatedDisk()
         let (log, recovered) = try recover(disk)
-        var member = HearingReplica(disk, log, recovered, options)
+        var member = HearingReplica(disk, log, recovered, options, abilities)
         if isLeader {
             member.pass(.seconds(1))
             try member.hear(
@@ -102,7 +103,7 @@ struct HearingReplica: ~Copyable {
             let snapshot = Snapshot(last: recovered.origin.last, byteCount: 100, checksum: 1)
             recovered.state = (snapshot, state)
         }
-        replica = Self.replica(recovered, replica.options, at: now)
+        replica = Self.replica(recovered, replica.options, replica.abilities, at: now)
     }
 
     /// Does the next jobs that the disk was given.
@@ -135,11 +136,12 @@ struct HearingReplica: ~Copyable {
     }
 
     private static func replica(
-        _ recovered: RecoveredLog, _ options: ReplicaOptions, at now: Moment
+        _ recovered: RecoveredLog, _ options: ReplicaOptions, _ abilities: Abilities,
+        at now: Moment
     ) -> Replica {
         Replica(
             founding.identity, options: options,
-            recovered: recovered, isCommand: Applier<Counter>.commandCheck,
+            recovered: recovered, abilities: abilities, isCommand: Applier<Counter>.commandCheck,
             random: SplitMix64(seed: 1), secret: 0, at: now)
     }
 }

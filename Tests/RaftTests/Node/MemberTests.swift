@@ -70,6 +70,22 @@ import Testing
         #expect(isEnding)
     }
 
+    @Test func `a member that is asked to end while its directory is looked at does not begin`()
+        throws
+    {
+        let founding = try Self.established()
+        var member = Member(
+            NodeConfiguration(
+                member: founding.identity.member, initialMembers: founding.origin.members),
+            abilities: Abilities(), logOptions: WriteAheadLog.Options(), location: "there",
+            random: SplitMix64(seed: 1), secret: 0)
+        _ = member.nextAction()
+        member.stop(at: Self.now)
+        member.take(.loaded(founding, nil), at: Self.now)
+        let isEnding = member.isEnding
+        #expect(isEnding)
+    }
+
     @Test func `a member that closes has nothing left to apply, whatever is committed`() throws {
         var member = try Self.loaded(try Self.established())
         while member.nextAction() != nil {}

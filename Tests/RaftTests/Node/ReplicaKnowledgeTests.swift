@@ -98,6 +98,30 @@ import Testing
         #expect(index == .zero)
     }
 
+    @Test func `entries that are replaced in the same turn are not written as committed`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        let header = AppendHeader(
+            term: Term(2), previous: member.replica.core.logEnd, commit: LogIndex(2), attempt: 1)
+        let other = LogEntry(
+            kind: .termStart, group: .first, term: Term(2), index: LogIndex(2),
+            time: member.now.wall, commands: [[]])
+        let messages = [member.append([(.tick, [])], commit: 1), .entries(header, [other])]
+        for (message, peer) in zip(messages, HearingReplica.ids[1...]) {
+            let frame = Frame(peer: peer, channel: .bulk, bytes: message.encoded(member.header))
+            try member.replica.receive(frame, at: member.now)
+        }
+        member.replica.endTurn(at: member.now)
+        let commits = member.replica.takeOutput().logJobs.map(\.commit)
+        #expect(commits == [LogIndex(1), LogIndex(2)])
+    }
+
+    @Test func `a leader's reads go by its own clock, whatever a follower's shows`() throws {
+        let leader = try HearingReplica.started(isLeader: true)
+        let own = leader.replica.clusterTime(at: leader.now)
+        let time = leader.replica.leaderTime(ClusterTime(milliseconds: 5), at: leader.now)
+        #expect(time == own)
+    }
+
     @Test func `it believes that it was removed only from who knows newer members`() throws {
         var member = try HearingReplica.started(isLeader: false)
         var writer = ByteWriter()

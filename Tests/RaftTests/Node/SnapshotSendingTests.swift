@@ -4,7 +4,78 @@ import Testing
 
 @testable import Raft
 
+@Suite struct `Snapshots that members take` {
+    private let whole = CapturedPart(isFirst: true, bytes: { [] }, progress: .done)
+
+    private func apply(_ member: inout HearingReplica) {
+        for entry in member.replica.takeCommitted(maximumBytes: 1 << 20) {
+            member.replica.applied(entry, own: nil, deadline: nil, at: member.now)
+        }
+    }
+
+    @Test func `have the members of their last entry, not those that are yet to be committed`()
+        throws
+    {
+        var member = try HearingReplica.started(isLeader: false)
+        var writer = ByteWriter()
+        member.replica.core.configuration.write(to: &writer)
+        try member.hear(member.append([(.configuration, writer.bytes)], commit: 1))
+        apply(&member)
+        member.replica.addToSnapshot(whole)
+        var indexes: [LogIndex] = []
+        for job in member.replica.takeOutput().readerJobs {
+            if case .snapshot(.write(.begin(let origin, _))) = job {
+                indexes.append(origin.step.index)
+            }
+        }
+        #expect(indexes == [.zero])
+    }
+
+    @Test func `leave the log that follows the one before`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        var isCompacted: [Bool] = []
+        for _ in 0..<2 {
+            for _ in 0..<10 {
+                let next = member.replica.core.log.lastIndex.next
+                try member.hear(member.append([(.tick, [])], commit: next.rawValue))
+            }
+            apply(&member)
+            member.replica.addToSnapshot(whole)
+            let snapshot = Snapshot(last: member.replica.core.logEnd, byteCount: 100, checksum: 1)
+            member.replica.snapshotFinished(snapshot, at: member.now)
+            isCompacted.append(member.replica.core.log.base.index > .zero)
+        }
+        #expect(isCompacted == [false, true])
+    }
+}
+
 @Suite struct `Snapshots that members are sent` {
+    @Test func `who is mended asks its leader again and again`() {
+        var now = MonotonicTime.zero + .seconds(1)
+        var mending = Mending(HearingReplica.founding, needing: LogIndex(5), in: Term(1), at: now)
+        let leader = HearingReplica.ids[1]
+        for _ in 0..<3 {
+            mending.heard(Heartbeat(term: Term(1), commit: .zero, round: 0), from: leader, at: now)
+            let receivers = mending.request(at: now)?.receivers
+            #expect(receivers == [leader])
+            now = now + .seconds(1)
+        }
+    }
+
+    @Test func `who asks for one and is no member is told so`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        let stranger = try #require(MemberID(4))
+        let request = SnapshotRequest(term: Term(1), needed: LogIndex(1))
+        try member.hear(.snapshotRequest(request), from: stranger)
+        var dismissed: [MemberID] = []
+        for frame in member.frames {
+            if case .membership(.dismissal) = try WireMessage.decode(frame.bytes).1 {
+                dismissed.append(frame.peer)
+            }
+        }
+        #expect(dismissed == [stranger])
+    }
+
     @Test func `one that was no help is not sent for ever: another one is taken`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         let peer = HearingReplica.ids[1]
@@ -57,6 +128,33 @@ import Testing
         leader.replica.snapshotRead(old, from: 0, [], for: peer, at: leader.now)
         let sent = leader.replica.snapshots.sending.map(\.snapshot)
         #expect(sent == [new])
+    }
+
+    @Test func `who has all of one is asked where its log goes on`() throws {
+        var leader = try HearingReplica.started(isLeader: true)
+        let peer = HearingReplica.ids[1]
+        let last = LogEnd(term: Term(1), index: LogIndex(1))
+        let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
+        leader.replica.snapshots.newest = snapshot
+        leader.replica.sendSnapshot(to: peer, at: leader.now)
+        let receipt = SnapshotReceipt(term: Term(1), snapshot: snapshot, byteCount: 100)
+        try leader.hear(.snapshotReceipt(receipt))
+        let mode = leader.replica.core.leadership?.progress[0].mode
+        #expect(mode == .probe(isAwaitingReply: true))
+    }
+
+    @Test func `a part of which nothing is heard is sent again`() throws {
+        var leader = try HearingReplica.started(isLeader: true)
+        let last = LogEnd(term: Term(1), index: LogIndex(1))
+        leader.replica.snapshots.newest = Snapshot(last: last, byteCount: 100, checksum: 1)
+        leader.replica.sendSnapshot(to: HearingReplica.ids[1], at: leader.now)
+        let later = Moment(monotonic: leader.now.monotonic + .seconds(1), wall: leader.now.wall)
+        leader.replica.sendSnapshotsAgain(at: later)
+        var offsets: [Int] = []
+        for job in leader.replica.takeOutput().readerJobs {
+            if case .snapshot(.read(_, let offset, _, _)) = job { offsets.append(offset) }
+        }
+        #expect(offsets == [0, 0])
     }
 
     @Test func `who has lost more than one stands for waits for another`() throws {

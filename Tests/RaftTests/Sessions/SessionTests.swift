@@ -161,6 +161,27 @@ import Testing
         }
     }
 
+    @Test func `to keep a session alive is to use it, when room is needed too`() {
+        var limits = SessionLimits()
+        limits.sessions = 2
+        var member = SessionMember(limits)
+        let sessions = (1...2).map { _ in member.open() }
+        _ = member.operate(.keepAlive(sessions[0]))
+        _ = member.open()
+        #expect(member.operate(.keepAlive(sessions[0])) == .success(sessions[0]))
+    }
+
+    @Test func `all sessions together take no more than they may`() {
+        var limits = SessionLimits()
+        limits.totalBytes = 2000
+        var member = SessionMember(limits)
+        for _ in 0..<100 {
+            let session = member.open()
+            _ = member.add(1, in: session, 1)
+            #expect(member.sessions.byteCount <= limits.totalBytes)
+        }
+    }
+
     @Test func `a session that is over makes room before one that is not`() {
         var limits = SessionLimits()
         limits.sessions = 2
