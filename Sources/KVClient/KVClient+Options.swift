@@ -8,7 +8,8 @@ extension KVClient {
             /// By a session of the client (`KV.ONCE`), opened with its first write.
             case session
             /// Each by a token of its own (`KV.IDEM`): nothing has to be opened, which is less to do for a
-            /// few writes and more for many.
+            /// few writes and more for many. A write in doubt is repeated for seven seconds at most, as a busy cluster
+            /// forgets tokens after ten.
             case token
             /// Not at all: a write that may have been executed is never repeated.
             case none
@@ -53,7 +54,7 @@ extension KVClient {
 
         /// How long a member that owes a reply may be silent before others are asked.
         ///
-        /// Members answer within 3 seconds; less than that makes a client ask twice for what goes well.
+        /// Members answer commands of the store within 3 seconds; less than that makes a client ask twice for what goes well.
         public var patience = Duration.seconds(4)
 
         /// When to try again. By default until the call's time is up.

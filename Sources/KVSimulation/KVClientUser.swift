@@ -16,6 +16,10 @@ final class KVClientUser: SimulatedUser {
     private struct Open {
         let operation: OperationID
         let call: KVCall
+        /// Its second execution, if it has a token: see ``KVFront/repeats``.
+        let twin: OperationID?
+        /// How many setbacks the client had had before.
+        let setbacks: Int
     }
 
     private let number: Int
@@ -33,6 +37,8 @@ final class KVClientUser: SimulatedUser {
     private var restarts: SplitMix64
     /// How many clients it has had before the present one.
     private var lives = 0
+    /// How often it had reason to send something again.
+    private var setbacks = 0
 
     init(number: Int, _ profile: ClientProfile, front: KVFront, random: SplitMix64) {
         self.number = number
@@ -73,6 +79,7 @@ final class KVClientUser: SimulatedUser {
         case .started: break
         case .connected:
             ear = ReplyParser()
+            setbacks += 1
             core.connected(0, at: now)
         case .refused: core.lost(0, .refused(reason: "refused"), at: now)
         case .disconnected: core.lost(0, .lost(reason: "closed"), at: now)
@@ -125,8 +132,12 @@ final class KVClientUser: SimulatedUser {
                 onlyReads: false, profile)
             let now = turn.now.nanoseconds
             lastCall += 1
+            let hasToken =
+                options.writeProtection == .token && CommandEffect(of: call.arguments) == .write
             open[lastCall] = Open(
-                operation: front.history.call(client: number, call.request, at: now), call: call)
+                operation: front.history.call(client: number, call.request, at: now), call: call,
+                twin: hasToken ? front.history.call(client: number, call.request, at: now) : nil,
+                setbacks: setbacks)
             core.submit(lastCall, call.arguments, at: now)
         }
     }
@@ -159,6 +170,13 @@ final class KVClientUser: SimulatedUser {
         _ id: UInt64, _ result: Result<Value, ClientError>, _ turn: inout UserTurn
     ) {
         guard let call = open.removeValue(forKey: id) else { return }
+        if let twin = call.twin {
+            if call.setbacks == setbacks {
+                front.history.certainlyNotExecuted(twin)
+            } else {
+                front.repeats.append(twin)
+            }
+        }
         let answer: KeyValueAnswer?
         switch result {
         case .success(let value): answer = KeyValueAnswer(value)
@@ -195,7 +213,8 @@ final class KVClientUser: SimulatedUser {
         while let reply = try? ear.next() {
             guard case .error(let text) = reply, KeyValueAnswer(reply) == nil else { continue }
             switch text.prefix(while: { $0 != " " }) {
-            case "BUSY", "CLUSTERDOWN", "INDOUBT", "LOADING", "NOSESSION", "NOSPACE", "OOM": break
+            case "BUSY", "CLUSTERDOWN", "INDOUBT", "LOADING", "NOSESSION", "NOSPACE", "OOM":
+                setbacks += 1
             default:
                 front.wrongAnswer =
                     front.wrongAnswer

@@ -14,6 +14,9 @@ import RaftSimulation
 final class KVFront: SimulatedFront<VersionedStore> {
     /// What users asked and were told.
     var history = KeyValueHistory()
+    /// Second executions of writes that clients may have sent again under a token. There are none, unless cluster time
+    /// has leapt: that ages tokens, and no client can know.
+    var repeats: [OperationID] = []
     /// The first answer that no store could have given.
     var nonsense: String?
     /// The first thing that a user was told and must never be.
@@ -128,6 +131,13 @@ final class KVFront: SimulatedFront<VersionedStore> {
                 expected: "such an answer")
         }
         if let wrongAnswer { return wrongAnswer }
+        for twin in repeats {
+            if timeBounds.early >= .seconds(3) {
+                history.returnUnknown(twin)
+            } else {
+                history.certainlyNotExecuted(twin)
+            }
+        }
         let model = KeyValueModel(
             early: timeBounds.early.nanoseconds, late: timeBounds.late.nanoseconds)
         switch model.check(history, budget: 50_000) {

@@ -25,6 +25,23 @@ import Testing
         #expect(scene.sent() == ["KV.IDEM t-1 PX 121000 INCR a"])
     }
 
+    // Seed 2350: ten seconds on, the token had made room for others, and the repeat was carried out.
+    @Test func `a write in doubt is not repeated when its token may be forgotten`() {
+        var scene = ClientScene(.token)
+        let call = scene.submit("INCR", "a", timeout: .seconds(60))
+        for _ in 0..<2 {
+            scene.connect()
+            #expect(scene.sent() == ["KV.IDEM t-1 INCR a"])
+            scene.advance(milliseconds: 3500)
+            scene.lose()
+        }
+        scene.advance(milliseconds: 1000)
+        guard case .failure(.outcomeUnknown) = scene.results[call] else {
+            Issue.record("\(scene.results)")
+            return
+        }
+    }
+
     @Test func `without a stamp, what has left as a whole is in doubt and the rest is sent again`()
     {
         var scene = ClientScene(.none)

@@ -41,12 +41,22 @@ struct ClientCall: Sendable {
     var sentAt: UInt64 = 0
     /// Until when it rests between two attempts.
     var restsUntil: UInt64 = 0
-    /// Whether an earlier attempt may take effect.
-    var isInDoubt = false
+    /// When the first attempt was sent that may take effect; nil if none may.
+    var inDoubtSince: UInt64?
     /// How the last attempt failed.
     var lastError: ClientError?
     /// What a member said that was reached, and did nothing: it tells more than that others can't be.
     var refusal: ClientError?
+
+    /// Whether an earlier attempt may take effect.
+    var isInDoubt: Bool { inDoubtSince != nil }
+
+    /// Whether its token may be forgotten before another attempt arrives: where tokens are many, one makes room when
+    /// it is ten seconds old, and a member may take three for a command.
+    func isTooLateToRepeat(at now: UInt64) -> Bool {
+        guard case .token = stamp, let inDoubtSince else { return false }
+        return now >= inDoubtSince + 7_000_000_000
+    }
 
     /// What sending it again would do.
     var repeatEffect: CommandEffect {

@@ -52,7 +52,7 @@ extension ClientCore {
     private mutating func stampAnew(_ id: UInt64, _ session: Int64) {
         forgetSession(session)
         calls[id]?.stamp = nil
-        calls[id]?.isInDoubt = false
+        calls[id]?.inDoubtSince = nil
         unstamped.insertFirst([id])
     }
 
@@ -92,7 +92,9 @@ extension ClientCore {
     /// - Returns: After how many milliseconds it is made again; nil if the call has ended.
     mutating func delay(of id: UInt64, after error: ClientError, isFinal: Bool) -> Int? {
         guard var call = calls[id] else { return nil }
-        if case .outcomeUnknown = error, call.effect == .write { call.isInDoubt = true }
+        if case .outcomeUnknown = error, call.effect == .write, !call.isInDoubt {
+            call.inDoubtSince = call.sentAt
+        }
         call.lastError = error
         if case .notExecuted = error { call.refusal = error }
         // Whatever became of this attempt, an earlier one may have been executed.

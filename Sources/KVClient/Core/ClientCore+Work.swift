@@ -109,6 +109,11 @@ extension ClientCore {
                 queue.removeFirst()
                 continue
             }
+            if call.isTooLateToRepeat(at: now) {
+                let reason = "\(call.name) was sent, and its token may be forgotten by now"
+                finish(id, .failure(.outcomeUnknown(endpoint: endpoint(of: call), reason: reason)))
+                continue
+            }
             guard let lane = openLane(at: now) else { break }
             guard handOver(id, call, to: lane, at: now) else { break }
             queue.removeFirst()
