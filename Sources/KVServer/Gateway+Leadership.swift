@@ -32,11 +32,22 @@ extension Gateway {
             switch result {
             case .success(let leader):
                 ReplyWriter().integer(Int64(leader.rawValue), to: &out)
-            case .failure(let error): ReplyWriter().error("ERR \(error)", to: &out)
+            case .failure(let error):
+                ReplyWriter().error("\(Self.code(of: error)) \(error)", to: &out)
             }
         }
         if case .failure = result { statistics.errorReplies += 1 }
         resume(waiter)
+    }
+
+    private static func code(of error: TransferError) -> String {
+        switch error {
+        // A successor that was told may still take over.
+        case .notTakenOver: "INDOUBT"
+        case .stopped: "CLUSTERDOWN"
+        case .overloaded: "BUSY"
+        case .unknownMember, .learner: "ERR"
+        }
     }
 
     /// `KV.MOVELEADER [id]`: the reply is the id of the member that leads then.

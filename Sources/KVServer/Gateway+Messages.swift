@@ -18,7 +18,8 @@ extension Gateway {
         }
         // Nothing is applied while a state is read.
         if !longReads.isEmpty { abandonLongReads() }
-        let isNext = index == heardIndex.next
+        // A state that was read may be just one entry ahead: nobody has watched that.
+        let isNext = index == heardIndex.next && store.news.isWatched
         heardIndex = index
         if !receivers.isEmpty { receivers.removeAll(keepingCapacity: true) }
         let messages = store.news.takeMessages()
@@ -27,6 +28,7 @@ extension Gateway {
             store.news.isWatched = true
             history.begin(after: index)
             if !waits.isEmpty { lookAtAllKeys(of: store) }
+            wakeFollowers()
             return sendListenersAway()
         }
         var hasMany = false

@@ -109,11 +109,11 @@ public enum TransferError: Error, Hashable, Sendable, CustomStringConvertible {
     case unknownMember(MemberID, among: [MemberID])
     /// The member has no vote, and so can't lead.
     case learner(MemberID)
-    /// The member, or if nil any, did not take over in time; this one leads now, if that is known.
+    /// The member, or if nil any, did not take over in time, and still may; this one leads now, if that is known.
     case notTakenOver(by: MemberID?, leader: MemberID?)
     /// Too many callers want another leader.
     case overloaded
-    /// The member that was asked has stopped or is stopping.
+    /// The member that was asked has stopped or is stopping, and has told no leader.
     case stopped
 
     /// One sentence: what happened, and what to do.

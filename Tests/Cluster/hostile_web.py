@@ -6,10 +6,12 @@ member's memory stays bounded, /livez is answered all the while, and no key is w
 """
 
 import base64
+import json
 import re
 import resource
 import select
 import socket
+import urllib.request
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -62,6 +64,25 @@ def check_deaf(member):
     expect(grown < 32, f"a client that takes no answers costs {grown} MiB")
     expect_statuses(member, request("GET /keys.js") * 500, *[200] * 500)
     say(f"a client that asks without end and takes nothing costs {grown} MiB")
+
+
+def check_listings(member):
+    """With their escapes, keys are nine times as long: a page of four has 2.3 MB."""
+    path = "/v1/kv?prefix=long:"
+    keys = [b"long:%d" % number + b"\1" * 65_000 for number in range(4)]
+    with member.connect() as connection, ExitStack() as stack:
+        for key in keys:
+            connection.call("SET", key, 1)
+        with urllib.request.urlopen(f"http://127.0.0.1:{member.http_port}{path}", timeout=30) as page:
+            listed = sorted(key["key"].encode() for key in json.load(page)["keys"])
+        before = peak_mebibytes(member)
+        for deaf in [stack.enter_context(send(member, request(f"GET {path}"))) for _ in range(40)]:
+            expect(deaf.recv(12) == b"HTTP/1.1 200", "a long listing is refused")
+        grown = peak_mebibytes(member) - before
+        connection.call("DEL", *keys)
+    expect(listed == keys, f"{len(listed)} keys were listed, or not as they are")
+    expect(grown < 64, f"40 long listings that are never taken cost {grown} MiB")
+    say(f"40 long listings that are never taken cost {grown} MiB")
 
 
 def check_slow(member):
@@ -127,7 +148,8 @@ def body(_):
         member, = cluster.members
         member.http_port, = free_ports(1)
         cluster.start()
-        for check in (check_deaf, check_slow, check_watchers, check_frames, check_refusals, check_passwords):
+        for check in (check_deaf, check_listings, check_slow, check_watchers, check_frames, check_refusals,
+                      check_passwords):
             check(member)
         peak = peak_mebibytes(member)
         expect(peak < 256, f"the member has taken {peak} MiB")

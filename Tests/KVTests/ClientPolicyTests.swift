@@ -76,7 +76,7 @@ private func bytes(_ words: String...) -> [[UInt8]] { words.map { Array($0.utf8)
     @Test func `only commands known to change nothing count as reads`() {
         #expect(CommandEffect(of: bytes("get", "a")) == .read)
         #expect(CommandEffect(of: bytes("MGET", "a")) == .read)
-        for name in ["SET", "INCR", "EXEC", "GETDEL", "GETEX", "NOSUCH", ""] {
+        for name in ["SET", "INCR", "EXEC", "GETDEL", "GETEX", "KV.MOVELEADER", "NOSUCH", ""] {
             #expect(CommandEffect(of: bytes(name)) == .write)
         }
         #expect(CommandEffect(of: []) == .write)

@@ -13,8 +13,6 @@ import Testing
 
     init() {
         harness = GatewayHarness { $0.historyBytes = 4000 }
-        // As a node does at its start.
-        harness.gateway.applied(harness.applier.machine, at: .zero)
         client = harness.connect()
     }
 
@@ -116,7 +114,6 @@ import Testing
 
     @Test func `tells all that a very large command has changed, once and in order`() throws {
         let harness = GatewayHarness()
-        harness.gateway.applied(harness.applier.machine, at: .zero)
         let client = harness.connect()
         let watcher = Watcher(harness, "SINCE NOW")
         let count = 20_000
@@ -149,6 +146,16 @@ import Testing
         }
         let message = client.call("KV.WATCH SINCE x")
         #expect(message == "-ERR SINCE takes a revision that KV.WATCH has told, or NOW")
+    }
+
+    @Test(arguments: [1, 1000])
+    func `a member that goes on from another one's state shows it at once`(entries: Int) throws {
+        let watcher = Watcher(harness, "SINCE NOW")
+        _ = try watcher.told()
+        var elsewhere = Applier<KVStore>(())
+        swap(&elsewhere, &harness.applier)
+        harness.gateway.applied(harness.applier.machine, at: elsewhere.index + entries)
+        #expect(try watcher.told() == ["begin", "ready"])
     }
 
     @Test func `a revision counts from before the first change on, in its own cluster alone`()

@@ -34,6 +34,8 @@ final class GatewayHarness {
         change(&options)
         gateway = Gateway(options, now: .zero)
         lookAtMember()
+        // As a node does at its start.
+        gateway.applied(applier.machine, at: .zero)
     }
 
     private func lookAtMember() {

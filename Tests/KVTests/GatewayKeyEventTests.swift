@@ -11,8 +11,6 @@ import Testing
     let listener: GatewayHarness.Client
 
     init() {
-        // As a node does at its start.
-        harness.gateway.applied(harness.applier.machine, at: .zero)
         client = harness.connect()
         listener = harness.connect()
     }

@@ -72,6 +72,20 @@ import Testing
         #expect(web.ask("GET /v1/kv?limit=0").hasPrefix("400"))
     }
 
+    @Test func `is a long listing in chunks, key by key`() {
+        let client = web.gateway.connect()
+        let tail = String(repeating: "\u{1}", count: 10_000)
+        for number in 0..<3 { #expect(client.call("SET \(number)\(tail) 1") == "+OK") }
+        let lines = web.ask("GET /v1/kv").dropFirst(4).split(separator: "\r\n")
+        let chunks = stride(from: 1, to: lines.count, by: 2).map { lines[$0] }
+        let lengths = stride(from: 0, to: lines.count, by: 2).map { Int(lines[$0], radix: 16) }
+        #expect(lengths == chunks.map(\.utf8.count) + [0] && chunks.count == 3)
+        #expect(chunks.first?.hasPrefix("{\"keys\":[{\"key\":\"") == true)
+        #expect(chunks.last?.hasSuffix("%01\"}],\"next\":null}\n") == true)
+        #expect(chunks.allSatisfy { $0.contains("\\u0001\\u0001") })
+        #expect(web.ask("HEAD /v1/kv") == "200" && web.ask("GET /livez") == "200 ok\n")
+    }
+
     @Test(arguments: [
         "/", "/dashboard.css", "/dashboard.js", "/cluster.js", "/score.js", "/keys.js",
         "/members.js", "/changes.js", "/words.js",

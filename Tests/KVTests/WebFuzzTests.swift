@@ -62,9 +62,6 @@ import Testing
     @Test func `is answered in whole responses, the same however it is cut`() throws {
         let report = try `What a member tells by HTTP`().report()
         let gateways = (GatewayHarness(), GatewayHarness())
-        for gateway in [gateways.0, gateways.1] {
-            gateway.gateway.applied(gateway.applier.machine, at: .zero)
-        }
         for round in FuzzingRounds(500) {
             var random = SplitMix64(seed: round)
             var bytes = (0..<Int.random(in: 1...3, using: &random)).flatMap { _ in

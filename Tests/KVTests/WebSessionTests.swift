@@ -211,6 +211,16 @@ extension WebHarness {
         #expect(web.send([]).hasSuffix("\r\n\r\n{\"leader\":2}\n"))
     }
 
+    @Test func `a successor that has not taken over in time still may`() throws {
+        let web = WebHarness()
+        _ = web.ask("POST /v1/cluster/transfer-leadership")
+        let round = try #require(web.gateway.transfers.first)
+        web.gateway.gateway.finishTransfer(
+            round.number, .failure(.notTakenOver(by: nil, leader: MemberID(1))))
+        let answer = web.send([])
+        #expect(answer.hasPrefix("HTTP/1.1 503") && answer.contains(#""outcome":"unknown""#))
+    }
+
     private static let changes: [(String, MembershipChange)] = [
         ("POST /v1/cluster/members?address=d:7379", .add(address: "d:7379")),
         (
@@ -299,7 +309,6 @@ extension WebHarness {
 @Suite struct `Changes by HTTP` {
     @Test func `come as they happen, behind the keys as they are`() {
         let web = WebHarness()
-        web.gateway.gateway.applied(web.gateway.applier.machine, at: .zero)
         let client = web.gateway.connect()
         _ = client.call("MSET a/1 1 b 1")
         let request = "GET /v1/events?prefix=a HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -339,7 +348,6 @@ extension WebHarness {
 
     @Test func `go on where a connection was lost`() {
         let web = WebHarness()
-        web.gateway.gateway.applied(web.gateway.applier.machine, at: .zero)
         let client = web.gateway.connect()
         _ = client.call("SET a 1")
         _ = client.call("SET a 2")

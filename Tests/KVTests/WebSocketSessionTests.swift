@@ -9,8 +9,6 @@ import Testing
 @Suite struct `Changes over a WebSocket` {
     private let web = WebHarness()
 
-    init() { web.gateway.gateway.applied(web.gateway.applier.machine, at: .zero) }
-
     private static let upgrade =
         "Host: localhost\r\nConnection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\n"
         + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="

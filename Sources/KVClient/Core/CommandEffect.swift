@@ -19,6 +19,8 @@ public enum CommandEffect: Sendable, Equatable {
         let command = arguments.first.flatMap(CommandID.init(named:))
         if case .gateway(.member)? = command?.spec.action {
             self = arguments.count == 2 ? .read : .write
+        } else if case .gateway(.moveLeader)? = command?.spec.action {
+            self = .write
         } else {
             self = command.map { $0.spec.flags.contains(.write) } ?? true ? .write : .read
         }

@@ -4,21 +4,43 @@
 public enum JSONText {
     /// A text in quotes, with escapes where RFC 8259 wants some.
     public static func quoted(_ text: String) -> String {
-        var result = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": result += "\\\""
-            case "\\": result += "\\\\"
-            case "\n": result += "\\n"
-            case "\r": result += "\\r"
-            case "\t": result += "\\t"
-            case _ where scalar.value < 0x20:
-                let digits = String(scalar.value, radix: 16)
-                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: result.unicodeScalars.append(scalar)
+        var bytes: [UInt8] = []
+        appendQuoted(text, to: &bytes)
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// By bytes: keys and values are long, and are written on the member's loop.
+    fileprivate static func appendQuoted(_ text: String, to bytes: inout [UInt8]) {
+        var text = text
+        bytes.append(UInt8(ascii: "\""))
+        text.withUTF8 { utf8 in
+            var start = 0
+            for place in utf8.indices {
+                let byte = unsafe utf8[place]
+                guard byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") else {
+                    continue
+                }
+                if start < place { unsafe bytes += utf8[start..<place] }
+                bytes += escapes[Int(byte)]
+                start = place + 1
             }
+            unsafe bytes += utf8[start...]
         }
-        return result + "\""
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    /// By byte, up to the backslash.
+    private static let escapes: [[UInt8]] = (0...UInt8(ascii: "\\")).map { byte in
+        let escape =
+            switch Unicode.Scalar(byte) {
+            case "\"": "\""
+            case "\\": "\\"
+            case "\n": "n"
+            case "\r": "r"
+            case "\t": "t"
+            default: "u00" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
+            }
+        return Array(("\\" + escape).utf8)
     }
 }
 
@@ -39,16 +61,34 @@ enum JSON: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral {
 
     /// The value as it travels.
     var text: String {
+        var bytes: [UInt8] = []
+        append(to: &bytes)
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Writes it behind other bytes.
+    func append(to bytes: inout [UInt8]) {
         switch self {
-        case .null: "null"
-        case .bool(let truth): truth ? "true" : "false"
-        case .number(let digits): digits
-        case .string(let text): JSONText.quoted(text)
-        case .array(let values): "[" + values.map(\.text).joined(separator: ",") + "]"
+        case .null: bytes += "null".utf8
+        case .bool(let truth): bytes += (truth ? "true" : "false").utf8
+        case .number(let digits): bytes += digits.utf8
+        case .string(let text): JSONText.appendQuoted(text, to: &bytes)
+        case .array(let values):
+            bytes.append(UInt8(ascii: "["))
+            for (place, value) in values.enumerated() {
+                if place > 0 { bytes.append(UInt8(ascii: ",")) }
+                value.append(to: &bytes)
+            }
+            bytes.append(UInt8(ascii: "]"))
         case .object(let members):
-            "{"
-                + members.map { "\(JSONText.quoted($0.name)):\($0.value.text)" }
-                .joined(separator: ",") + "}"
+            bytes.append(UInt8(ascii: "{"))
+            for (place, member) in members.enumerated() {
+                if place > 0 { bytes.append(UInt8(ascii: ",")) }
+                JSONText.appendQuoted(member.name, to: &bytes)
+                bytes.append(UInt8(ascii: ":"))
+                member.value.append(to: &bytes)
+            }
+            bytes.append(UInt8(ascii: "}"))
         }
     }
 }

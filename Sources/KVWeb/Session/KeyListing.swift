@@ -1,41 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What `SCAN` answers, as it comes: where to go on, and some keys.
+internal import HTTP
+
+/// Turns what `SCAN` answers, as it comes, into what `GET /v1/kv` does: some keys, and where to go on.
 struct KeyListing {
-    private var values: [[UInt8]] = []
-    /// How many lists have begun, and how many keys the second has.
-    private var lists = 0
-    private var keyCount = 0
+    /// What has not been sent yet.
+    var text = Array("{\"keys\":[".utf8)
+    private var word: [UInt8] = []
+    private var cursor: String?
+    /// How many keys are to come, once that is known.
+    private var keysLeft: Int?
 
     /// Takes a part of the reply, but for the bytes of values.
     /// - Returns: Whether it was the last.
     mutating func take(_ part: ReplyReader.Part) -> Bool {
         switch part {
-        case .list(let count):
-            lists += 1
-            keyCount = count
-        case .value: values.append([])
-        case .status, .error, .integer, .null, .bytes, .valueEnd: break
+        case .list(let count): if cursor != nil { keysLeft = count }
+        case .value: word = []
+        case .valueEnd:
+            guard let left = keysLeft else {
+                cursor = String(decoding: word, as: UTF8.self)
+                break
+            }
+            JSON.object(Self.members(of: word)).append(to: &text)
+            if left > 1 { text.append(UInt8(ascii: ",")) }
+            keysLeft = left - 1
+        case .status, .error, .integer, .null, .bytes: break
         }
-        guard lists == 2, values.count == keyCount + 1 else { return false }
-        // The last key ends, or there is none.
-        return part == .valueEnd || keyCount == 0
+        guard keysLeft == 0 else { return false }
+        text += "],\"next\":\(JSON(cursor == "0" ? nil : cursor).text)}\n".utf8
+        return true
     }
 
     /// Takes bytes of the value that has begun last.
-    mutating func take(_ bytes: UnsafeRawBufferPointer) {
-        guard !values.isEmpty else { return }
-        unsafe values[values.count - 1].append(contentsOf: bytes)
-    }
-
-    /// What `GET /v1/kv` answers.
-    var json: JSON {
-        let next = String(decoding: values.first ?? [], as: UTF8.self)
-        let keys = values.dropFirst().map { key in
-            JSON.object(Self.members(of: key))
-        }
-        return .object([("keys", .array(keys)), ("next", next == "0" ? .null : .string(next))])
-    }
+    mutating func take(_ bytes: UnsafeRawBufferPointer) { unsafe word.append(contentsOf: bytes) }
 
     /// What is told of a key.
     static func members(of key: [UInt8]) -> [(name: String, value: JSON)] {
@@ -66,5 +64,29 @@ struct KeyListing {
 
     private static func digit(_ value: UInt8) -> UInt8 {
         value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "A") + value - 10
+    }
+}
+
+extension WebSession {
+    /// Takes a part of what `SCAN` answers. A long listing leaves in chunks, as fast as the client takes them: with its
+    /// escapes it may be nine times as long as its keys.
+    /// - Returns: Whether it was the last.
+    mutating func takeListing(_ part: ReplyReader.Part) -> Bool {
+        let isLast = exchange?.listing.take(part) ?? false
+        guard let count = exchange?.listing.text.count,
+            count >= WebOutput.limit || isLast && progress.isAnswered
+        else { return isLast }
+        if !progress.isAnswered {
+            beginResponse(.ok, "application/json", length: nil, [("Transfer-Encoding", "chunked")])
+        }
+        if exchange?.head.method != .head, let text = exchange?.listing.text {
+            output.append {
+                $0 += "\(String(count, radix: 16))\r\n".utf8
+                $0 += text
+                $0 += (isLast ? "\r\n0\r\n\r\n" : "\r\n").utf8
+            }
+        }
+        exchange?.listing.text = []
+        return isLast
     }
 }

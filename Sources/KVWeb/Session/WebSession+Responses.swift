@@ -17,7 +17,7 @@ extension WebSession {
         case (_, .signIn), (_, .transaction): gates.removeFirst()
         case (.error, _): if awaited == .condition { progress.awaited.removeLast() }
         case (_, .keys):
-            guard self.exchange?.listing.take(part) ?? false else { return }
+            guard takeListing(part) else { return }
         case (_, .outcome):
             guard self.exchange?.outcome.take(part) ?? false else { return }
         case (.list, .condition):
@@ -45,7 +45,7 @@ extension WebSession {
             if milliseconds >= 0 { progress.lifetime = milliseconds }
         case (.integer(let revision), .revision): progress.revision = revision
         case (_, .keys):
-            respond(.ok, "application/json", (self.exchange?.listing.json.text ?? "") + "\n")
+            respond(.ok, "application/json", self.exchange?.listing.text ?? [])
         case (_, .outcome):
             respond(.ok, "application/json", (self.exchange?.outcome.json.text ?? "") + "\n")
         case (.null, .value): fail(Self.absent)

@@ -13,7 +13,7 @@ internal import RESP
 /// session.received(bytes, site)                 // of the client
 /// gateway.received(connection, session.takeCommands())
 /// session.replied(bytes)                        // of the gateway
-/// if let question = session.takeQuestion() { … session.answer(report, site) }
+/// if let question = session.takeQuestion() { … session.answer(report) }
 /// session.send { … }                            // to the client
 /// ```
 package struct WebSession: ~Copyable {

@@ -82,12 +82,12 @@ extension Replica {
     }
 
     /// Gives up all calls.
-    /// - Parameter error: Why; nil if for no other reason than that nobody has taken over yet.
+    /// - Parameter error: Why, for those of whom no leader has heard; nil if for no other reason than that nobody has taken over yet.
     mutating func closeTransfers(_ error: TransferError?) {
         for call in transfers {
             guard let token = call.token else { continue }
-            let error = error ?? .notTakenOver(by: call.successor, leader: core.leader)
-            output.transfers.append((token, .failure(error)))
+            let doubt = TransferError.notTakenOver(by: call.successor, leader: core.leader)
+            output.transfers.append((token, .failure(call.term == nil ? error ?? doubt : doubt)))
         }
         transfers.removeAll()
     }
