@@ -258,6 +258,21 @@ def check_one_port(cluster, context):
     page.close()
 
 
+def check_stranger_at_address(cluster, context):
+    """Who has lost its disk answers at its old address before it knows any member: the page goes on."""
+    page = context.new_page()
+    errors = []
+    page.on("pageerror", lambda error: errors.append(str(error)))
+    page.goto(f"http://127.0.0.1:{cluster.leader().http_port}/")
+    page.get_by_role("heading", name="all are in step").wait_for()
+    page.get_by_text("not reached from here").first.wait_for(state="detached")
+    page.route(f"http://127.0.0.1:{cluster.followers()[0].http_port}/v1/cluster", lambda route: route.fulfill(
+        json={"id": 99, "members": []}, headers={"Access-Control-Allow-Origin": "*"}))
+    page.get_by_text("not reached from here").wait_for()
+    expect(not errors, f"the page has failed: {errors}")
+    page.close()
+
+
 def check_looks(page, pictures, state):
     for width in (360, 1024, 1920):
         for scheme in ("dark", "light"):
@@ -328,6 +343,7 @@ def check_page(cluster, pictures):
         check_changes(cluster, page.context)
         check_members(cluster, page)
         check_one_port(cluster, page.context)
+        check_stranger_at_address(cluster, page.context)
         check_looks(page, pictures, "healthy")
         # The one that has served the page dies.
         times = [take_over(cluster, page, leader) for _ in range(5)]

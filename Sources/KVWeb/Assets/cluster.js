@@ -32,7 +32,8 @@ export class Cluster extends EventTarget {
         // Figures are new enough once a second, of a busy cluster every other; that a leader is gone is to be seen sooner.
         const {writes, reads} = this.history.at(-1) ?? {}
         spared = spared < (writes + reads > BUSY ? 3 : 1) && await this.#leadsOn() ? spared + 1 : 0
-        if (!spared) await this.#ask()
+        // One round that fails is not to be the last.
+        if (!spared) await this.#ask().catch(reportError)
       }
       if (this.leader) this.#ledAt = performance.now()
       setTimeout(round, !this.leader && performance.now() - this.#ledAt < 3000 ? HASTE : ROUND)
@@ -101,7 +102,8 @@ export class Cluster extends EventTarget {
     for (const member of this.members.values()) member.isReached = false
     this.needsPassword = answers.includes(401)
     answers.forEach((report, index) => {
-      if (report?.id) this.#learn(report, asked[index].base)
+      // A newcomer answers before it knows the members, itself included.
+      if (report?.members?.some(m => m.id === report.id)) this.#learn(report, asked[index].base)
       // One that was there a moment ago may have been slow, or be starting again.
       else if (asked[index].id) asked[index].retryAt = now + Math.min(RETRY, now - (asked[index].reachedAt ?? -RETRY))
     })

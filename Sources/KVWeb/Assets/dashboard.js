@@ -39,9 +39,9 @@ function judge() {
   const majority = Math.floor(voters.length / 2) + 1
   const spare = there - majority
   if (spare < 0) {
-    return [`${there} of ${voters.length} members can’t decide anything`,
+    return [`No majority: ${voters.length - there} of ${voters.length} members are away`,
       `${majority} have to be there: start ${list(away).toLowerCase()} again. Until then commands are refused, and`
-        + ' nothing is lost.', true]
+        + ' nothing is lost. If they are gone for good, “kvd recover” begins anew with what one member has.', true]
   }
   if (!cluster.leaderId) {
     const unknown = members.filter(m => m.isUnknown)

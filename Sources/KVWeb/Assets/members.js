@@ -40,13 +40,13 @@ export class Members {
     this.#greet(members)
   }
 
-  #describe({id, client, peer, report, isReached}) {
+  #describe({id, role, client, peer, report, isReached}) {
     const known = isReached ? [
       number(report.lastIndex), report.snapshotIndex ? number(report.snapshotIndex) : 'none yet',
       size(report.logBytes), report.diskFreeBytes === null ? '–' : size(report.diskFreeBytes),
       report.clockAlarm ? 'wrong' : 'right', size(report.memoryBytes), number(report.clients), duration(Date.now() - report.startedAt),
     ] : Array(8).fill('–')
-    return [`Member ${id}`, client ?? '–', peer ?? '–', ...known]
+    return [`Member ${id}${{leader: ', leads', away: ', away'}[role] ?? ''}`, client ?? '–', peer ?? '–', ...known]
   }
 
   /** Puts the buttons there that make sense; those that are there stay, as somebody may be about to press one. */
