@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader: nothing can be written, nor read linearizably"
-          description: A majority of the members has to run and reach each other. `kvcli endpoint status` tells who does.
+          description: A majority of the members has to run and reach each other. `kvcli endpoint status` tells who does; `kvd recover` is for a majority that is lost for good.
       - alert: KvdMemberIsDown
         expr: up{job="kvd"} == 0
         for: 1m

@@ -26,7 +26,7 @@ enum EndpointCommand: String, CaseIterable {
     func complaints(about reports: [EndpointReport]) -> [String] {
         switch self {
         case .health: []
-        case .status: reports.compactMap { $0.problem(named: true) }
+        case .status: reports.compactMap { $0.problem(named: true) } + remedy(for: reports)
         case .hash:
             reports.compactMap { report in
                 report.failure == nil
@@ -46,6 +46,15 @@ enum EndpointCommand: String, CaseIterable {
         if reports.allSatisfy(\.isHealthy) { return .success }
         let isLeaderless = reports.allSatisfy { $0.leader == nil }
         return isLeaderless && reports.contains { !$0.raft.isEmpty } ? .noLeader : .failure
+    }
+
+    /// What to do when nobody knows a leader.
+    private func remedy(for reports: [EndpointReport]) -> [String] {
+        guard exitCode(for: reports) == .noLeader else { return [] }
+        return [
+            "a majority of the members has to run and reach each other;",
+            "if it is lost for good, kvd recover begins anew with what one member has",
+        ]
     }
 
     /// Members that have another state at the same index: the worst that can be said of a cluster.

@@ -196,7 +196,23 @@ def wait_in_vain(cluster, client_port, peer_port):
         stranger.kill()
 
 
+def stop_while_leaving():
+    """`kvcli member remove` and then `systemctl stop`: that is a first signal, though the member is ending already."""
+    with Cluster() as cluster:
+        member = cluster.start().followers()[0]
+        with member.connect() as deaf:
+            # It waits some seconds for a client that takes no replies.
+            deaf.call("SET", "long", "x" * (1 << 20))
+            deaf.send_bytes(b"GET long\r\n" * 100)
+            kvcli(cluster, "member", "remove", str(member.id))
+            wait_until("it knows that it is removed", lambda: "removed from the cluster" in member.tail(5), 10)
+            code = member.terminate()
+        expect(code == 0, f"a removed member that is told to stop ends with exit code {code}: {member.tail(1)}")
+        cluster.members.remove(member)
+
+
 def body(options):
+    stop_while_leaving()
     client_ports, peer_ports = free_ports(PLACES), free_ports(PLACES)
     ports = list(zip(client_ports, peer_ports))
     ledger = load.Ledger()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """An operator's manual, typed as it stands: every command of docs/operating.md, in one shell.
 
-The members found a cluster that is encrypted, lose their leader, take one in and let one go, are backed up, restored and
-restarted. Then the values are there, the members have read their settings again, and all of them end when told to.
+The members found a cluster that is encrypted, lose their leader, take one in and let one go, are backed up, restored,
+restarted, and recovered from one member. Then the values are there, the members have read their settings again, and all of them end when told to.
 """
 
 import os
@@ -59,6 +59,7 @@ def type_all(folder):
 
 def check(shop, output):
     expect("\nstill here\n" in output, f"the drill did not find the value:\n{output}")
+    expect("\napples\n" in output, f"the recovered cluster lacks a value:\n{output}")
     for number in (1, 2, 3):
         log = shop / f"log-{number}"
         wait_until(f"member {number} reads its settings again",

@@ -113,6 +113,14 @@ import Testing
         }
     }
 
+    @Test func `where nobody knows a leader, the status says what is left to do`() {
+        for leader in [nil, 1] {
+            let reports = [report("a", leader: leader), unreachable("b")]
+            let complaints = EndpointCommand.status.complaints(about: reports)
+            #expect(complaints.contains { $0.contains("kvd recover") } == (leader == nil))
+        }
+    }
+
     @Test func `members with different states at one index are told of`() {
         let same = [report("a", hash: "f0"), report("b", hash: "f0")]
         #expect(EndpointCommand.hash.complaints(about: same) == [])

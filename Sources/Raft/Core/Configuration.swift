@@ -52,6 +52,11 @@ public struct Configuration: Sendable, Hashable {
     /// Whether it has a member of this id.
     package func contains(_ member: MemberID) -> Bool { members.contains { $0.id == member } }
 
+    /// Whether a member was one and is none any more, rather than not yet.
+    func hasRemoved(_ member: MemberID) -> Bool {
+        !contains(member) && member.rawValue <= highestID
+    }
+
     /// Whether a member's vote counts, of whichever voters it is one.
     package func hasVote(_ member: MemberID) -> Bool {
         voters.contains(member) || successors?.contains(member) ?? false

@@ -34,8 +34,8 @@ extension Bootstrap {
                 + (backup == nil
                     ? "is empty: if its data was lost, it must not come back under its old id "
                         + "\(member), as nobody knows how that has voted: have the others take in another at the "
-                        + "same address (start kvd with --join instead of --id; RaftNode.changeMembers); if a new cluster without data is meant, "
-                        + "start member \(peer) on an empty directory too"
+                        + "same address (start kvd with --join instead of --id; RaftNode.changeMembers); if most "
+                        + "members have lost theirs, keep that of member \(peer) and begin anew with it (kvd recover)"
                     : "was restored to found a new one: restore the same backup for member \(peer), "
                         + "into an empty directory"))
     }

@@ -5,12 +5,19 @@
 /// All entries of its log count, whether they were known to be committed or not: any of them may have been acknowledged.
 /// For a directory that no process uses.
 package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
+    /// Entries that a member had, and that can't be read any more.
+    package enum Loss: Sendable, Equatable {
+        case through(LogIndex)
+        /// How its log ended is lost with them.
+        case unknown
+    }
+
     /// Whose they are.
     package let identity: Identity
     /// What the member knows last; its members are those of the lost group.
     package let origin: Origin
-    /// How far its log went, if the last of it is damaged or follows what is.
-    package let damagedUpTo: LogIndex?
+    /// What is lost behind ``origin``, as it is damaged or follows what is; nil if nothing is.
+    package let loss: Loss?
     private let fileSystem: any FileSystem
     /// Keeps others out of the directory.
     private var writer: LogWriter
@@ -18,7 +25,7 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
 
     /// Reads what there is, as a start would, and applies all of it that comes before any damage.
     /// - Parameter salt: See ``WriteAheadLog/recover(in:founding:from:salt:options:)``.
-    /// - Throws: `.directoryUnusable` if there is no member's data, and whatever would keep the member from starting.
+    /// - Throws: `.directoryUnusable` if there is no member's data, `.logDamaged` if no state is left to begin with, and whatever else would keep the member from starting.
     package init(
         in fileSystem: any FileSystem, _ environment: Machine.Environment, salt: UInt64
     ) throws(RaftError) {
@@ -34,16 +41,22 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
         let log = try Self.recover(
             founding, in: fileSystem.location, with: &writer, salt: salt)
         var applier: Applier<Machine>
-        var last = LogEnd(term: log.lastTerm, index: log.lastIndex)
-        if log.isWhole {
+        var base = founding.origin
+        var last = base.last
+        if let log, log.isWhole {
+            last = LogEnd(term: log.lastTerm, index: log.lastIndex)
             applier = try Self.begin(with: log, environment)
             try Self.apply(log.map, through: last.index, to: &applier, from: fileSystem, identity)
         } else {
-            applier = try Self.salvage(founding, from: fileSystem, environment, last: &last)
+            applier = try Self.salvage(
+                founding, from: fileSystem, environment, base: &base, last: &last)
         }
         while applier.clearLeftovers() {}
-        damagedUpTo = last.index < log.lastIndex ? log.lastIndex : nil
-        let members = log.configurations.newest
+        loss =
+            if let log { last.index < log.lastIndex ? .through(log.lastIndex) : nil } else {
+                .unknown
+            }
+        let members = log?.configurations.newest ?? base.step
         origin = Origin(
             last: last, time: applier.now, configuration: members.configuration,
             configuredAt: members.index, versions: applier.versions)
@@ -53,16 +66,20 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
         self.applier = applier
     }
 
+    /// - Returns: Nil if it is too damaged to say how it ends.
     private static func recover(
         _ founding: Founding, in location: String, with writer: inout LogWriter, salt: UInt64
-    ) throws(RaftError) -> RecoveredLog {
+    ) throws(RaftError) -> RecoveredLog? {
         var found: RecoveredLog?
         let request = LogWriter.RecoveryRequest(
             founding: founding, salt: salt, options: WriteAheadLog.Options())
         writer.run([.load, .recover(request)]) { done in
             if case .recovered(let log) = done { found = log }
         }
-        if let failure = writer.failure { throw failure }
+        if let failure = writer.failure {
+            guard failure.code == .logDamaged else { throw failure }
+            return nil
+        }
         guard let found else {
             throw RaftError(
                 .noSpace,
@@ -73,10 +90,12 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
     }
 
     /// The newest snapshot that is whole, and as much of the log as follows it without damage.
-    /// - Parameter last: Up to where that goes.
+    /// - Parameters:
+    ///   - base: What that snapshot stands for; stays as it is if there is none.
+    ///   - last: Up to where all that goes.
     private static func salvage(
         _ founding: Founding, from fileSystem: any FileSystem, _ environment: Machine.Environment,
-        last: inout LogEnd
+        base origin: inout Origin, last: inout LogEnd
     ) throws(RaftError) -> Applier<Machine> {
         let identity = founding.identity
         let restoration = Applier<Machine>.restoration(environment)
@@ -88,7 +107,7 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
                 SnapshotStore.path(index), in: fileSystem, identity: identity,
                 staysOnDisk: restoration.staysOnDisk)
         }
-        let origin = saved?.origin ?? founding.origin
+        origin = saved?.origin ?? origin
         var recovery = LogRecovery(
             fileSystem: fileSystem, identity: identity, origin: origin,
             options: WriteAheadLog.Options())

@@ -52,9 +52,8 @@ extension MembershipError: CustomStringConvertible {
         case .outdated(let index):
             return "the members were changed meanwhile, by entry \(index): look at them again"
         case .noMajority(let reachable, let voters):
-            return
-                "of the voters \(list(voters)) only \(list(reachable)) can be reached, too few to decide "
-                + "anything: start the others, or remove those that are gone first"
+            return "too few voters would be there to decide anything (of \(list(voters)), "
+                + "reached: \(list(reachable))): start the others, or remove those that are gone first"
         case .outcomeUnknown:
             return "it is not known whether the members were changed: look at them"
         case .noLeader: return "no leader is known: look whether a majority of the members runs"

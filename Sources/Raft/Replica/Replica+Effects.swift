@@ -274,7 +274,7 @@ extension Replica {
         appliedTime = entry.time
         machineDeadline = deadline
         if entry.kind == .versions { noteVersions(entry) }
-        if entry.kind == .configuration { noteMembers(entry) }
+        if entry.kind == .configuration { noteRemoval(through: entry.index) }
         if let own { outbox.applied(through: own) }
         outbox.applied(term: entry.term)
         return versions.machine

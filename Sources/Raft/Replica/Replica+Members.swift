@@ -172,10 +172,10 @@ extension Replica {
         }
     }
 
-    /// An entry that changes the members was applied.
-    mutating func noteMembers(_ entry: LogEntry) {
-        let step = core.configurations.step(at: entry.index)
-        if !step.configuration.contains(member) { memberships.removedSince = step.index }
+    /// Notes whether this member was removed by an entry that it has applied, or that its state stands for.
+    mutating func noteRemoval(through index: LogIndex) {
+        let step = core.configurations.step(at: index)
+        if step.configuration.hasRemoved(member) { memberships.removedSince = step.index }
     }
 }
 

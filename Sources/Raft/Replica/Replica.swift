@@ -158,6 +158,7 @@ package struct Replica: ~Copyable, Sendable {
             log: recovered.terms, commit: max(recovered.commit, origin.last.index),
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
+        noteRemoval(through: origin.last.index)
     }
 
     /// The member itself.

@@ -16,10 +16,13 @@ enum Recovery {
             } else {
                 var remains = try Remains<KVStore>(in: files, (), salt: SystemRandom.uint64())
                 say(warning(remains.identity, remains.origin, options.dataDirectory))
-                if let last = remains.damagedUpTo {
-                    say(
-                        "IT IS DAMAGED: entries \(remains.origin.last.index.next) to \(last) are lost with it.\n\n"
-                    )
+                let first = remains.origin.last.index.next
+                switch remains.loss {
+                case .through(let last):
+                    say("IT IS DAMAGED: entries \(first) to \(last) are lost with it.\n\n")
+                case .unknown:
+                    say("IT IS DAMAGED: whatever entries it had from \(first) on are lost.\n\n")
+                case nil: break
                 }
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "nothing was changed")

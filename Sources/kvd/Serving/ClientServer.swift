@@ -48,7 +48,7 @@ final class ClientServer: @unchecked Sendable {
     private static let touchTimeout = Interval.milliseconds(100)
     /// How much is read from a socket at once.
     private static let bufferBytes = 64 << 10
-    /// Longer than the member waits for any outcome: whatever is owed is known by then.
+    /// Longer than the member waits for the outcome of any command of the store.
     private static let drainNanoseconds: UInt64 = 4_000_000_000
 
     init(_ options: GatewayOptions, node: RaftNode<KVStore>, loop: EventLoop) {

@@ -29,6 +29,7 @@ final class Server: @unchecked Sendable {
     private var hasStarted = false
     private var leader: MemberID?
     private var isStopping = false
+    private var wasAskedToStop = false
     /// How often settings were to be read since somebody began to.
     private var settingsCalls = 0
 
@@ -299,7 +300,8 @@ final class Server: @unchecked Sendable {
 
     /// Finishes what is under way, then ends; asked twice, ends at once.
     private func stop(_ signal: Signal) {
-        guard !isStopping else { KVD.fail(.failure, "stopped by a second signal") }
+        guard !wasAskedToStop else { KVD.fail(.failure, "stopped by a second signal") }
+        wasAskedToStop = true
         log.write(.info, "stopping: \(signal)")
         leave()
     }

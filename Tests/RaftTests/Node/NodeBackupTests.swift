@@ -200,6 +200,25 @@ import Testing
         #expect(throws: RaftError.self) { try restore("saved", for: other.peers[0], of: other) }
     }
 
+    @Test func `of a member whose log is lost its snapshot is left, and that is told`() async throws
+    {
+        let running = try await group.startAll()
+        _ = try await running[1].node.propose(5)
+        _ = try await snapshot(of: running[1].node)
+        _ = try await running[1].node.propose(1)
+        for running in running { try await running.stop() }
+        let directory = POSIXFileSystem(directory: "\(group.directory.path)/2")
+        for name in try directory.list("wal") { try directory.remove("wal/\(name)") }
+
+        var remains = try Remains<Counter>(in: directory, (), salt: 1)
+        #expect(remains.loss == .unknown)
+        _ = try remains.becomeBackup()
+        let alone = try TestGroup(members: 1)
+        let node = try await alone.start(alone.peers[0], fileSystem: directory)
+        #expect(try await node.node.propose(0).output == 5)
+        try await node.stop()
+    }
+
     @Test(arguments: [false, true])
     func `what one member has left can begin another cluster`(isInterrupted: Bool) async throws {
         let running = try await group.startAll()
