@@ -47,20 +47,21 @@ class Hunter:
         self.unmutated = {}
         self._lock = threading.Lock()
 
-    def hunt(self, number):
-        """Runs seeds in order with a mutant at work, 0 for none, until one fails.
+    def hunt(self, number, limit=None):
+        """Runs seeds in order with a mutant at work, 0 for none, until one fails; fewer than usual, if `limit` says so.
 
         A seed that fails without any mutant proves nothing, and is passed over.
         """
         start = time.monotonic()
-        for low, high in self._chunks():
+        last = min(self.last, self.first + limit - 1) if limit else self.last
+        for low, high in self._chunks(last):
             while low <= high and (found := self._run(number, low, high)):
                 seed, property, details = found
                 if number == 0 or not self._fails_unmutated(seed):
                     return Verdict(seed, property, details, seed - self.first + 1,
                                    time.monotonic() - start)
                 low = seed + 1
-        return Verdict(None, "survived", "", self.last - self.first + 1, time.monotonic() - start)
+        return Verdict(None, "survived", "", last - self.first + 1, time.monotonic() - start)
 
     def unsound(self):
         """The seeds found so far that fail without a mutant: `(seed, property, details)`."""
@@ -72,12 +73,12 @@ class Hunter:
                 self.unmutated[seed] = self._run(0, seed, seed)
             return self.unmutated[seed] is not None
 
-    def _chunks(self):
+    def _chunks(self, last):
         low = self.first
-        for index in range(self.last):
-            if low > self.last:
+        for index in range(last):
+            if low > last:
                 return
-            high = min(self.last, low + CHUNKS[min(index, len(CHUNKS) - 1)] - 1)
+            high = min(last, low + CHUNKS[min(index, len(CHUNKS) - 1)] - 1)
             yield low, high
             low = high + 1
 

@@ -5,8 +5,8 @@
 Copies the package, puts every mutant of `catalogue/` behind a number, builds `raftsim` once, and lets
 it run seeds with each mutant at work until one fails. A mutant that survives is a defect of the
 simulator: a fault that never comes, a property that nobody checks. For the few that worlds meet too
-rarely the catalogue names a test instead; for those that take many seeds, one to fall back on, so that a
-run with few of them, such as `--seeds 50`, is whole too.
+rarely the catalogue names a test instead; for those that take many seeds, one to fall back on, which is
+tried when `--fallback-seeds` have passed.
 """
 
 import argparse
@@ -36,7 +36,7 @@ def main():
     hunter = Hunter(program, arguments.scratch, arguments.options, limit=arguments.seeds)
     if not arguments.only and not check_unmutated(program, arguments):
         return 1
-    results = hunt_all(hunter, chosen, arguments.jobs)
+    results = hunt_all(hunter, chosen, arguments.jobs, arguments.fallback_seeds)
     for seed, property, details in hunter.unsound():
         print(f"seed {seed} fails without a mutant: {property}\n        {details}")
     print(report.summary(results))
@@ -50,6 +50,8 @@ def parse():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--only", help="names, separated by commas")
     parser.add_argument("--seeds", type=int, default=2000, help="how many to try on each (2000)")
+    parser.add_argument("--fallback-seeds", type=int, default=15,
+                        help="how many on those that have a test to fall back on (15)")
     parser.add_argument("--sound-seeds", type=int, default=100,
                         help="how many have to pass with no mutant at work (100)")
     parser.add_argument("--jobs", type=int, default=2, help="how many mutants side by side (2)")
@@ -90,14 +92,16 @@ def check_unmutated(program, arguments):
     return False
 
 
-def hunt_all(hunter, mutants, jobs):
+def hunt_all(hunter, mutants, jobs, fallback_seeds):
     def judged(mutant, verdict):
         print(report.line(mutant, verdict), flush=True)
         return mutant, verdict
 
+    def hunt(mutant):
+        return judged(mutant, hunter.hunt(mutant.number, fallback_seeds if mutant.fallback else None))
+
     with ThreadPoolExecutor(jobs) as pool:
-        hunted = list(pool.map(lambda mutant: judged(mutant, hunter.hunt(mutant.number)),
-                               [mutant for mutant in mutants if not mutant.test]))
+        hunted = list(pool.map(hunt, [mutant for mutant in mutants if not mutant.test]))
     left = [mutant for mutant, verdict in hunted if verdict.seed is None and mutant.fallback]
     tested = [mutant for mutant in mutants if mutant.test] + left
     if tested:

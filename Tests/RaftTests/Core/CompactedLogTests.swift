@@ -40,6 +40,26 @@ import Testing
         #expect(core().commitIndex == LogIndex(10))
     }
 
+    // Dissertation §5.1.
+    @Test func `a log without entries ends, for those who want its vote, where its state does`() {
+        let end = LogEnd(term: Term(3), index: LogIndex(10))
+        for (theirs, isGranted) in [
+            (LogEnd(term: Term(2), index: LogIndex(5)), false), (end, true),
+        ] {
+            var core = RaftCore(
+                id: ids[0], configurations: self.core().configurations, options: CoreOptions(),
+                hardState: HardState(term: Term(5)), log: TermIndex(after: end), window: [],
+                random: SplitMix64(seed: 1), now: now)
+            var effects = Effects()
+            let request = PreVoteRequest(prospectiveTerm: Term(6), logEnd: theirs)
+            core.step(
+                .received(.preVoteRequest(request), from: ids[1]), at: now + .seconds(10),
+                into: &effects)
+            let grant = Message.preVoteReply(PreVoteReply(term: Term(6), isGranted: true))
+            #expect(effects.list.contains(.send(grant, to: ids[1])) == isGranted)
+        }
+    }
+
     @Test func `entries that a follower has compacted count as there, and the rest is taken`() {
         var core = core()
         _ = append(after: 5, 1, [1, 2, 2, 3, 3, 4, 4, 5], to: &core)

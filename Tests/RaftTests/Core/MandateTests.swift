@@ -50,6 +50,22 @@ import Testing
         #expect(leader.core.mayAppend)
     }
 
+    // §6.4.1. A lease spares the round of heartbeats; it does not say what others have committed.
+    @Test func `a lease answers no read before an entry of the leader's term is committed`() {
+        var options = CoreOptions()
+        options.usesLeases = true
+        var leader = LoneCore(options)
+        leader.elect()
+        let reply = HeartbeatReply(
+            term: Term(1), round: leader.core.leadership?.reads.started ?? 0, received: .zero,
+            durable: .zero, promise: options.electionTimeoutMinimum)
+        leader.step(.received(.heartbeatReply(reply), from: voter))
+        leader.step(.read(7))
+        #expect(!leader.effects.contains(.readable(7, at: .zero)))
+        leader.hear(voter)
+        #expect(leader.effects.contains(.readable(7, at: LogIndex(1))))
+    }
+
     // §4.2.2, pitfall 24. Those who stay may lack the entry, and can't win against who has it.
     @Test func `who loses its vote campaigns until that is committed`() {
         let next = Configuration(

@@ -65,6 +65,12 @@ import Testing
         #expect(joint.completed?.voters == ids(1, 2, 3, 4))
     }
 
+    @Test func `a newcomer waits on for its vote when another one has got its own`() throws {
+        let both = try changed(founders, .add(address: "new:1"), .add(address: "new:2"))
+        let next = try #require(both.giving(votesTo: ids(4)).completed)
+        #expect(next.voters == ids(1, 2, 3, 4) && next.joining == ids(5))
+    }
+
     @Test func `who never comes keeps nobody from leaving, unless it is to take its place`() throws
     {
         let one = try changed(founders, .add(address: "new:1"))
@@ -127,27 +133,6 @@ import Testing
             var reader = ByteReader(writer.bytes)
             _ = try Configuration(from: &reader)
         }
-    }
-
-    // Ongaro, raft-dev, 2015: two leaders that remove one member each, of four, could else both go on with half
-    // of them, as the second does not know of a change that the first has committed without it.
-    @Test func `a leader changes no members before it has committed in its own term`() {
-        var script = Script()
-        _ = script.run(
-            """
-            > members 4
-            > start
-            > elect 1
-            > crash 1
-            > timeout 2
-            """)
-        let candidate = id(2)
-        while script.cluster[candidate].core?.role != .leader {
-            _ = script.run("> deliver *->*\n> write 2\n> write 3\n> write 4")
-        }
-        #expect(script.cluster[candidate].core?.mayChangeMembers == false)
-        _ = script.run("> settle")
-        #expect(script.cluster[candidate].core?.mayChangeMembers == true)
     }
 
     @Test func `a history gives back what was truncated, and forgets what nobody asks for`() throws

@@ -70,4 +70,16 @@ import Testing
         let list = ["a", "b", "c"]
         #expect(greet(makeBootstrap(0, with: list), makeBootstrap(1, with: list)) == [nil, nil])
     }
+
+    @Test func `an only member that was ended while it founded its cluster goes on with that`() {
+        let peers = [Peer(id: ids[0], address: "a")]
+        let identity = Identity(cluster: ClusterID(high: 1, low: 2), member: ids[0])
+        var founding = Founding(identity, from: Origin(members: peers))
+        var bootstrap = Bootstrap(
+            member: ids[0], members: peers, begun: founding, interval: .milliseconds(50),
+            random: SplitMix64(seed: 1), now: .zero)
+        founding.isEstablished = true
+        let actions = bootstrap.deadlinePassed(at: .zero)
+        #expect(actions == [.store(founding)])
+    }
 }

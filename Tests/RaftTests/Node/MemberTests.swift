@@ -70,6 +70,22 @@ import Testing
         #expect(isEnding)
     }
 
+    @Test func `a member that is mended takes a snapshot anew that it could not write`() throws {
+        var member = try Self.loaded(try Self.established())
+        let (leader, last) = (HearingReplica.ids[1], LogEnd(term: Term(1), index: LogIndex(9)))
+        var mending = Mending(try Self.established(), needing: last.index, in: .zero, at: .zero)
+        mending.heard(Heartbeat(term: Term(1), commit: .zero, round: 0), from: leader, at: .zero)
+        member.phase = .mending(mending)
+        let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
+        let part = SnapshotPart(term: Term(1), snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
+        for _ in 0..<2 {
+            var isTaken = false
+            member.mend { isTaken = $0.take(part, from: leader, at: .zero) != nil }
+            #expect(isTaken)
+            member.take(.snapshotNotReceived(FileError("write", "a", .inputOutput)), at: Self.now)
+        }
+    }
+
     @Test func `a member that is asked to end while its directory is looked at does not begin`()
         throws
     {

@@ -224,11 +224,11 @@ extension ClusterChecker {
             require(
                 core.log.term(at: core.commitIndex) == .term(core.term),
                 "leader \(member.id) commits an entry of an earlier term by counting")
-            let holders = cluster.configuration.voters.filter {
+            let holders = core.configuration.voters.filter {
                 cluster[$0].disk.holds(member.log, through: core.commitIndex)
             }
             require(
-                holders.count > cluster.configuration.voters.count / 2,
+                holders.count > core.configuration.voters.count / 2,
                 "leader \(member.id) commits \(count), durable on \(holders) only")
         } else {
             require(

@@ -102,10 +102,15 @@ extension CoreCluster {
         self[id].log = member.disk.log
         self[id].fetches = []
         var index = TermIndex()
-        for entry in member.disk.log { index.append(entry.term) }
+        var configurations = ConfigurationHistory(.init(index: .zero, configuration: configuration))
+        for entry in member.disk.log {
+            index.append(entry.term)
+            if case .configuration(let members) = entry.meaning {
+                configurations.append(members, at: index.lastIndex)
+            }
+        }
         self[id].core = RaftCore(
-            id: id,
-            configurations: ConfigurationHistory(.init(index: .zero, configuration: configuration)),
+            id: id, configurations: configurations,
             options: options, hardState: member.disk.hardState, log: index,
             window: member.disk.log.suffix(inMemory ?? member.disk.log.count).map(\.byteCount),
             random: random.split("member", UInt64(id.rawValue) << 32 | member.lives), now: now)
@@ -252,6 +257,19 @@ extension CoreCluster {
         }
         let first = LogIndex(UInt64(self[id].log.count)).next
         step(id, .append(entries.map(\.stub)), entries: entries, first: first)
+    }
+
+    /// Lets a leader append an entry by which these vote, and all others learn; in one step, without a joint majority.
+    mutating func changeVoters(to voters: [MemberID], at id: MemberID) {
+        guard let core = self[id].core, core.mayChangeMembers else {
+            trace?.append("  \(id) may not change the members")
+            return
+        }
+        var entry = Entry(
+            term: core.term, payload: nextPayload(), byteCount: 100, after: self[id].log.last)
+        entry.meaning = .configuration(
+            Configuration(members: configuration.members, voters: voters))
+        step(id, .append([entry.stub]), entries: [entry], first: core.logEnd.index.next)
     }
 
     /// Asks for a read at a member: the leader's own, or a follower's question to the leader it knows.

@@ -18,6 +18,7 @@ import Raft
 /// | `write 1 n silently` | the same, without saying so |
 /// | `empty 1->2` | puts an empty append behind the newest one in flight on a link |
 /// | `append 1 [bytes]…` | a leader appends entries of its own, of 100 bytes if not said otherwise |
+/// | `voters 1 are 2 3 4` | a leader appends an entry that says who votes, if it may |
 /// | `read 1 7`, `notice 1->2` | a read numbered 7 arrives; a leader tells a follower its commit index |
 /// | `fetch 1 [n]`, `evict 1 5` | the oldest fetch is answered, by n entries at most; entries up to 5 leave memory |
 /// | `transfer 1->2`, `transfer 1` | a leader is to hand over to a member, or to anybody |
@@ -132,6 +133,9 @@ struct Script {
         case "append":
             let sizes = words.dropFirst(2).compactMap { Int($0) }
             cluster.append(sizes.isEmpty ? [100] : sizes, at: member(words))
+        case "voters":
+            let voters = words.compactMap { UInt64($0) }.compactMap { MemberID($0) }.dropFirst()
+            cluster.changeVoters(to: Array(voters), at: member(words))
         case "read": cluster.read(UInt64(number(words, 2)), at: member(words))
         case "fetch":
             let count = words.count > 2 ? number(words, 2) : .max

@@ -10,6 +10,7 @@ struct Entry: Equatable, Sendable {
     let byteCount: Int
     /// Sums up this entry and all before it: equal sums, equal logs.
     let chain: UInt64
+    var meaning: EntryMeaning?
 
     init(term: Term, payload: UInt64, byteCount: Int, after previous: Entry?) {
         self.term = term
@@ -19,7 +20,7 @@ struct Entry: Equatable, Sendable {
         chain = mixer.next()
     }
 
-    var stub: EntryStub { EntryStub(term: term, byteCount: byteCount) }
+    var stub: EntryStub { EntryStub(term: term, byteCount: byteCount, meaning: meaning) }
 }
 
 /// A disk that writes requests in order, when it is told to, and loses in a crash what it has not written.
