@@ -6,7 +6,6 @@ old cluster can't take part in the new one, whatever they are told.
 """
 
 import json
-import os
 import subprocess
 import threading
 
@@ -15,7 +14,7 @@ import wire
 from cluster import Cluster, binary, clean_environment, expect, wait_until
 from script import run, say
 
-environment.require_tools("redis-benchmark")
+environment.require_tools("redis-benchmark", "time")
 
 SECONDS_TO_LIVE = 3600
 
@@ -37,13 +36,12 @@ class Counter(threading.Thread):
 
 def call(name, *arguments):
     """Runs a program; its exit code, what it said, and the megabytes it took."""
-    process = subprocess.Popen(
-        [binary(name), *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, env=clean_environment(), text=True)
-    text = process.stdout.read()
-    _, status, usage = os.wait4(process.pid, 0)
-    process.returncode = os.waitstatus_to_exitcode(status)
-    return process.returncode, text, usage.ru_maxrss / 1000
+    # By a small program in between: a child's peak counts what its parent had when it began.
+    done = subprocess.run(
+        ["time", "--quiet", "--format=\\n%M", binary(name), *map(str, arguments)], stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=clean_environment(), text=True)
+    text, _, kilobytes = done.stdout.rstrip().rpartition("\n")
+    return done.returncode, text, int(kilobytes) / 1000
 
 
 def succeed(name, *arguments):

@@ -31,6 +31,7 @@ _PACKAGES = {
     "openssl": "openssl",
     "tclsh": "tcl",
     "faketime": "faketime",
+    "time": "time",
     "mkfs.ext4": "e2fsprogs",
     "losetup": "mount",
     "setpriv": "util-linux",
