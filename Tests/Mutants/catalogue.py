@@ -10,7 +10,7 @@ Each `[[mutant]]` has
     property  the property that should notice it first
     step      only if it cannot be made yet: what has to exist before
     test      only if simulated worlds meet it too rarely: the name of the test that notices it
-    fallback  only if simulated worlds take many seeds: a test that is tried when those that were allowed have passed
+    fallback  only if simulated worlds take many seeds: a test that is tried when a few have passed
     change    one or more `[[mutant.change]]`, each with `file`, `original` (occurs exactly once in the
               file), `mutated`, and for a single expression that stands outside any function, or that
               all of a long function is not worth repeating for, `form = "expression"`

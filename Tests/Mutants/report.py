@@ -9,6 +9,8 @@ def line(mutant, verdict):
     fate = "SURVIVED" if verdict.seed is None else f"killed by seed {verdict.seed}"
     if verdict.seed == "test":
         fate = "killed by a test"
+    elif verdict.seed is None and verdict.seeds and mutant.fallback:
+        fate = f"left to its test after {verdict.seeds} seeds"
     text = f"{mutant.name:5} {fate} ({verdict.seconds:.1f} s): {mutant.title}"
     return text if verdict.seed is None else f"{text}\n        {verdict.property}: {verdict.details}"[:600]
 

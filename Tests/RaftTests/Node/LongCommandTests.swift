@@ -96,6 +96,14 @@ private struct Ponderer: StateMachine {
         try await life
     }
 
+    @Test func `not even a stale read is let in between two slices`() throws {
+        var leader = try HearingReplica.started(isLeader: true)
+        let before = leader.replica.read(1, .stale, at: leader.now)
+        leader.replica.holdReads()
+        let between = leader.replica.read(2, .stale, at: leader.now)
+        #expect(before == .readable && between == .waits)
+    }
+
     @Test(arguments: [true, false])
     func `the outcome is called unknown in time, but not while it is being worked out`(
         isCommitted: Bool
