@@ -114,6 +114,23 @@ import Testing
         #expect(mended > 0)
     }
 
+    // Seed 3503: the member said that its log could not be read, as if for good, and the next start mended it.
+    @Test func `a repair that fails is told as that, and not as the damage that it was for`() throws
+    {
+        let rig = try Self.rig(seed: 1, segmentBytes: 16384)
+        let path = "wal/\(try #require(try rig.disk.list("wal").first))"
+        rig.disk.makeUnreadable(path, 512..<1024)
+        rig.disk.fail(.create, with: .inputOutput)
+        var writer = LogWriter(
+            fileSystem: rig.disk, member: rig.identity.member,
+            restore: Applier<Counter>.restoration(()))
+        let request = LogWriter.RecoveryRequest(
+            founding: rig.founding, salt: 1, options: rig.options)
+        writer.run([.recover(request)]) { _ in }
+        let message = writer.failure?.message
+        #expect(message?.contains("create") == true, "\(message ?? "it starts")")
+    }
+
     @Test(arguments: [false, true])
     func `the snapshot before the newest goes only if the newest is whole`(isDamaged: Bool) throws {
         let disk = StorageDisk()

@@ -304,8 +304,11 @@ package struct LogWriter: Sendable {
             case .inputOutput:
                 // A disk may be out of order for a moment only.
                 if let recovered = try? recover(aroundDamage: false) { return recovered }
-                guard let recovered = try? recover(aroundDamage: true) else { throw error }
-                return recovered
+                let unreadable = error
+                do throws(RaftError) { return try recover(aroundDamage: true) } catch {
+                    // If it is the repair that fails, the next start may succeed.
+                    throw error.code == .logDamaged ? unreadable : error
+                }
             case .invalidConfiguration, .directoryLocked, .directoryUnusable, .noSpace,
                 .foreignCluster, .transport, .undecodableEntry, .unsupportedMachineVersion,
                 .removed:
