@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
-
 /// Turns what `SCAN` answers, as it comes, into what `GET /v1/kv` does: some keys, and where to go on.
 struct KeyListing {
     /// What has not been sent yet.
@@ -64,29 +62,5 @@ struct KeyListing {
 
     private static func digit(_ value: UInt8) -> UInt8 {
         value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "A") + value - 10
-    }
-}
-
-extension WebSession {
-    /// Takes a part of what `SCAN` answers. A long listing leaves in chunks, as fast as the client takes them: with its
-    /// escapes it may be nine times as long as its keys.
-    /// - Returns: Whether it was the last.
-    mutating func takeListing(_ part: ReplyReader.Part) -> Bool {
-        let isLast = exchange?.listing.take(part) ?? false
-        guard let count = exchange?.listing.text.count,
-            count >= WebOutput.limit || isLast && progress.isAnswered
-        else { return isLast }
-        if !progress.isAnswered {
-            beginResponse(.ok, "application/json", length: nil, [("Transfer-Encoding", "chunked")])
-        }
-        if exchange?.head.method != .head, let text = exchange?.listing.text {
-            output.append {
-                $0 += "\(String(count, radix: 16))\r\n".utf8
-                $0 += text
-                $0 += (isLast ? "\r\n0\r\n\r\n" : "\r\n").utf8
-            }
-        }
-        exchange?.listing.text = []
-        return isLast
     }
 }
