@@ -43,6 +43,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `leaves a wish for another leader in doubt, if it has passed that on`(isPassedOn: Bool)
+        throws
+    {
+        var member = try HearingReplica.started(isLeader: false)
+        try member.replica.transferLeadership(to: ids[2], for: 1, at: member.now)
+        if isPassedOn { member.pass(.milliseconds(1)) }
+        member.replica.close(.stopped, .stopped)
+        let told = member.replica.takeOutput().transfers.map(\.1)
+        #expect(
+            told == [.failure(isPassedOn ? .notTakenOver(by: ids[2], leader: ids[1]) : .stopped)])
+    }
+
     @Test func `tries to hand over until somebody takes over`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         func hearOthers() throws {
