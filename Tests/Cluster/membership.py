@@ -141,7 +141,7 @@ class Programs:
         try:
             while not self.stopping.is_set():
                 self.tallies.append(SwiftCounter(self.endpoints, self.KEY, 4).stop())
-        except Exception as error:
+        except (Exception, SystemExit) as error:
             self.failure = f"KVClient: {error}"
 
     def stop(self):
