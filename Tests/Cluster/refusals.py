@@ -194,6 +194,36 @@ def copy(member, target):
     return target
 
 
+def check_copies(refusals):
+    """A copy of a member's directory takes no part beside the member, nor in its place once it has gone on."""
+    with Cluster() as cluster:
+        cluster.start()
+        first, second = cluster.members[:2]
+        client, peer = free_ports(2)
+        roles = {"as a founder": ["--id", first.id, "--initial-cluster", first.initial_cluster],
+                 "with --join": ["--join", second.peer_address]}
+        old = copy(first, cluster.folder / "old")
+        for how, role in roles.items():
+            refusals.check(
+                f"a copy beside the member, {how}", 3,
+                [*role, "--data-dir", old, "--client-address", f"127.0.0.1:{client}",
+                 "--peer-address", f"127.0.0.1:{peer}", *LOG_LEVEL], ["runs already", first.peer_address])
+        first.kill()
+        for how, role in roles.items():
+            refusals.check(
+                f"an old copy in the member's place, {how}", 3,
+                [*role, "--data-dir", old, "--client-address", f"127.0.0.1:{first.client_port}",
+                 "--peer-address", first.peer_address, *LOG_LEVEL], ["old copy", "--join"])
+        # What was copied after its last stop is the member, and what it was copied from no longer.
+        left, first.data = first.data, shutil.copytree(first.data, cluster.folder / "moved")
+        first.start()
+        first.wait_ready()
+        cluster.wait_equal()
+        first.kill()
+        first.data = left
+        refusals.check("the directory that a member has moved out of", 3, [*first.arguments(), *LOG_LEVEL], ["old copy"])
+
+
 def check_unequal_lists(refusals):
     """Members of a new cluster that were given different lists must not found it."""
     with Cluster() as cluster:
@@ -245,6 +275,7 @@ def body(_):
         check_options(refusals, folder)
         check_ports(refusals, folder)
         check_directories(refusals)
+        check_copies(refusals)
         check_unequal_lists(refusals)
         check_wiped_founder(refusals)
     finally:

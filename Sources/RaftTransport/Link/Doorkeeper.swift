@@ -14,6 +14,8 @@ package struct Doorkeeper: Sendable {
     package let contact: String
     /// Where others find this member, if it knows.
     package let address: String
+    /// What others have told of themselves.
+    package var contacts: [MemberID: String] = [:]
 
     /// Creates a doorkeeper.
     /// - Parameters:

@@ -154,11 +154,12 @@ package struct InboundLink: Sendable {
         }
     }
 
-    /// Says who is here, and what others are to know of it.
+    /// Says who is here, and what others are to know of it, or of whom it is asked about.
     private mutating func tell(_ hello: Hello, _ bytes: [UInt8]) -> Action {
         state = .ended
-        let answer = Handshake.encode(
-            .refused(by: doorkeeper.own, reason: doorkeeper.contact))
+        let contact =
+            hello.receiver == .highest ? doorkeeper.contact : doorkeeper.contacts[hello.receiver]
+        let answer = Handshake.encode(.refused(by: doorkeeper.own, reason: contact ?? ""))
         guard let secret = doorkeeper.secret else { return .tell(answer) }
         let challenge = Challenge(drawnFrom: &random)
         let transcript = Transcript(secret.key, hello: bytes, answer: answer, challenge: challenge)

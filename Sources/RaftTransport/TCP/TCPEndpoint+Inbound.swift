@@ -23,7 +23,8 @@ extension TCPEndpoint {
 
     /// A connection was made, by whom is not known yet.
     func accepted(_ socket: Socket, from address: SocketAddress) {
-        guard let doorkeeper else { return socket.close() }
+        guard var doorkeeper else { return socket.close() }
+        doorkeeper.contacts = shared.contacts
         let greeting = inbound.filter { $0.origin == nil }
         if greeting.count >= Self.maximumGreetings {
             // Members say hello at once, so the one that has been silent longest is none.

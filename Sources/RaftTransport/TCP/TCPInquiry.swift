@@ -5,24 +5,24 @@ public import Raft
 
 /// Asks who listens at an address, for whoever wants to join a cluster and knows nothing of it but that.
 public enum TCPInquiry {
-    /// The cluster of the member there, nil as long as it has none, and what it tells of itself: see
-    /// ``TCPTransport/contacts``. Blocks.
+    /// The member there, and what it tells of itself: see ``TCPTransport/contacts``. Blocks.
     /// - Parameters:
     ///   - address: `host:port` of a member's transport.
+    ///   - subject: Another member, to hear what that one has last told it instead; nothing if it has not.
     ///   - secret: As for a transport: who answers has to prove that it knows it.
     ///   - tls: As for a transport.
     ///   - milliseconds: How long to wait for each step.
     /// - Throws: `.transport` with what stands in the way.
     public static func member(
-        at address: String, secret: ClusterSecret?, tls: TLSContext? = nil,
-        timeoutMilliseconds milliseconds: Int = 1000
-    ) throws(RaftError) -> (cluster: ClusterID?, contact: String) {
-        let stranger = MemberID.highest
+        at address: String, about subject: MemberID? = nil, secret: ClusterSecret?,
+        tls: TLSContext? = nil, timeoutMilliseconds milliseconds: Int = 1000
+    ) throws(RaftError) -> (member: Introduction, contact: String) {
+        let subject = subject ?? .highest
         var random = SplitMix64(seed: SystemRandom.uint64())
         let hello = Handshake.encode(
             Hello(
-                channel: .control, sender: Introduction(cluster: nil, member: stranger),
-                receiver: stranger,
+                channel: .control, sender: Introduction(cluster: nil, member: subject),
+                receiver: subject,
                 challenge: secret == nil ? nil : Challenge(drawnFrom: &random)))
         let location: SocketAddress
         do throws(AddressError) { location = try SocketAddress(parsing: address) } catch {
@@ -77,7 +77,7 @@ public enum TCPInquiry {
 
     private static func read(
         _ bytes: [UInt8], after hello: [UInt8], _ secret: ClusterSecret?
-    ) throws(HandshakeFailure) -> (cluster: ClusterID?, contact: String) {
+    ) throws(HandshakeFailure) -> (member: Introduction, contact: String) {
         let span = unsafe bytes.span.bytes
         var start = 0
         if let secret {
@@ -91,8 +91,8 @@ public enum TCPInquiry {
             throw .notRaft
         }
         switch answer.record {
-        case .accepted(let member): return (member.cluster, "")
-        case .refused(let member, let contact): return (member.cluster, contact)
+        case .accepted(let member): return (member, "")
+        case .refused(let member, let contact): return (member, contact)
         }
     }
 }

@@ -33,7 +33,8 @@ package struct Hello: Hashable, Sendable {
 }
 
 extension Hello {
-    /// Whether somebody who is no member asks who is there: nobody looks for itself.
+    /// Whether somebody who is no member asks who is there: nobody looks for itself. The id is that of whom it
+    /// asks about, the highest for whoever answers.
     package var isInquiry: Bool { sender.member == receiver && sender.cluster == nil }
 }
 

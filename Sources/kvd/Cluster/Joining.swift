@@ -10,8 +10,6 @@ import RaftTransport
 enum Joining {
     private static let patienceNanoseconds: UInt64 = 30_000_000_000
     private static let pauseMilliseconds = 300
-    /// A member that is there answers by then; where nobody is, a start is not to take long.
-    private static let checkMilliseconds = 300
 
     /// Which member the process is. Blocks until the cluster has said so.
     /// - Parameters:
@@ -75,12 +73,7 @@ enum Joining {
         let others = contacts.filter { $0 != options.advertisedPeerAddress }
         var strangers: [String] = []
         for contact in others {
-            guard
-                let other = try? TCPInquiry.member(
-                    at: contact, secret: options.clusterSecret, tls: tls,
-                    timeoutMilliseconds: checkMilliseconds),
-                let cluster = other.cluster
-            else { continue }
+            guard let cluster = options.inquire(at: contact, tls)?.member.cluster else { continue }
             guard cluster != founding.identity.cluster else { return }
             strangers.append("\(contact) belongs to cluster \(cluster)")
         }

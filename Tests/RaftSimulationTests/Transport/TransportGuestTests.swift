@@ -68,9 +68,14 @@ import Testing
         let probe = Probe()
         try transport.start(as: introduction(1), peers: []) { probe.deliver($0) }
         let told = try await onThread {
-            try TCPInquiry.member(at: "127.0.0.1:\(port)", secret: secret).contact
+            try TCPInquiry.member(at: "127.0.0.1:\(port)", secret: secret)
         }
-        #expect(told == "client=here:1")
+        #expect(told.member == introduction(1))
+        #expect(told.contact == "client=here:1")
+        let unheard = try await onThread {
+            try TCPInquiry.member(at: "127.0.0.1:\(port)", about: member(2), secret: secret).contact
+        }
+        #expect(unheard.isEmpty)
         let other = try ClusterSecret(Array("another one, long enough".utf8))
         await #expect(throws: RaftError.self) {
             try await onThread {
