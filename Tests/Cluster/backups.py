@@ -142,6 +142,7 @@ def body(options):
             member.kill()
         left = new.members[1]
         succeed("kvd", "recover", "--data-dir", left.data, "--yes")
+        expect(any(left.data.glob("cluster-*/start-*")), "what was put aside would pass for an old copy")
         alone.members[0].data = left.data
         alone.start()
         check(alone.members[0], expected, counted + 1, options.keys)

@@ -4,6 +4,8 @@
 Exit codes: 1 failure (a port that is taken), 2 bad configuration, 3 data directory unusable.
 """
 
+import contextlib
+import select
 import shutil
 import socket
 import subprocess
@@ -199,29 +201,59 @@ def check_copies(refusals):
     with Cluster() as cluster:
         cluster.start()
         first, second = cluster.members[:2]
-        client, peer = free_ports(2)
-        roles = {"as a founder": ["--id", first.id, "--initial-cluster", first.initial_cluster],
-                 "with --join": ["--join", second.peer_address]}
+        client, peer, moved = (f"127.0.0.1:{port}" for port in free_ports(3))
+        founder = ["--id", first.id, "--initial-cluster", first.initial_cluster, "--peer-address", first.peer_address]
+        joiner = ["--join", second.peer_address, "--peer-address", first.peer_address]
+
+        def check(what, data, role, *words):
+            refusals.check(what, 3, ["--data-dir", data, *role, "--client-address", client, *LOG_LEVEL], words)
+
         old = copy(first, cluster.folder / "old")
-        for how, role in roles.items():
-            refusals.check(
-                f"a copy beside the member, {how}", 3,
-                [*role, "--data-dir", old, "--client-address", f"127.0.0.1:{client}",
-                 "--peer-address", f"127.0.0.1:{peer}", *LOG_LEVEL], ["runs already", first.peer_address])
+        for how, role in (("as a founder", founder), ("with --join", joiner)):
+            check(f"a copy beside the member, {how}", old, [*role[:-1], peer], "runs already", first.peer_address)
         first.kill()
-        for how, role in roles.items():
-            refusals.check(
-                f"an old copy in the member's place, {how}", 3,
-                [*role, "--data-dir", old, "--client-address", f"127.0.0.1:{first.client_port}",
-                 "--peer-address", first.peer_address, *LOG_LEVEL], ["old copy", "--join"])
-        # What was copied after its last stop is the member, and what it was copied from no longer.
+        check("an emptied directory, which makes nobody forget the member", cluster.folder / "empty", founder, "empty")
+        for how, role in (("as a founder", founder), ("with --join", joiner)):
+            check(f"an old copy in the member's place, {how}", old, role, "old copy", "--join")
+        mixed = shutil.copytree(old, shutil.copytree(first.data, cluster.folder / "mixed"), dirs_exist_ok=True)
+        check("a directory with a copy laid over it", mixed, founder, "laid over")
+        next(old.glob("start-*")).rename(old / "start-2-unheard")
+        check("a copy that was started as often as the member", old, founder, "old copy")
+
+        # What was copied after its last stop is the member, at any address; what it was copied from no longer.
         left, first.data = first.data, shutil.copytree(first.data, cluster.folder / "moved")
-        first.start()
+        with second.connect() as connection:
+            connection.call("KV.MEMBER", "MOVE", first.id, moved)
+        first.start(arguments=["--data-dir", str(first.data), *joiner[:-1], moved,
+                               "--client-address", f"127.0.0.1:{first.client_port}"])
         first.wait_ready()
         cluster.wait_equal()
+        check("a copy beside a member that has moved", left, [*joiner[:-1], peer], "runs already", moved)
         first.kill()
-        first.data = left
-        refusals.check("the directory that a member has moved out of", 3, [*first.arguments(), *LOG_LEVEL], ["old copy"])
+        check("the directory that a member has moved out of", left, founder, "old copy")
+
+
+def check_slow_talker():
+    """Whoever has taken over the address of another member holds up no start."""
+    with Cluster() as cluster:
+        cluster.start()
+        first, second = cluster.members[:2]
+        first.kill()
+        second.kill()
+        with socket.create_server(("127.0.0.1", second.peer_port)) as listener:
+            first.start()
+            connections = []
+
+            def talk():
+                while select.select([listener], [], [], 0)[0]:
+                    connections.append(listener.accept()[0])
+                for connection in connections:
+                    with contextlib.suppress(OSError):
+                        connection.send(b"x")
+                return first.is_ready
+            wait_until("a start beside one that says a byte at a time", talk, 10, 0.1)
+            for connection in connections:
+                connection.close()
 
 
 def check_unequal_lists(refusals):
@@ -276,6 +308,7 @@ def body(_):
         check_ports(refusals, folder)
         check_directories(refusals)
         check_copies(refusals)
+        check_slow_talker()
         check_unequal_lists(refusals)
         check_wiped_founder(refusals)
     finally:

@@ -47,6 +47,8 @@ package struct InboundLink: Sendable {
     package private(set) var contact = ""
     /// Where it says that it is found.
     package private(set) var address = ""
+    /// Whether it belongs to no cluster, and this member does: it may have lost its disk.
+    package private(set) var isOutsider = false
     private let doorkeeper: Doorkeeper
     private var random: SplitMix64
     /// Who was answered and has proved nothing yet.
@@ -135,8 +137,7 @@ package struct InboundLink: Sendable {
                 // Where there is a secret, who has not proved it may be anybody.
                 return refuse(doorkeeper.secret == nil ? hello.sender.member : nil, refusal)
             }
-            state = .open(from: hello.sender.member, hello.channel)
-            (contact, address) = (hello.contact, hello.address)
+            open(for: hello)
             return .accept(
                 hello.sender.member, hello.channel,
                 answer: Handshake.encode(.accepted(by: own)), consuming: decoded.length)
@@ -152,6 +153,12 @@ package struct InboundLink: Sendable {
                 return refuse(nil, .malformed(failure, member: own.member))
             }
         }
+    }
+
+    private mutating func open(for hello: Hello) {
+        state = .open(from: hello.sender.member, hello.channel)
+        (contact, address) = (hello.contact, hello.address)
+        isOutsider = hello.sender.cluster == nil && doorkeeper.own.cluster != nil
     }
 
     /// Says who is here, and what others are to know of it, or of whom it is asked about.
@@ -196,8 +203,7 @@ package struct InboundLink: Sendable {
             if decoded.record.code == transcript.dialerCode {
                 applicant = nil
                 seal = transcript.seal
-                (contact, address) = (hello.contact, hello.address)
-                state = .open(from: hello.sender.member, hello.channel)
+                open(for: hello)
                 return .accept(
                     hello.sender.member, hello.channel, answer: [], consuming: decoded.length)
             }

@@ -44,6 +44,9 @@ final class InboundConnection: IOHandler {
     /// What the peer tells of itself.
     var contact: String { link.contact }
 
+    /// See ``InboundLink/isOutsider``.
+    var isOutsider: Bool { link.isOutsider }
+
     /// Where the peer says that it is found.
     var address: String { link.address }
 

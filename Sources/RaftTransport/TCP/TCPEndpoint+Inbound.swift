@@ -49,7 +49,9 @@ extension TCPEndpoint {
     /// the network has told us.
     func admit(_ connection: InboundConnection, from peer: MemberID, on channel: Frame.Channel) {
         metrics.connectionsAccepted += 1
-        shared.note(connection.contact, of: peer)
+        if !connection.isOutsider || shared.contacts[peer] == nil {
+            shared.note(connection.contact, of: peer)
+        }
         deadlineChanged()
         welcome(peer, at: connection.address)
         let older = inbound.first { other in

@@ -5,13 +5,13 @@ public import Raft
 
 /// Asks who listens at an address, for whoever wants to join a cluster and knows nothing of it but that.
 public enum TCPInquiry {
-    /// The member there, and what it tells of itself: see ``TCPTransport/contacts``. Blocks.
+    /// The member that answers there, and the contact of that one or of `subject`: see ``TCPTransport/contacts``. Blocks.
     /// - Parameters:
     ///   - address: `host:port` of a member's transport.
     ///   - subject: Another member, to hear what that one has last told it instead; nothing if it has not.
     ///   - secret: As for a transport: who answers has to prove that it knows it.
     ///   - tls: As for a transport.
-    ///   - milliseconds: How long to wait for each step.
+    ///   - milliseconds: How long to wait for the connection, and for all of the answer.
     /// - Throws: `.transport` with what stands in the way.
     public static func member(
         at address: String, about subject: MemberID? = nil, secret: ClusterSecret?,
@@ -66,8 +66,14 @@ public enum TCPInquiry {
             to: address, at: place, tls, timeoutMilliseconds: milliseconds)
         defer { socket.close() }
         _ = try socket.write(hello)
+        let began = SystemClock.monotonicNanoseconds()
+        var left: Int {
+            milliseconds - Int((SystemClock.monotonicNanoseconds() - began) / 1_000_000)
+        }
         // Whatever has come by then is looked at.
-        while try !socket.descriptor.wait(for: .read, timeoutMilliseconds: milliseconds).isEmpty {
+        while left > 0,
+            try !socket.descriptor.wait(for: .read, timeoutMilliseconds: max(0, left)).isEmpty
+        {
             let result = try socket.read(appendingTo: &answer, maximum: Handshake.maximumLength)
             // Else it was a part of something encrypted.
             if result == .endOfFile || result == .bufferFull { break }

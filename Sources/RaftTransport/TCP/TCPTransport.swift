@@ -43,7 +43,7 @@ public final class TCPTransport: Transport {
     ///     nil for no TLS.
     ///   - place: Where others find this member, as `host:port`, if not where the members' list says.
     ///   - contact: What the others are to know of this member, such as where its clients find it: see
-    ///     ``contacts``. At most 512 bytes.
+    ///     ``contacts``. At most 1,024 bytes.
     public convenience init(
         loop: EventLoop, listen address: SocketAddress, at place: String? = nil,
         secret: ClusterSecret? = nil, tls: TLSCredentials? = nil, contact: String = ""

@@ -86,7 +86,7 @@ package enum Handshake {
     static let checksumLength = 4
     static let maximumBodyLength = 2048
     static let maximumReasonLength = 1024
-    static let maximumContactLength = 512
+    static let maximumContactLength = 1024
 
     enum Kind: UInt8 {
         case hello = 1

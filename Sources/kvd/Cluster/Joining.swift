@@ -93,7 +93,7 @@ enum Joining {
         let told = try TCPInquiry.member(
             at: contact, secret: options.clusterSecret, tls: tls
         ).contact
-        guard let client = MemberAddresses(.highest, peer: contact, contact: told).client else {
+        guard let client = MemberAddresses(.highest, contact: told).client else {
             throw MemberQuery.Failure(
                 description: "the member at \(contact) does not say where clients find it"
                     + (told.isEmpty ? "" : ": \(told)"))

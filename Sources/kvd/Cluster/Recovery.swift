@@ -29,6 +29,10 @@ enum Recovery {
                 }
                 aside = try remains.becomeBackup()
             }
+            // Who goes back to what was there needs it; a new cluster can count on from any.
+            for start in Start.all(in: files) {
+                try? files.rename(start.name, to: "\(aside)/\(start.name)")
+            }
             say(advice(options.dataDirectory, aside))
         } catch {
             KVD.fail(KVD.ExitCode(error), error.message)

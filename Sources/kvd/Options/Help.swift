@@ -96,7 +96,7 @@ enum Help {
         on standard output.
 
         Exit codes: 0 ok · 1 failure (a port that is taken, too) · 2 bad configuration
-        3 data directory unusable: locked, damaged, or another member's or cluster's
+        3 data directory unusable: locked, damaged, a copy, or somebody else's
 
         """
 }

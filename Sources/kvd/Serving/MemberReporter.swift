@@ -55,7 +55,7 @@ final class MemberReporter: @unchecked Sendable {
     var pages: [String] {
         guard node.configuration == nil else { return addresses.compactMap(\.http) }
         return transport.contacts.sorted { $0.key < $1.key }
-            .compactMap { MemberAddresses($0.key, peer: "", contact: $0.value).http }
+            .compactMap { MemberAddresses($0.key, contact: $0.value).http }
     }
 
     /// Where clients find the members, as far as that is known.
@@ -116,15 +116,16 @@ struct Handover: @unchecked Sendable {
 }
 
 extension MemberAddresses {
-    /// What a member tells the others when it connects: `client=H:P http=H:P`.
+    /// What a member tells the others when it connects: `peer=H:P client=H:P http=H:P`.
     var contact: String {
-        [("client", client), ("http", http)]
+        [("peer", peer), ("client", client), ("http", http)]
             .compactMap { name, address in address.map { "\(name)=\($0)" } }
             .joined(separator: " ")
     }
 
     /// Understands what another member has told.
-    init(_ member: MemberID, peer: String, contact: String) {
+    /// - Parameter peer: Its peer address, if that is known better.
+    init(_ member: MemberID, peer: String? = nil, contact: String) {
         self.init(member, peer: peer)
         for part in contact.split(separator: " ") {
             let pair = part.split(separator: "=", maxSplits: 1)
@@ -132,6 +133,7 @@ extension MemberAddresses {
                 continue
             }
             switch pair[0] {
+            case "peer": self.peer = peer ?? String(pair[1])
             case "client": client = String(pair[1])
             case "http": http = String(pair[1])
             default: break

@@ -60,8 +60,8 @@ final class Server: @unchecked Sendable {
             Signals.ignoreBrokenPipe()
             try watchParent()
             let credentials = TLSOptions.credentials(options.tls)
-            let (id, life) = identify(options, credentials?.context, signals)
-            server = try Server(options, id, life: life, credentials, signals)
+            server = try Server(
+                options, identify(options, credentials, signals), credentials, signals)
         } catch {
             KVD.fail(.failure, "\(error)")
         }
@@ -78,26 +78,24 @@ final class Server: @unchecked Sendable {
         }
     }
 
-    /// Finds out which member this is: as it was told, or as its directory says, or as the cluster does that it joins;
-    /// and which of its lives.
+    /// Finds out which member this is: as it was told, or as its directory says, or as the cluster does that it joins.
     private static func identify(
-        _ options: ServerOptions, _ tls: TLSContext?, _ signals: FileDescriptor
-    ) -> (MemberID, life: String?) {
-        do throws(RaftError) {
-            let id =
-                switch options.role {
-                case .founder(let id, _): id
-                case .newcomer(let contacts):
-                    try Joining.member(options, tls, through: contacts, unless: signals)
-                }
-            return (id, try CopyGuard.beginLife(of: id, options, tls))
-        } catch {
-            KVD.fail(KVD.ExitCode(error), error.message)
+        _ options: ServerOptions, _ credentials: TLSCredentials?, _ signals: FileDescriptor
+    ) -> MemberID {
+        switch options.role {
+        case .founder(let id, _): return id
+        case .newcomer(let contacts):
+            do throws(RaftError) {
+                return try Joining.member(
+                    options, credentials?.context, through: contacts, unless: signals)
+            } catch {
+                KVD.fail(KVD.ExitCode(error), error.message)
+            }
         }
     }
 
     private init(
-        _ options: ServerOptions, _ id: MemberID, life: String?, _ credentials: TLSCredentials?,
+        _ options: ServerOptions, _ id: MemberID, _ credentials: TLSCredentials?,
         _ signals: FileDescriptor
     ) throws(SystemError) {
         self.options = options
@@ -115,10 +113,16 @@ final class Server: @unchecked Sendable {
             id, peer: options.advertisedPeerAddress,
             client: options.advertisedClientAddress ?? options.advertised(listener.address),
             http: options.advertisedHTTPAddress ?? options.advertised(httpListener.address))
+        let start: Start?
+        do throws(RaftError) {
+            start = try CopyGuard.start(of: id, options, credentials?.context)
+        } catch {
+            KVD.fail(KVD.ExitCode(error), error.message)
+        }
         transport = TCPTransport(
             loop: loop, listen: options.peerAddress, at: options.advertisedPeerAddress,
             secret: options.clusterSecret, tls: credentials,
-            contact: addresses.contact + (life.map { " \($0)" } ?? ""))
+            contact: addresses.contact + (start.map { " \($0.name)" } ?? ""))
     }
 
     /// Takes the port that was asked for, or if none was, the usual one or any other.
