@@ -116,6 +116,10 @@ def wait_for_writes(cluster, books, timeout):
     return time.monotonic() - start
 
 
+def wait_for_room(member):
+    wait_until(f"member {member.id} has room again", lambda: member.status().get("raft_disk_full") == "0", ROOM_SECONDS)
+
+
 def filled_by_clients(cluster, books):
     for member in cluster.members[:2]:
         write_until_full(member, books)
@@ -141,6 +145,9 @@ def filled_by_others(cluster, disks, books):
         free(disk)
     victim.wait_ready()
     seconds = wait_for_writes(cluster, books, 10)
+    # Writes need only a majority with room; the third may have to take a snapshot first.
+    for member in cluster.members:
+        wait_for_room(member)
     say(f"somebody else's file removed: new keys are taken after {seconds:.1f} s")
 
 
@@ -158,7 +165,7 @@ def one_alone(cluster, disks, books):
         expect(books.write(victim) == 0, "one full disk of three stops everybody")
     expect(victim.is_alive, f"member {victim.id} has ended: {victim.tail(1)}")
     free(disk)
-    wait_until("its disk has room again", lambda: victim.status().get("raft_disk_full") == "0", ROOM_SECONDS)
+    wait_for_room(victim)
     cluster.wait_caught_up()
     say(f"one follower's disk full: {plural(written + 20 * BATCH, 'key')} written meanwhile, and it has them now")
 
@@ -175,7 +182,7 @@ def leader_alone(cluster, disks, books):
     seconds = wait_for_writes(cluster, books, 10)
     expect(victim.status().get("raft_disk_full") == "1", "it left without need")
     free(disk)
-    wait_until("its disk has room again", lambda: victim.status().get("raft_disk_full") == "0", ROOM_SECONDS)
+    wait_for_room(victim)
     cluster.wait_caught_up()
     say(f"the leader's disk full: another member leads, and new keys are taken after {seconds:.1f} s")
 
