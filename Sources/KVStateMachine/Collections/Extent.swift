@@ -72,17 +72,32 @@ struct Extent: BitwiseCopyable, Equatable {
         return sum
     }
 
+    /// The same with another element before the one at a place; nil in the middle of a list, where that takes adding up anew.
+    func adding(_ element: Extent, at place: Int) -> Extent? {
+        if place == 0 { return element + self }
+        return place == count || !element.isOfList ? self + element : nil
+    }
+
+    /// The same without the element at a place; nil in the middle of a list.
+    func removing(_ element: Extent, at place: Int) -> Extent? {
+        if place == 0 || !element.isOfList { return without(first: element) }
+        return place == count - 1 ? without(last: element) : nil
+    }
+
+    /// Whether a single element is one of a list.
+    private var isOfList: Bool { power != 1 }
+
     /// The same without its first element; outside of lists, any.
-    func without(first: Extent) -> Extent {
+    private func without(first: Extent) -> Extent {
         var rest = without(first)
         rest.digest = digest &- first.digest &* rest.power
         return rest
     }
 
-    /// The same without its last element.
-    func without(last: Extent) -> Extent {
+    /// The same without the last element of a list.
+    private func without(last: Extent) -> Extent {
         var rest = without(last)
-        rest.digest = (digest &- last.digest) &* (last.power == 1 ? 1 : Self.inverse)
+        rest.digest = (digest &- last.digest) &* Self.inverse
         return rest
     }
 
@@ -90,7 +105,7 @@ struct Extent: BitwiseCopyable, Equatable {
         var rest = self
         rest.count -= 1
         rest.bytes -= element.bytes
-        if element.power != 1 { rest.power &*= Self.inverse }
+        if element.isOfList { rest.power &*= Self.inverse }
         return rest
     }
 }

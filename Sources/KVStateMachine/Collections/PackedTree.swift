@@ -61,21 +61,24 @@ extension PackedTree {
     /// - Complexity: O(log n).
     func insert(_ element: ByteView, at place: Int) {
         precondition(place >= 0 && place <= count, "an element at place \(place) of \(count)")
-        let node = changeableRoot()
+        let (node, its) = (changeableRoot(), Extent(element, type))
         let more =
             node.isPage
-            ? node.insert(element, at: place, most: TreeNode.lonePageBytes)
-            : insert(element, at: place, in: node)
+            ? node.insert(element, its, at: place, most: TreeNode.lonePageBytes)
+            : insert(element, its, at: place, in: node)
         if !more.isEmpty { root = TreeNode(type, above: ([root] + more).map(TreeNode.Branch.init)) }
         isChanged = true
     }
 
-    private func insert(_ element: ByteView, at place: Int, in node: TreeNode) -> [TreeNode] {
-        if node.isPage { return node.insert(element, at: place) }
+    private func insert(
+        _ element: ByteView, _ its: Extent, at place: Int, in node: TreeNode
+    ) -> [TreeNode] {
+        if node.isPage { return node.insert(element, its, at: place) }
         // Between two nodes it goes to the end of the first.
         let (index, start, _) = node.branch(holding: place - 1)
         let below = node.changeable(index, &copiedBytes)
-        return node.update(index, followedBy: insert(element, at: place - start, in: below))
+        let more = insert(element, its, at: place - start, in: below)
+        return node.update(index, followedBy: more, sum: node.extent.adding(its, at: place))
     }
 
     private func overwrite(_ element: ByteView, at place: Int, in node: TreeNode) {
@@ -99,24 +102,28 @@ extension PackedTree {
             root = TreeNode(type)
             return
         }
-        remove(places, from: changeableRoot())
+        _ = remove(places, from: changeableRoot())
         while root.branches.count == 1 { root = root.branches[0].node }
     }
 
     /// - Parameter places: Some of the node's elements, not all.
-    private func remove(_ places: Range<Int>, from node: TreeNode) {
+    /// - Returns: What the element amounted to, if it was one and that is known.
+    private func remove(_ places: Range<Int>, from node: TreeNode) -> Extent? {
         if node.isPage { return node.remove(places) }
         let branch = node.branch(holding: places.lowerBound)
         var index = branch.index
         var first = places.lowerBound - branch.start
         var left = places.count
+        var removed: Extent?
         while left > 0 {
             let count = node.branches[index].extent.count
             let taken = min(left, count - first)
             if taken == count {
                 drop(node.removeBranch(index))
             } else {
-                remove(first..<first + taken, from: node.changeable(index, &copiedBytes))
+                let below = node.changeable(index, &copiedBytes)
+                let its = remove(first..<first + taken, from: below)
+                if places.count == 1 { removed = its }
                 node.update(index)
                 index += 1
             }
@@ -128,7 +135,8 @@ extension PackedTree {
         for place in stride(from: index - 1, through: index - 3, by: -1) {
             node.join(place, arePages: arePages, &copiedBytes)
         }
-        node.sumUp()
+        node.sumUp(to: removed.flatMap { node.extent.removing($0, at: places.lowerBound) })
+        return removed
     }
 
     private func changeableRoot() -> TreeNode {

@@ -88,7 +88,12 @@
     var memoryBytes: Int { capacity + branches.count * MemoryLayout<Branch>.stride + 128 }
 
     /// Adds up what is below.
-    func sumUp() {
+    /// - Parameter known: What that amounts to, if it is known already.
+    func sumUp(to known: Extent? = nil) {
+        if let known {
+            extent = known
+            return
+        }
         // Here and below by index, in a local array: anything else counts a reference for each branch.
         let branches = branches
         var sum = Extent()
@@ -104,6 +109,11 @@ extension TreeNode {
     /// - Returns: With how many elements and bytes come before that node.
     func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
         let branches = branches
+        // Lists grow and shrink at their ends.
+        let last = branches[branches.count - 1].extent
+        if place >= extent.count - last.count {
+            return (branches.count - 1, extent.count - last.count, extent.bytes - last.bytes)
+        }
         var (index, start, bytes) = (0, 0, 0)
         while place >= start + branches[index].extent.count {
             start += branches[index].extent.count
@@ -156,12 +166,13 @@ extension TreeNode {
     }
 
     /// Learns that a node below has changed, and that others follow it from now on.
+    /// - Parameter sum: What all amount to now, if that is known.
     /// - Returns: What follows this one, if it has become too much.
-    func update(_ index: Int, followedBy more: [TreeNode]) -> [TreeNode] {
+    func update(_ index: Int, followedBy more: [TreeNode], sum: Extent?) -> [TreeNode] {
         branches[index].refresh()
         if !more.isEmpty { branches.insert(contentsOf: more.map(Branch.init), at: index + 1) }
         guard branches.count > Self.fanout else {
-            sumUp()
+            sumUp(to: sum)
             return []
         }
         let half = branches.count / 2
@@ -201,27 +212,24 @@ extension TreeNode {
 
 extension TreeNode {
     /// Adds an element to the page.
-    /// - Parameter most: The most bytes that it may have, unless it has one element only.
+    /// - Parameters:
+    ///   - its: What the element amounts to.
+    ///   - most: The most bytes that the page may have, unless it has one element only.
     /// - Returns: What follows this page from now on, if there was no room.
-    func insert(_ element: ByteView, at place: Int, most: Int = pageBytes) -> [TreeNode] {
-        let its = Extent(element, type)
+    func insert(
+        _ element: ByteView, _ its: Extent, at place: Int, most: Int = pageBytes
+    ) -> [TreeNode] {
         if used + element.count > most, extent.count > 0 {
             guard place < extent.count else { return [TreeNode(type, page: element, its)] }
             // An element that is long has a page of its own sooner or later.
             let isLong = element.count > Self.pageBytes / 4
             let next = cut(at: isLong || place == 0 ? place : middle)
-            if place <= extent.count { return insert(element, at: place) + [next] }
-            return [next] + next.insert(element, at: place - extent.count)
+            if place <= extent.count { return insert(element, its, at: place) + [next] }
+            return [next] + next.insert(element, its, at: place - extent.count)
         }
         let offset = place == extent.count ? used : page.offset(ofElement: place, type)
         splice(offset..<offset, element)
-        if place == 0 {
-            extent = its + extent
-        } else if place == extent.count || type != .list {
-            extent = extent + its
-        } else {
-            extent = Extent(page: page, type)
-        }
+        extent = extent.adding(its, at: place) ?? Extent(page: page, type)
         return []
     }
 
@@ -230,29 +238,27 @@ extension TreeNode {
         let offset = page.offset(ofElement: place, type)
         let old = offset..<page.endOfElement(at: offset, type)
         precondition(old.count == element.count, "\(element.count) bytes for \(old.count)")
-        extent = extent.without(first: Extent(page[old], type)) + Extent(element, type)
+        let rest = extent.removing(Extent(page[old], type), at: place)
         splice(old, element)
+        extent = rest?.adding(Extent(element, type), at: place) ?? Extent(page: page, type)
     }
 
     /// Takes elements out of the page.
-    func remove(_ places: Range<Int>) {
+    /// - Returns: What the element amounted to, if it was one.
+    func remove(_ places: Range<Int>) -> Extent? {
         let start = page.offset(ofElement: places.lowerBound, type)
         var end = start
-        let isFirst = places.lowerBound == 0 || type != .list
         var rest: Extent? = extent
-        for place in places {
+        var its = Extent()
+        for _ in places {
             let next = page.endOfElement(at: end, type)
-            let its = Extent(page[end..<next], type)
-            if isFirst {
-                rest = rest?.without(first: its)
-            } else {
-                rest =
-                    place == extent.count - 1 && places.count == 1 ? rest?.without(last: its) : nil
-            }
+            its = Extent(page[end..<next], type)
+            rest = rest?.removing(its, at: places.lowerBound)
             end = next
         }
         splice(start..<end, .empty)
         extent = rest ?? Extent(page: page, type)
+        return places.count == 1 ? its : nil
     }
 
     /// Leaves the elements from a place on to another page.
