@@ -6,14 +6,15 @@ public import Raft
 
 // One budget for everything that is held for clients: ``GatewayOptions/clientMemory``.
 extension Gateway {
-    /// When to flush again though nothing has happened, on the clock of ``beginTurn(now:clusterTime:)``; nil if
+    /// When to take a turn though nothing has happened, on the clock of ``beginTurn(now:clusterTime:)``; nil if
     /// that is not needed.
     public var nextDeadline: MonotonicTime? {
         let look = memory.waiting.isEmpty ? .max : memory.lastLook + ClientMemory.lookInterval
         let next = min(look, waits.idle.places.first?.order ?? .max)
         // Nobody lives to see what is later.
-        guard next < .max / 1_000_000 else { return nil }
-        return MonotonicTime(nanoseconds: next * 1_000_000)
+        guard next < .max / 1_000_000 else { return batchDeadline }
+        let time = MonotonicTime(nanoseconds: next * 1_000_000)
+        return min(time, batchDeadline ?? time)
     }
 
     /// Lets a connection have so many bytes more held for it, or has it wait until there is room.

@@ -10,7 +10,7 @@ internal import KVStateMachine
 struct ScriptsUnderWay {
     /// Microseconds that they may take.
     private var time = 0
-    /// Those of them in this turn's batch.
+    /// Those of them in the batch that is being gathered.
     private var batchTime = 0
     /// Those who wait, the longest waiting first; some may have ended.
     fileprivate var waiting: [Waiter] = []

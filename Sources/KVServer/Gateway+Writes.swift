@@ -19,6 +19,22 @@ extension Gateway {
     /// Whether what was gathered for the log is so much that it may wait for the next turn.
     public var hasLongWrites: Bool { batchBytes > 1 << 20 }
 
+    /// Takes what was gathered for the log, unless it is a few short commands and more than these are under way: then they
+    /// wait for others, for 2 ms at most (``nextDeadline``).
+    ///
+    /// An entry costs every member a message and a sync, as much as some twenty short commands do. Left alone, clients that
+    /// wait for their replies drift apart into ever smaller entries. Eight that don't pipeline never wait for each other.
+    public mutating func takeWritesIfDue() -> WriteRound? {
+        guard !batch.isEmpty else { return nil }
+        let isLittle = batchWaiters.count < 32 && batchBytes < 16 << 10
+        guard isLittle, writesUnderWay >= 8, batchWaiters.count < writesUnderWay else {
+            return takeWrites()
+        }
+        let end = batchDeadline ?? turnTime + .milliseconds(2)
+        batchDeadline = end
+        return turnTime < end ? nil : takeWrites()
+    }
+
     /// Takes what was gathered for the log; nil if nothing was.
     ///
     /// The outcome of every command must be told, in any number of calls of ``finishWrites(_:_:)``.
@@ -32,6 +48,7 @@ extension Gateway {
                 scriptTime: scripts.takeBatch()))
         if batchAnswerBytes > 0 { boundAnswers() }
         statistics.writeRounds += 1
+        writesUnderWay += batchWaiters.count
         let round = WriteRound(number: number, batch: batch)
         batch = ProposalBatch(chunkBytes: options.chunkBytes)
         batchWaiters = []
@@ -39,6 +56,7 @@ extension Gateway {
         batchAnswerBytes = 0
         batchLongWrites = 0
         batchDataLimit = nil
+        batchDeadline = nil
         return round
     }
 
@@ -53,6 +71,7 @@ extension Gateway {
                 "the outcome of command \(result.ordinal) of \(waiters.count)")
             finish(waiters[result.ordinal], result.result)
         }
+        writesUnderWay -= results.count
         pendingWrites[number]?.remaining -= results.count
         if pendingWrites[number]?.remaining == 0, let ended = pendingWrites.take(number) {
             memory.answerBytes -= ended.answerBytes
@@ -63,7 +82,7 @@ extension Gateway {
         resume(results.lazy.map { waiters[$0.ordinal] })
     }
 
-    /// Adds a command to this turn's batch, unless it has to wait or must be refused.
+    /// Adds a command to the batch, unless it has to wait or must be refused.
     /// - Parameter isQuery: Whether it changes nothing.
     @inline(__always)
     mutating func propose(
@@ -122,7 +141,7 @@ extension Gateway {
         return .done
     }
 
-    /// Adds the command that was written to this turn's batch.
+    /// Adds the command that was written to the batch.
     /// - Parameter answerBytes: How many bytes its answer is expected to have, if it is one with values; else 0.
     /// - Returns: The number of the reply that it is owed.
     @inline(__always)

@@ -15,7 +15,7 @@ public import Raft
 /// gateway.received(connection, bytes)                 // for every socket that had some
 /// while let round = gateway.takeOperation() { … }     // → finishOperation(round.number, result)
 /// while let round = gateway.takeTransfer() { … }      // → finishTransfer(round.number, result)
-/// if let round = gateway.takeWrites() { … }           // → finishWrites(round.number, results)
+/// if let round = gateway.takeWritesIfDue() { … }      // → finishWrites(round.number, results)
 /// while let round = gateway.takeReads() { … }         // → answerReads(round.number, from: store, …)
 /// gateway.applied(store, at: index)                   // for every entry, before its outcomes are told
 /// gateway.flush(to: &sink)                            // replies and messages, and what to wait for
@@ -92,10 +92,12 @@ public struct Gateway: ~Copyable {
     /// Whether the command in hand is one that may be told of in ``audit``.
     var isAuditing = false
 
-    /// The commands of this turn.
+    /// The commands of this turn, and those that wait for more.
     var batch: ProposalBatch
     var batchWaiters: [Waiter] = []
     var batchBytes = 0
+    /// Until when the batch waits for more, if it does.
+    var batchDeadline: MonotonicTime?
     /// Bytes that their answers are expected to have, of those that answer with values.
     var batchAnswerBytes = 0
     /// How many of them are long.
@@ -105,6 +107,8 @@ public struct Gateway: ~Copyable {
     /// A command on its way into a transaction: one that is refused half-way must leave nothing there.
     var encoded = ByteWriter()
     var pendingWrites = RoundQueue<PendingWrites>()
+    /// How many commands were taken whose outcomes are not told yet.
+    var writesUnderWay = 0
     /// How the command in hand is told from others, if it says so itself.
     var identity = CommandIdentity.none
     /// Bytes of keys that are watched or waited for, of commands that wait for `EXEC`, and of subscriptions.
@@ -154,6 +158,8 @@ public struct Gateway: ~Copyable {
     var nextClientID: UInt64 = 1
     /// Milliseconds on a clock that never steps.
     var now: UInt64 = 0
+    /// When the turn began.
+    var turnTime = MonotonicTime.zero
     /// Cluster time, in milliseconds since the Unix epoch.
     var clusterTime: Int64 = 0
     let startedAt: UInt64
@@ -186,6 +192,7 @@ public struct Gateway: ~Copyable {
     ///   - clusterTime: What the member takes cluster time to be: for `TIME` and the remaining time of
     ///     keys.
     public mutating func beginTurn(now: MonotonicTime, clusterTime: ClusterTime) {
+        turnTime = now
         self.now = now.nanoseconds / 1_000_000
         self.clusterTime = clusterTime.milliseconds
         memory.turnBytes = 0

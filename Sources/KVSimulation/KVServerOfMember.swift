@@ -120,7 +120,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore> {
     }
 
     override func takeBatch() -> (token: UInt64, batch: ProposalBatch)? {
-        gateway.takeWrites().map { ($0.number, $0.batch) }
+        gateway.takeWritesIfDue().map { ($0.number, $0.batch) }
     }
 
     override func takeRead() -> (token: UInt64, consistency: ReadConsistency)? {

@@ -21,6 +21,8 @@ final class GatewayHarness {
     private var now: UInt64 = 0
     /// Whether the status the gateway has is that of the stand-in whenever a round asks for it.
     var tellsStatus = true
+    /// Whether a few writes may wait for more, as in a server; most tests want to say what a batch is.
+    var isPatient = false
     /// The machine version that the gateway takes to be in force.
     var machineVersion = KVStore.machineVersions.upperBound {
         didSet { gateway.status = status }
@@ -265,7 +267,9 @@ final class GatewayHarness {
         while let round = gateway.takeOperation() { operations.append(round) }
         while let round = gateway.takeTransfer() { transfers.append(round) }
         while let round = gateway.takeMembers() { members.append(round) }
-        if let round = gateway.takeWrites() { writes.append(round) }
+        if let round = isPatient ? gateway.takeWritesIfDue() : gateway.takeWrites() {
+            writes.append(round)
+        }
         while let round = gateway.takeReads() { reads.append(round) }
     }
 }

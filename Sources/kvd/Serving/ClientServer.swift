@@ -246,7 +246,8 @@ final class ClientServer: @unchecked Sendable {
 
     private func submitRounds(withWrites: Bool) {
         if gateway.hasRareRounds { submitRareRounds() }
-        if withWrites, let round = gateway.takeWrites() {
+        // At the end nothing waits for more.
+        if withWrites, let round = drain == nil ? gateway.takeWritesIfDue() : gateway.takeWrites() {
             // Whoever waits for the outcomes must not keep the commands.
             let number = round.number
             let start = SystemClock.monotonicNanoseconds()
