@@ -73,11 +73,17 @@ extension KVStore {
     ///   capture: values that have been replaced since, and databases that were emptied.
     public mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
     {
-        // The more there is to write, the more changes meanwhile.
-        let kept = captureBytes
-        guard kept <= Self.assuredCaptureBytes || kept <= datasetBytes / 4 else { return .overrun }
+        if isCaptureOverrun(keeping: captureBytes) { return .overrun }
         guard steps > 0 else { return .more }
         return passCapture(steps, to: &writer) ? .done : .more
+    }
+
+    /// Whether more than half of what overruns a capture is kept for it.
+    public var isCaptureUrgent: Bool { isCaptureOverrun(keeping: 2 * captureBytes) }
+
+    /// The more there is to write, the more changes meanwhile.
+    private func isCaptureOverrun(keeping bytes: Int) -> Bool {
+        bytes > Self.assuredCaptureBytes && bytes > datasetBytes / 4
     }
 
     /// Ends the capture; what it leaves over, if it was not done, is done by ``proceed(_:)``.

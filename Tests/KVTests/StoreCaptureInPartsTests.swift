@@ -186,6 +186,23 @@ private struct Changes {
         kv.store.endCapture()
     }
 
+    @Test func `are urgent while more than half of that is kept`() throws {
+        let kv = StoreBench()
+        let value = [UInt8](repeating: 7, count: KVStore.assuredCaptureBytes / 3)
+        for key in ["a", "b", "c"] { try kv.run("SET \(key)", value) }
+        #expect(kv.beginCapture())
+        var urgent: [Bool] = []
+        for key in ["a", "b"] {
+            try kv.run("DEL \(key)")
+            urgent.append(kv.store.isCaptureUrgent)
+        }
+        var writer = ByteWriter()
+        #expect(kv.writeCapture(1 << 30, to: &writer) == .done)
+        urgent.append(kv.store.isCaptureUrgent)
+        #expect(urgent == [false, true, false])
+        kv.store.endCapture()
+    }
+
     @Test func `begin at once although one that was given up has left something to do`() throws {
         let kv = StoreBench()
         var changes = Changes(seed: 5)

@@ -94,6 +94,25 @@ import Testing
         #expect(turns == 1000)
     }
 
+    @Test func `counts the time that it sleeps as idle, and none while there is more to do`()
+        async throws
+    {
+        let idle = try await onThread {
+            let loop = try EventLoop(name: "loop")
+            var idle: [UInt64] = []
+            loop.add(
+                Taker { now in
+                    idle.append(loop.idleNanoseconds)
+                    if loop.idleNanoseconds > 0 || idle.count == 200 { loop.stop() }
+                    return idle.count < 100 ? Turn(again: true) : Turn(deadline: now + 1_000_000)
+                }, phase: .process)
+            loop.run()
+            return idle
+        }
+        #expect(idle.prefix(100) == ArraySlice(repeating: 0, count: 100))
+        #expect(idle.last != 0)
+    }
+
     @Test func `a removed one is not called again, an added one from the next turn on`()
         async throws
     {

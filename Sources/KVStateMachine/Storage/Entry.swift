@@ -118,6 +118,16 @@
         unsafe Int(header.pointee.valueLength & Self.lengthBits)
     }
 
+    /// Has the processor fetch what follows the header, as far as a short entry goes.
+    /// - Returns: A byte that means nothing; unless it is used, the compiler leaves the reads out.
+    func touchPayload() -> Int {
+        let last = min(payloadBytes, 128) - 1
+        guard last >= 0 else { return 0 }
+        return unsafe Int(
+            keyStart.load(fromByteOffset: last, as: UInt8.self)
+                | keyStart.load(fromByteOffset: last >> 1, as: UInt8.self))
+    }
+
     private var valueCapacity: Int {
         unsafe allocatedBytes - Self.headerBytes - Int(header.pointee.keyLength)
     }

@@ -140,6 +140,7 @@
     private func fetch(_ positions: Range<Int>) {
         var lengths = 0
         for position in positions { lengths |= self[position].entry?.valueLength ?? 0 }
+        for position in positions { lengths |= self[position].entry?.touchPayload() ?? 0 }
         // Were nothing made of them, the compiler would leave them out.
         precondition(lengths < 2 * KVStore.maximumValueBytes, "a value of \(lengths) bytes")
     }

@@ -23,7 +23,6 @@ extension EventLoop {
         while !isStopping.load(ordering: .acquiring) {
             let count = waitForEvents(wait)
             turnCount &+= 1
-            refreshNow()
             dispatch(count)
             runPerformed()
             wait = runTurnTakers()
@@ -69,12 +68,12 @@ extension EventLoop {
     }
 
     private func waitForEvents(_ wait: Wait) -> Int {
+        let start = SystemClock.monotonicNanoseconds()
         var nanoseconds: Int64 = 0
         switch wait {
         case .none: break
         case .until(let deadline):
-            let now = SystemClock.monotonicNanoseconds()
-            nanoseconds = deadline > now ? Int64(clamping: deadline - now) : 0
+            nanoseconds = deadline > start ? Int64(clamping: deadline - start) : 0
         case .forEver: nanoseconds = -1
         }
         if nanoseconds != 0 {
@@ -86,6 +85,8 @@ extension EventLoop {
         let count = pollEvents(nanoseconds)
         // Acquires what the wakers wrote before they woke us; what comes later wakes us again.
         _ = state.exchange(WakeState.awake.rawValue, ordering: .acquiringAndReleasing)
+        refreshNow()
+        if nanoseconds != 0 { idleNanoseconds &+= now - start }
         return count
     }
 

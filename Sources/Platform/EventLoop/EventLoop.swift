@@ -32,6 +32,9 @@ public final class EventLoop: @unchecked Sendable {
     /// How many turns were begun.
     public internal(set) var turnCount: UInt64 = 0
 
+    /// For how many nanoseconds in all it has waited with nothing to do.
+    public internal(set) var idleNanoseconds: UInt64 = 0
+
     static let maximumEvents = 512
     static let wakeToken = UInt64.max
 

@@ -18,6 +18,8 @@ struct Capturing {
     /// Makes the rest, if the machine is frozen in one go.
     var rest: (@Sendable () -> [UInt8])?
     var isFirst = true
+    /// The next part will be about as long.
+    var lastPartBytes = 0
     /// How many bytes come before the machine's.
     var preamble = 0
     /// Whether the machine could not keep what it would take.
@@ -46,6 +48,7 @@ extension Applier where Machine: ~Copyable {
         if capturing.isOverrun {
             progress = .overrun
         } else if capturing.rest == nil {
+            capturing.written.bytes.reserveCapacity(capturing.lastPartBytes * 3 / 2)
             repeat {
                 progress = machine.writeCapture(steps, to: &capturing.written)
             } while progress == .more && !isEnough(capturing.written.bytes.count)
@@ -61,6 +64,7 @@ extension Applier where Machine: ~Copyable {
                 return bytes + rest()
             }, progress: progress, preamble: disk == nil ? nil : capturing.preamble)
         capturing.isFirst = false
+        capturing.lastPartBytes = bytes.count
         self.capturing = capturing
         if progress != .more { endCapture() }
         return part

@@ -2,8 +2,9 @@
 
 /// How much of the loop's time a capture gets.
 ///
-/// Beside commands a quarter, in short slices with rests between them: a loop that never sleeps is the last to get a core
-/// back. But what changes meanwhile has to be kept for the capture, so one that falls behind gets a longer slice in every turn.
+/// Beside commands, a quarter of the time that they leave over, in short slices: a loop without time to spare can't catch up
+/// after a delay, and all clients wait. But meanwhile the log grows, and what changes has to be kept for the capture. So one
+/// that is about to fall behind gets a quarter of all time, and one that has fallen behind gets a long slice in every turn.
 struct CapturePace {
     /// What a capture does in a turn.
     enum Step: Equatable {
@@ -15,17 +16,23 @@ struct CapturePace {
     private var writtenBytes = 0
     private var lastApplied: MonotonicTime?
     private var lastSlice = MonotonicTime.zero
+    /// How long the loop had been idle by then.
+    private var idleAtLastSlice = Interval(nanoseconds: 0)
     /// How many more hurry from their beginning, as one was given up: short commands may have much kept.
     private var hurriedCaptures = 0
 
     private static let shortestSlice = Interval(nanoseconds: 250_000)
     private static let longestSlice = Interval(nanoseconds: 750_000)
     private static let hurriedSlice = Interval.milliseconds(2)
+    /// A loop does not sleep for less: it would spin, and never have been idle.
+    private static let shortestRest = Interval(nanoseconds: 100_000)
     /// How many times as long as a slice the rest before it is.
     private static let restFactor: UInt64 = 3
+    /// How many times as long as a slice it waits for one where commands leave no time over.
+    private static let longestRestFactor: UInt64 = 24
     /// For how long after a command more are expected.
     private static let busyTime = Interval.milliseconds(100)
-    /// By how many bytes of commands a capture may be behind; it makes up for one with every six that it writes.
+    /// By how many bytes of commands a capture may be behind; it makes up for one with every two that it writes.
     private static let toleratedBytes = 24 << 20
 
     /// Notes that commands of so many bytes were applied.
@@ -35,12 +42,14 @@ struct CapturePace {
     }
 
     /// Notes a slice that has ended.
+    /// - Parameter idle: For how long in all the loop has had nothing to do.
     mutating func wrote(
-        _ byteCount: Int, isFirst: Bool, _ progress: CaptureProgress, at now: MonotonicTime
+        _ byteCount: Int, isFirst: Bool, _ progress: CaptureProgress, at now: MonotonicTime,
+        idle: Interval
     ) {
         if isFirst { (appliedBytes, writtenBytes) = (0, 0) }
         writtenBytes += byteCount
-        lastSlice = now
+        (lastSlice, idleAtLastSlice) = (now, idle)
         switch progress {
         case .more: break
         case .done: hurriedCaptures = max(0, hurriedCaptures - 1)
@@ -49,16 +58,24 @@ struct CapturePace {
     }
 
     /// What a capture that is under way does now.
-    func step(at now: MonotonicTime) -> Step {
-        if hurriedCaptures > 0 || appliedBytes > Self.toleratedBytes + writtenBytes / 6 {
+    /// - Parameters:
+    ///   - idle: For how long in all the loop has had nothing to do.
+    ///   - isUrgent: Whether the machine is short of room for what it keeps.
+    func step(at now: MonotonicTime, idle: Interval, isUrgent: Bool) -> Step {
+        let tolerated = Self.toleratedBytes + writtenBytes / 2
+        if isUrgent || hurriedCaptures > 0 || appliedBytes > tolerated {
             return .work(Self.hurriedSlice)
         }
         guard let lastApplied, now < lastApplied + Self.busyTime else {
             return .work(Self.longestSlice)
         }
-        let end = lastSlice + Self.shortestSlice * Self.restFactor
-        guard now >= end else { return .rest(until: end) }
-        let earned = Interval(nanoseconds: (now - lastSlice).nanoseconds / Self.restFactor)
-        return .work(min(earned, Self.longestSlice))
+        let factor = appliedBytes > tolerated / 4 * 3 ? Self.restFactor : Self.longestRestFactor
+        let slept = idle.nanoseconds - idleAtLastSlice.nanoseconds
+        let earned = Interval(
+            nanoseconds: max(slept / Self.restFactor, (now - lastSlice).nanoseconds / factor))
+        guard earned < Self.shortestSlice else { return .work(min(earned, Self.longestSlice)) }
+        let owed = Interval(nanoseconds: Self.shortestSlice.nanoseconds * Self.restFactor - slept)
+        let end = now + max(owed, Self.shortestRest)
+        return .rest(until: min(end, lastSlice + Self.shortestSlice * factor))
     }
 }

@@ -217,7 +217,8 @@ extension NodeLane where Machine: ~Copyable {
         if need == .nothing, !isCapturing { return nil }
         var end = monotonicTime
         if need == .part {
-            switch capturePace.step(at: end) {
+            let isUrgent = applier.machine.isCaptureUrgent
+            switch capturePace.step(at: end, idle: idleTime, isUrgent: isUrgent) {
             case .rest(let until): return until
             case .work(let slice): end = end + slice
             }
@@ -233,11 +234,14 @@ extension NodeLane where Machine: ~Copyable {
             return nil
         }
         isCapturing = part.progress == .more
-        capturePace.wrote(written, isFirst: part.isFirst, part.progress, at: monotonicTime)
+        capturePace.wrote(
+            written, isFirst: part.isFirst, part.progress, at: monotonicTime, idle: idleTime)
         member.replica?.addToSnapshot(part)
         carryOut(at: now)
         return isCapturing ? now.monotonic : nil
     }
+
+    private var idleTime: Interval { Interval(nanoseconds: loop.idleNanoseconds) }
 
     /// How long a part of a snapshot may be.
     private static var capturedBytes: Int { 256 << 10 }

@@ -145,6 +145,11 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     ///   - writer: Takes the bytes.
     mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
 
+    /// Whether so much is kept for the capture that it is about to be overrun: then it gets more of the member's time.
+    ///
+    /// False by default. Asked in every turn while one is under way, so O(1).
+    var isCaptureUrgent: Bool { get }
+
     /// The rest of the capture is not wanted any more; called after the last part too.
     mutating func endCapture()
 
@@ -179,6 +184,10 @@ extension StateMachine where Self: ~Copyable {
     @inlinable
     public mutating func writeCapture(_ steps: Int, to writer: inout ByteWriter) -> CaptureProgress
     { .overrun }
+
+    /// False: the machine keeps nothing for a capture.
+    @inlinable
+    public var isCaptureUrgent: Bool { false }
 
     /// Does nothing: the machine keeps nothing for a capture.
     @inlinable

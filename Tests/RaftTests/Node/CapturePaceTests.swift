@@ -8,46 +8,89 @@ import Testing
     private var pace = CapturePace()
     private let hurry = CapturePace.Step.work(.milliseconds(2))
 
-    private func time(_ microseconds: UInt64) -> MonotonicTime {
-        MonotonicTime(nanoseconds: 1_000_000_000 + 1000 * microseconds)
+    private func span(_ microseconds: UInt64) -> Interval {
+        Interval(nanoseconds: 1000 * microseconds)
     }
 
-    private mutating func begin() { pace.wrote(0, isFirst: true, .more, at: time(0)) }
+    private func time(_ microseconds: UInt64) -> MonotonicTime {
+        MonotonicTime(nanoseconds: 1_000_000_000) + span(microseconds)
+    }
+
+    /// The loop has been idle for a while before any of this.
+    private func step(at now: UInt64, idle: UInt64 = 0) -> CapturePace.Step {
+        pace.step(at: time(now), idle: span(5000 + idle), isUrgent: false)
+    }
+
+    private mutating func write(
+        _ byteCount: Int = 0, isFirst: Bool = false, _ progress: CaptureProgress = .more,
+        at now: UInt64 = 0
+    ) {
+        pace.wrote(byteCount, isFirst: isFirst, progress, at: time(now), idle: span(5000))
+    }
 
     @Test mutating func `has no rests while there are no commands`() {
         pace.applied(100, at: time(0))
-        pace.wrote(0, isFirst: true, .more, at: time(100_000))
-        #expect(pace.step(at: time(100_000)) == .work(Interval(nanoseconds: 750_000)))
+        write(isFirst: true, at: 100_000)
+        #expect(step(at: 100_000) == .work(span(750)))
     }
 
-    @Test mutating func `leaves three quarters of the time to commands, and no turn long`() {
-        begin()
+    @Test mutating func `takes a quarter of what commands leave over, and makes no turn long`() {
+        write(isFirst: true)
         pace.applied(100, at: time(0))
-        #expect(pace.step(at: time(749)) == .rest(until: time(750)))
-        #expect(pace.step(at: time(750)) == .work(Interval(nanoseconds: 250_000)))
-        #expect(pace.step(at: time(1500)) == .work(Interval(nanoseconds: 500_000)))
-        #expect(pace.step(at: time(50_000)) == .work(Interval(nanoseconds: 750_000)))
+        #expect(step(at: 600, idle: 600) == .rest(until: time(750)))
+        #expect(step(at: 750, idle: 750) == .work(span(250)))
+        #expect(step(at: 2000, idle: 500) == .rest(until: time(2250)))
+        #expect(step(at: 3000, idle: 1500) == .work(span(500)))
+        #expect(step(at: 50_000, idle: 40_000) == .work(span(750)))
+    }
+
+    @Test mutating func `asks for no rest that is too short to sleep in`() {
+        write(isFirst: true)
+        pace.applied(100, at: time(0))
+        #expect(step(at: 1000, idle: 749) == .rest(until: time(1100)))
+    }
+
+    @Test mutating func `hurries while the machine is short of room for what it keeps`() {
+        write(isFirst: true)
+        pace.applied(100, at: time(0))
+        #expect(pace.step(at: time(0), idle: span(5000), isUrgent: true) == hurry)
+    }
+
+    @Test mutating func `goes on slowly where commands leave nothing over`() {
+        write(isFirst: true)
+        pace.applied(100, at: time(0))
+        #expect(step(at: 5999) == .rest(until: time(6000)))
+        #expect(step(at: 6000) == .work(span(250)))
+    }
+
+    @Test mutating func `takes a quarter of all time when it is about to fall behind`() {
+        write(isFirst: true)
+        pace.applied(18 << 20, at: time(0))
+        #expect(step(at: 750) == .rest(until: time(1500)))
+        pace.applied(1, at: time(0))
+        #expect(step(at: 749) == .rest(until: time(750)))
+        #expect(step(at: 750) == .work(span(250)))
     }
 
     @Test mutating func `hurries while it is behind the commands since it began`() {
         pace.applied(100 << 20, at: time(0))
-        begin()
+        write(isFirst: true)
         pace.applied(24 << 20, at: time(0))
-        #expect(pace.step(at: time(0)) == .rest(until: time(750)))
+        #expect(step(at: 0) == .rest(until: time(750)))
         pace.applied(1 << 20, at: time(0))
-        #expect(pace.step(at: time(0)) == hurry)
-        pace.wrote(6 << 20, isFirst: false, .more, at: time(0))
-        #expect(pace.step(at: time(0)) == .rest(until: time(750)))
+        #expect(step(at: 0) == hurry)
+        write(2 << 20)
+        #expect(step(at: 0) == .rest(until: time(750)))
     }
 
     @Test mutating func `hurries after one that was overrun, until sixteen are done`() {
-        pace.wrote(0, isFirst: false, .overrun, at: time(0))
+        write(0, .overrun)
         for _ in 0..<16 {
-            begin()
-            #expect(pace.step(at: time(0)) == hurry)
-            pace.wrote(0, isFirst: false, .done, at: time(0))
+            write(isFirst: true)
+            #expect(step(at: 0) == hurry)
+            write(0, .done)
         }
-        begin()
-        #expect(pace.step(at: time(0)) == .work(Interval(nanoseconds: 750_000)))
+        write(isFirst: true)
+        #expect(step(at: 0) == .work(span(750)))
     }
 }
