@@ -3,7 +3,7 @@
 
 Three members: their folders stay small however much is written; one that was away for longer than the log reaches
 back catches up while the others go on; and members that are killed at any moment, in the middle of a snapshot, a
-purge, an installation or a start, lose nothing and come back equal.
+purge, an installation or a start, lose nothing and come back equal. A snapshot is finished whatever changes meanwhile.
 """
 
 import os
@@ -166,7 +166,32 @@ def kills(options):
         expect(installed > 0, "no member was ever sent a snapshot")
 
 
-PARTS = {"bounded": bounded, "laggard": laggard, "kills": kills}
+def overrun(_):
+    """Each of these short commands has a megabyte kept for a snapshot: no disk is fast enough for that."""
+    keys = [f"long:{number}" for number in range(200)]
+    with Cluster() as cluster:
+        leader = cluster.start().leader()
+        with wire.Wire(leader.client_port, timeout=30) as connection:
+            for key in keys:
+                connection.call("SETRANGE", key, MEGABYTE, "x")
+            wanted = int(leader.info()["raft_applied_index"])
+            connection.call("KV.SNAPSHOT")
+            start, longest, rounds = time.monotonic(), 0, 0
+            while int(leader.info(timeout=30)["raft_snapshot_index"]) < wanted:
+                expect(time.monotonic() < start + 60, "no snapshot is finished while the commands go on")
+                sent = time.monotonic()
+                connection.send_bytes(b"".join(wire.encode("APPEND", key, "y") for key in keys))
+                rounds += 1
+                expect([connection.receive() for _ in keys] == [MEGABYTE + 1 + rounds] * len(keys), "an APPEND has gone wrong")
+                longest = max(longest, time.monotonic() - sent)
+        given_up = leader.log.read_text().count("a snapshot is given up")
+        say(f"a snapshot of {len(keys)} MB that all change at once: done after {time.monotonic() - start:.1f} s, "
+            f"{given_up} given up before; commands waited for {longest:.1f} s at most")
+        expect(given_up > 0, "the log tells of no snapshot that was given up")
+        cluster.wait_equal()
+
+
+PARTS = {"bounded": bounded, "laggard": laggard, "kills": kills, "overrun": overrun}
 
 
 def body(options):

@@ -36,6 +36,8 @@ public enum NodeEvent: Sendable, CustomStringConvertible {
     case diskHasRoom
     /// A snapshot stands for the entries up to the index; it has so many bytes.
     case snapshotTaken(through: LogIndex, Int)
+    /// So much has changed while a snapshot was written that the state machine could not keep it all.
+    case snapshotGivenUp
     /// The member was so far behind that it has been sent a state: it goes on from there.
     case snapshotInstalled(through: LogIndex)
     /// What the member's state was made of is damaged, and it waits for a state from the leader that stands for the
@@ -88,6 +90,9 @@ public enum NodeEvent: Sendable, CustomStringConvertible {
         case .diskHasRoom: "the disk has room again"
         case .snapshotTaken(let index, let byteCount):
             "snapshot of the state after entry \(index): \(byteCount) bytes"
+        case .snapshotGivenUp:
+            "a snapshot is given up: too much has changed while it was written; if need be, commands wait"
+                + " for the next"
         case .snapshotInstalled(let index):
             "goes on from a snapshot of the state after entry \(index) that another member has sent"
         case .stateMissing(let index):

@@ -5,6 +5,9 @@
 /// Beside commands, a quarter of the time that they leave over, in short slices: a loop without time to spare can't catch up
 /// after a delay, and all clients wait. But meanwhile the log grows, and what changes has to be kept for the capture. So one
 /// that is about to fall behind gets a quarter of all time, and one that has fallen behind gets a long slice in every turn.
+///
+/// Even all time is too little where a few bytes of commands replace a megabyte. So that the log stays bounded, commands wait
+/// after a capture was overrun: see ``holdsCommands(at:isUrgent:)``.
 struct CapturePace {
     /// What a capture does in a turn.
     enum Step: Equatable {
@@ -20,6 +23,8 @@ struct CapturePace {
     private var idleAtLastSlice = Interval(nanoseconds: 0)
     /// How many more hurry from their beginning, as one was given up: short commands may have much kept.
     private var hurriedCaptures = 0
+    /// How many were given up since the last one that was done.
+    private var overruns = 0
 
     private static let shortestSlice = Interval(nanoseconds: 250_000)
     private static let longestSlice = Interval(nanoseconds: 750_000)
@@ -32,6 +37,8 @@ struct CapturePace {
     private static let longestRestFactor: UInt64 = 24
     /// For how long after a command more are expected.
     private static let busyTime = Interval.milliseconds(100)
+    /// For how long commands wait for a capture whose disk takes nothing.
+    private static let diskPatience = Interval.milliseconds(500)
     /// By how many bytes of commands a capture may be behind; it makes up for one with every two that it writes.
     private static let toleratedBytes = 24 << 20
 
@@ -52,9 +59,22 @@ struct CapturePace {
         (lastSlice, idleAtLastSlice) = (now, idle)
         switch progress {
         case .more: break
-        case .done: hurriedCaptures = max(0, hurriedCaptures - 1)
-        case .overrun: hurriedCaptures = 16
+        case .done: (hurriedCaptures, overruns) = (max(0, hurriedCaptures - 1), 0)
+        case .overrun: (hurriedCaptures, overruns) = (16, overruns + 1)
         }
+    }
+
+    /// Whether one that was overrun is to be tried again at once: until commands have waited for all of one.
+    var triesAgain: Bool { overruns <= 2 }
+
+    /// Until when at most nothing is applied beside the capture that is under way; nil if commands go on.
+    ///
+    /// After one that was overrun they wait while it is urgent, after two for all of it. Never for a disk that hangs.
+    /// - Parameter isUrgent: Whether the machine is short of room for what it keeps.
+    func holdsCommands(at now: MonotonicTime, isUrgent: Bool) -> MonotonicTime? {
+        guard overruns >= (isUrgent ? 1 : 2) else { return nil }
+        let end = lastSlice + Self.diskPatience
+        return now < end ? end : nil
     }
 
     /// What a capture that is under way does now.

@@ -237,8 +237,19 @@ extension NodeLane where Machine: ~Copyable {
         capturePace.wrote(
             written, isFirst: part.isFirst, part.progress, at: monotonicTime, idle: idleTime)
         member.replica?.addToSnapshot(part)
+        if part.progress == .overrun, applier.stateFailure == nil {
+            observe(.snapshotGivenUp)
+            if capturePace.triesAgain { member.replica?.wantSnapshot() }
+        }
         carryOut(at: now)
-        return isCapturing ? now.monotonic : nil
+        return part.progress == .done ? nil : now.monotonic
+    }
+
+    /// Until when at most applying waits for a capture; nil if it does not.
+    func applyingWaits(at now: Moment) -> MonotonicTime? {
+        guard isCapturing else { return nil }
+        return capturePace.holdsCommands(
+            at: now.monotonic, isUrgent: applier.machine.isCaptureUrgent)
     }
 
     private var idleTime: Interval { Interval(nanoseconds: loop.idleNanoseconds) }

@@ -216,7 +216,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         member.endTurn(at: now)
         carryOut(at: now)
         // What was applied may have resolved commands and freed the way for others.
-        if !goOnReading(), applySlice(at: now) {
+        if !goOnReading(), applyingWaits(at: now) == nil, applySlice(at: now) {
             member.endTurn(at: now)
             carryOut(at: now)
         }
@@ -226,9 +226,12 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         var deadline = member.nextDeadline(at: now)
         if keepsRequests, let first = early.deadline { deadline = min(deadline ?? first, first) }
         if let nextCapture { deadline = min(deadline ?? nextCapture, nextCapture) }
+        let wait = applyingWaits(at: now)
+        if let wait { deadline = min(deadline ?? wait, wait) }
+        let mayApply = wait == nil && (!applying.isEmpty || member.hasBacklog())
         return Turn(
             deadline: deadline?.nanoseconds,
-            again: mayHaveLeftovers || isBeingRead || !applying.isEmpty || member.hasBacklog())
+            again: mayHaveLeftovers || isBeingRead || mayApply)
     }
 
     func ended(_ error: RaftError?) {

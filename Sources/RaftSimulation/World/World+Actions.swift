@@ -98,6 +98,7 @@ extension World {
             mark(.snapshotTaken)
             judgeCompaction(of: member, through: index, byteCount)
             member.ownSnapshots += 1
+        case .snapshotGivenUp: break
         case .snapshotInstalled: mark(.snapshotInstalled)
         case .stateMissing: mark(.stateMissing)
         case .statesDiffer(let divergence):

@@ -258,7 +258,7 @@ final class Server: @unchecked Sendable {
             reporter?.lookAfterBackups()
         case .clock(.setByWallClocks), .clock(.cleared): log.write(.info, event.description)
         case .refused, .diskTrouble, .diskSilent, .diskAnswers,
-            .stateMissing, .statesDiffer,
+            .stateMissing, .statesDiffer, .snapshotGivenUp,
             .diskFillsUp, .diskFull,
             .clock(.raised):
             log.write(.warning, event.description)

@@ -83,6 +83,30 @@ import Testing
         #expect(step(at: 0) == .rest(until: time(750)))
     }
 
+    @Test mutating func `has commands wait, ever more, while one after the other is overrun`() {
+        var waits: [[Bool]] = []
+        var tries: [Bool] = []
+        for end in [CaptureProgress.overrun, .overrun, .overrun, .done, .overrun] {
+            write(isFirst: true)
+            waits.append(
+                [true, false].map { pace.holdsCommands(at: time(0), isUrgent: $0) != nil })
+            write(0, end)
+            if end == .overrun { tries.append(pace.triesAgain) }
+        }
+        #expect(
+            waits == [
+                [false, false], [true, false], [true, true], [true, true], [false, false],
+            ])
+        #expect(tries == [true, true, false, true])
+    }
+
+    @Test mutating func `has no commands wait for a disk that hangs`() {
+        write(0, .overrun)
+        write(isFirst: true)
+        #expect(pace.holdsCommands(at: time(499_999), isUrgent: true) == time(500_000))
+        #expect(pace.holdsCommands(at: time(500_000), isUrgent: true) == nil)
+    }
+
     @Test mutating func `hurries after one that was overrun, until sixteen are done`() {
         write(0, .overrun)
         for _ in 0..<16 {
