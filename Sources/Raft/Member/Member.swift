@@ -169,6 +169,9 @@ extension Member {
     /// Whether the disk has no room for what is to be written.
     package var isDiskFull: Bool { room.isFull }
 
+    /// Whether the disk is full, or about to be.
+    var isShortOfRoom: Bool { room.isFull || room.isScarce }
+
     /// Whether there is something to do.
     package var hasActions: Bool { !actions.isEmpty }
 

@@ -43,7 +43,11 @@ extension Replica {
     /// Notes what a frame says of its sender.
     mutating func hear(_ header: FrameHeader, from peer: MemberID) {
         guard header.isFull != fullMembers.contains(peer) else { return }
-        if header.isFull { fullMembers.append(peer) } else { fullMembers.removeAll { $0 == peer } }
+        if header.isFull { return fullMembers.append(peer) }
+        fullMembers.removeAll { $0 == peer }
+        // What has made room there may make some here, but only now: a majority with room lets the data grow again, and
+        // beside the log that this brings no snapshot may ever fit.
+        if isDiskFull, applied > snapshotIndex { wantSnapshot() }
     }
 }
 

@@ -80,7 +80,7 @@ struct CapturePace {
     /// What a capture that is under way does now.
     /// - Parameters:
     ///   - idle: For how long in all the loop has had nothing to do.
-    ///   - isUrgent: Whether the machine is short of room for what it keeps.
+    ///   - isUrgent: Whether the machine is short of room for what it keeps, or the disk for the log.
     func step(at now: MonotonicTime, idle: Interval, isUrgent: Bool) -> Step {
         let tolerated = Self.toleratedBytes + writtenBytes / 2
         if isUrgent || hurriedCaptures > 0 || appliedBytes > tolerated {

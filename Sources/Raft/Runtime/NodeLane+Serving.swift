@@ -217,7 +217,7 @@ extension NodeLane where Machine: ~Copyable {
         if need == .nothing, !isCapturing { return nil }
         var end = monotonicTime
         if need == .part {
-            let isUrgent = applier.machine.isCaptureUrgent
+            let isUrgent = applier.machine.isCaptureUrgent || member.isShortOfRoom
             switch capturePace.step(at: end, idle: idleTime, isUrgent: isUrgent) {
             case .rest(let until): return until
             case .work(let slice): end = end + slice

@@ -31,6 +31,22 @@ import Testing
         #expect(indexes == [.zero])
     }
 
+    @Test(arguments: [true, false])
+    func `are tried at once on a full disk when another member has room again`(isFull: Bool) throws
+    {
+        var member = try HearingReplica.started(isLeader: false)
+        apply(&member)
+        member.replica.isDiskFull = isFull
+        var isTried: [Bool] = []
+        for isOtherFull in [false, true, false] {
+            var header = member.header
+            header.isFull = isOtherFull
+            try member.hear(member.append([], commit: 1).encoded(header))
+            isTried.append(member.replica.isTakingSnapshot)
+        }
+        #expect(isTried == [false, false, isFull])
+    }
+
     @Test func `leave the log that follows the one before`() throws {
         var member = try HearingReplica.started(isLeader: false)
         var isCompacted: [Bool] = []
