@@ -120,6 +120,18 @@ def wait_for_room(member):
     wait_until(f"member {member.id} has room again", lambda: member.status().get("raft_disk_full") == "0", ROOM_SECONDS)
 
 
+def shorten_logs(cluster):
+    """A member with a long log is about to be full by itself: then one disk that is filled would not be the only one."""
+    cluster.wait_caught_up()
+    for member in cluster.members:
+        wanted = int(member.info()["raft_applied_index"])
+        with member.connect() as connection:
+            connection.call("KV.SNAPSHOT")
+        wait_until(f"a snapshot of member {member.id}",
+                   lambda: int(member.status().get("raft_snapshot_index", 0)) >= wanted, ROOM_SECONDS)
+        wait_for_room(member)
+
+
 def filled_by_clients(cluster, books):
     for member in cluster.members[:2]:
         write_until_full(member, books)
@@ -152,6 +164,7 @@ def filled_by_others(cluster, disks, books):
 
 
 def one_alone(cluster, disks, books):
+    shorten_logs(cluster)
     victim = cluster.followers()[0]
     disk = disks[cluster.members.index(victim)]
     fill(disk)
@@ -171,6 +184,7 @@ def one_alone(cluster, disks, books):
 
 
 def leader_alone(cluster, disks, books):
+    shorten_logs(cluster)
     victim = cluster.leader()
     disk = disks[cluster.members.index(victim)]
     fill(disk)
