@@ -39,6 +39,8 @@ extension Applier where Machine: ~Copyable {
             return nil
         case .room: guard capturing?.isOverrun == true else { return nil }
         case .begin:
+            // What one that has failed leaves over is cleared in parts, too.
+            if capturing != nil { endCapture() }
             guard !isHalfway, !machine.hasLeftovers else { return nil }
             beginCapture()
         case .part: break
@@ -84,7 +86,6 @@ extension Applier where Machine: ~Copyable {
     }
 
     private mutating func beginCapture() {
-        if capturing != nil { endCapture() }
         var capturing = Capturing()
         sessions.write(to: &capturing.written)
         capturing.preamble = capturing.written.bytes.count

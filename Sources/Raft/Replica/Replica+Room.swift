@@ -47,7 +47,7 @@ extension Replica {
         fullMembers.removeAll { $0 == peer }
         // What has made room there may make some here, but only now: a majority with room lets the data grow again, and
         // beside the log that this brings no snapshot may ever fit.
-        if isDiskFull, applied > snapshotIndex { wantSnapshot() }
+        if isDiskFull, applied > snapshots.taking?.last.index ?? snapshotIndex { wantSnapshot() }
     }
 }
 

@@ -125,7 +125,9 @@ extension Replica {
 
     mutating func snapshotFinished(_ snapshot: Snapshot, at now: Moment) {
         guard let taking = snapshots.taking, taking.last == snapshot.last else { return }
-        snapshots.previous = snapshots.newest?.last ?? .zero
+        // One of the same entry takes the other's place on the disk, and what came before both stays.
+        let before = snapshots.newest?.last ?? .zero
+        if before != snapshot.last { snapshots.previous = before }
         snapshots.newest = snapshot
         snapshots.isNewestDamaged = false
         snapshots.taking = nil

@@ -49,6 +49,7 @@ extension NodeLane where Machine: ~Copyable {
         applying.removeAll()
         while let reader = reading.popFirst() { reader.failure(.unavailable) }
         isBeingRead = false
+        capturePace = CapturePace()
         if let state = state as? Restored<Machine> {
             applier = state.take()
         } else {
@@ -177,6 +178,7 @@ extension NodeLane where Machine: ~Copyable {
             }
             time = SystemClock.monotonicNanoseconds()
         } while !applying.isEmpty && time < start + Self.applyingNanoseconds
+            && applyingWaits(at: now) == nil
         member.replica?.hasApplied(for: Interval(nanoseconds: time - start))
         mayHaveLeftovers = true
         if applier.isHalfway { member.replica?.holdReads() }
@@ -245,9 +247,9 @@ extension NodeLane where Machine: ~Copyable {
         return part.progress == .done ? nil : now.monotonic
     }
 
-    /// Until when at most applying waits for a capture; nil if it does not.
+    /// Until when at most applying waits for a capture; nil if it does not. Never within an entry: nobody could read.
     func applyingWaits(at now: Moment) -> MonotonicTime? {
-        guard isCapturing else { return nil }
+        guard isCapturing, !applier.isHalfway else { return nil }
         return capturePace.holdsCommands(
             at: now.monotonic, isUrgent: applier.machine.isCaptureUrgent)
     }

@@ -47,6 +47,31 @@ import Testing
         #expect(isTried == [false, false, isFull])
     }
 
+    @Test func `are not tried again for that if one of all that is applied is under way`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        apply(&member)
+        member.replica.isDiskFull = true
+        member.replica.addToSnapshot(whole)
+        for isOtherFull in [true, false] {
+            var header = member.header
+            header.isFull = isOtherFull
+            try member.hear(member.append([], commit: 1).encoded(header))
+        }
+        #expect(!member.replica.snapshots.isWanted)
+    }
+
+    @Test func `of the same entry leave the one before, and its log`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        apply(&member)
+        let snapshot = Snapshot(last: member.replica.core.logEnd, byteCount: 100, checksum: 1)
+        for _ in 0..<2 {
+            member.replica.addToSnapshot(whole)
+            member.replica.snapshotFinished(snapshot, at: member.now)
+        }
+        #expect(member.replica.snapshots.newest == snapshot)
+        #expect(member.replica.snapshots.previous == .zero)
+    }
+
     @Test func `leave the log that follows the one before`() throws {
         var member = try HearingReplica.started(isLeader: false)
         var isCompacted: [Bool] = []
