@@ -51,6 +51,8 @@ struct VersionedStore: StateMachine, ~Copyable {
 
     mutating func proceed(_ steps: Int) -> KVReply? { store.proceed(steps) }
 
+    func prefetch(for commands: UpcomingCommands) { store.prefetch(for: commands) }
+
     var hasLeftovers: Bool { store.hasLeftovers }
 
     /// - Returns: What the store is told: it does all that it can do in whatever version is simulated.

@@ -182,6 +182,8 @@ extension KVStore {
     /// Finds a key in order to change it; one that is due is purged and not found.
     mutating func find(_ key: Key) -> KeyTable.Position? {
         guard let position = shards[key.hash].find(key) else { return nil }
+        // Any change copies a value that a capture or a client needs as it is.
+        lookups.handledBytes &+= position.entry.valueLength
         guard position.entry.isDue(at: now) else { return position }
         news.note(.expired, key.bytes, in: number)
         shards[key.hash].remove(at: position, key.hash)

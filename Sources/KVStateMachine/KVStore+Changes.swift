@@ -37,15 +37,25 @@ extension KVStore {
             return try carryOut(&call, notingAll: write)
         }
         var rest = call
-        let key = rest.key()
+        return try change(rest.key(), notedAs: call.command) { store throws(KVError) in
+            try write(&store, &call)
+        }
+    }
+
+    /// Calls `body`, which changes one key at most, and notes what becomes of that.
+    @inline(__always)
+    mutating func change(
+        _ key: Key, notedAs command: CommandID,
+        _ body: (inout KVStore) throws(KVError) -> KVReply
+    ) throws(KVError) -> KVReply {
         // The sum over a shard's keys tells whether the one has changed.
         let (digest, expired) = (shards[key.hash].digest, expiredHere)
-        let reply = try write(&self, &call)
+        let reply = try body(&self)
         guard shards[key.hash].digest != digest else { return reply }
         if let entry = shards[key.hash].entry(of: key, at: now) {
-            news.note(.set, key.bytes, entry, in: number, by: Change.Cause(call.command))
+            news.note(.set, key.bytes, entry, in: number, by: Change.Cause(command))
         } else if expiredHere == expired {
-            news.note(.deleted, key.bytes, in: number, by: Change.Cause(call.command))
+            news.note(.deleted, key.bytes, in: number, by: Change.Cause(command))
         }
         return reply
     }

@@ -11,6 +11,11 @@ extension KVStore {
         guard command.isLong(context.steps) else {
             arrive(at: context)
             let reply = command.withCall(at: now) { carryOut(&$0, steps: context.steps) }
+            // Each is short, but hundreds of them on long strings are not.
+            if lookups.handledSteps > context.steps, unfinished == nil {
+                _ = lookups.takeHandledSteps()
+                unfinished = FinishedWork(reply: reply)
+            }
             // Hardly ever: to take it costs more than to look.
             guard unfinished != nil, let work = unfinished.take() else { return reply }
             begun = BegunCommand(work)

@@ -39,11 +39,28 @@ extension KVStore {
 
         /// How many keys and elements commands of the log have gone through in search of others.
         private(set) var passed = 0
+        /// How many bytes they may have gone through or copied since that was last taken.
+        @safe @exclusivity(unchecked) var handledBytes = 0
 
-        func pass(_ count: Int) { passed &+= count }
+        /// What that has taken in steps. Not the same on all members: nothing but pauses may depend on it.
+        var handledSteps: Int { handledBytes / 1024 }
+
+        /// The same, and they are counted anew.
+        func takeHandledSteps() -> Int {
+            defer { handledBytes %= 1024 }
+            return handledSteps
+        }
+
+        func pass(_ count: Int) {
+            passed &+= count
+            handledBytes &+= min(count, 1 << 40) * 16
+        }
 
         /// The same for bytes of a string: some take as long as an element.
-        func pass(bytes count: Int) { passed &+= count / 16 }
+        func pass(bytes count: Int) {
+            passed &+= count / 16
+            handledBytes &+= count
+        }
 
         @inline(__always)
         func note(isHit: Bool) {

@@ -45,7 +45,7 @@ def ratios(cluster, redis, requests, pipeline, options):
 
 
 def speed(options):
-    with Cluster() as cluster, Redis(cluster.folder) as redis:
+    with Cluster(size=options.members) as cluster, Redis(cluster.folder) as redis:
         cluster.start()
         single = ratios(cluster, redis, 20_000, 1, options)
         piped = ratios(cluster, redis, 100_000, 16, options)
@@ -98,6 +98,7 @@ def body(options):
 
 def options(parser):
     parser.add_argument("parts", nargs="*", choices=[[], *PARTS], help="which parts; all by default")
+    parser.add_argument("--members", type=int, default=3, help="of the speed's cluster; all share this machine")
     parser.add_argument("--repeats", type=int, default=3)
     parser.add_argument("--test", action="append", choices=TESTS, help="only this one of redis-benchmark's")
     parser.add_argument("--keys", type=int, default=1_000_000)

@@ -168,26 +168,34 @@ def kills(options):
 
 def overrun(_):
     """Each of these short commands has a megabyte kept for a snapshot: no disk is fast enough for that."""
-    keys = [f"long:{number}" for number in range(200)]
+    keys = [f"long:{number}" for number in range(700)]
     with Cluster() as cluster:
         leader = cluster.start().leader()
         with wire.Wire(leader.client_port, timeout=30) as connection:
             for key in keys:
                 connection.call("SETRANGE", key, MEGABYTE, "x")
             wanted = int(leader.info()["raft_applied_index"])
+            term = leader.info()["raft_term"]
             connection.call("KV.SNAPSHOT")
             start, longest, rounds = time.monotonic(), 0, 0
             while int(leader.info(timeout=30)["raft_snapshot_index"]) < wanted:
                 expect(time.monotonic() < start + 60, "no snapshot is finished while the commands go on")
                 sent = time.monotonic()
-                connection.send_bytes(b"".join(wire.encode("APPEND", key, "y") for key in keys))
+                appends = b"".join(wire.encode("APPEND", key, "y") for key in keys)
                 rounds += 1
-                expect([connection.receive() for _ in keys] == [MEGABYTE + 1 + rounds] * len(keys), "an APPEND has gone wrong")
+                if rounds % 2:
+                    connection.send_bytes(appends)
+                    lengths = [connection.receive() for _ in keys]
+                else:
+                    connection.send_bytes(wire.encode("MULTI") + appends + wire.encode("EXEC"))
+                    lengths = [connection.receive() for _ in range(len(keys) + 2)][-1]
+                expect(lengths == [MEGABYTE + 1 + rounds] * len(keys), "an APPEND has gone wrong")
                 longest = max(longest, time.monotonic() - sent)
         given_up = leader.log.read_text().count("a snapshot is given up")
         say(f"a snapshot of {len(keys)} MB that all change at once: done after {time.monotonic() - start:.1f} s, "
             f"{given_up} given up before; commands waited for {longest:.1f} s at most")
         expect(given_up > 0, "the log tells of no snapshot that was given up")
+        expect(leader.info()["raft_term"] == term, "the commands have cost the leader its office")
         cluster.wait_equal()
 
 

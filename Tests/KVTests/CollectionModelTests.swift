@@ -214,3 +214,17 @@ extension StoreBench {
         }
     }
 }
+
+@Suite struct `A large sorted set that nobody else has` {
+    @Test func `gives members up without a copy of any node`() {
+        let tree = PackedTree(.sortedSet)
+        for number in 0..<5000 {
+            "member \(number)".bytes.withUnsafeBytes {
+                tree.setScore(of: ByteView($0), from: nil, to: Double(number))
+            }
+        }
+        _ = tree.takeCopiedBytes()
+        for _ in 0..<100 { tree.removeMembers(0..<1) }
+        #expect(tree.takeCopiedBytes() == 0)
+    }
+}

@@ -118,6 +118,32 @@ extension StoreBench {
         #expect(bench.count == 2)
     }
 
+    @Test(arguments: ["APPEND a x", "EXPIRE a 100", "SETRANGE a 0 x"])
+    func `short commands on long strings pause after a few`(line: String) throws {
+        let bench = StoreBench()
+        try bench.run("SET a", [UInt8](repeating: 7, count: 50_000))
+        var pauses = 0
+        for _ in 0..<100 where bench.begin(try KVCommand(line.words), steps: 256) == nil {
+            pauses += 1
+            #expect(bench.proceed(256) != nil)
+        }
+        #expect((15...50).contains(pauses))
+    }
+
+    @Test(arguments: [false, true])
+    func `so do they in a transaction and in a script`(isScript: Bool) throws {
+        let bench = StoreBench()
+        try bench.run("SET a", [UInt8](repeating: 7, count: 1 << 20))
+        let command =
+            isScript
+            ? try KVCommand("EVAL", "for i = 1, 20 do redis.call('EXPIRE', 'a', 9) end", "0")
+            : try `Transactions as commands of the store`.transaction(
+                [], Array(repeating: "EXPIRE a 9", count: 20))
+        var (reply, parts) = (bench.begin(command, steps: 256), 1)
+        while reply == nil { (reply, parts) = (bench.proceed(256), parts + 1) }
+        #expect(parts >= 20)
+    }
+
     @Test func `an answer that grows too long part by part is refused`() throws {
         let bench = StoreBench()
         try bench.run("SET a", [UInt8](repeating: 7, count: KVStore.maximumValueBytes))

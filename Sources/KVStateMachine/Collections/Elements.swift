@@ -83,6 +83,7 @@ extension Elements {
             place -= branch.start
             node = node.branches[branch.index].node
         }
+        if place > 0 { node.page.prefetch() }
         return (node.page, place)
     }
 
@@ -99,6 +100,7 @@ extension Elements {
                 node = node.branches[branch.index].node
             }
             page = node.page
+            page.prefetch()
         }
         let (place, offset) = page.search(key, type)
         if offset < page.count {

@@ -115,15 +115,18 @@ extension PackedTree {
         var first = places.lowerBound - branch.start
         var left = places.count
         var removed: Extent?
+        var hasRoom = false
         while left > 0 {
             let count = node.branches[index].extent.count
             let taken = min(left, count - first)
             if taken == count {
                 drop(node.removeBranch(index))
+                hasRoom = true
             } else {
                 let below = node.changeable(index, &copiedBytes)
                 let its = remove(first..<first + taken, from: below)
                 if places.count == 1 { removed = its }
+                if below.isSparse { hasRoom = true }
                 node.update(index)
                 index += 1
             }
@@ -131,9 +134,11 @@ extension PackedTree {
             first = 0
         }
         // What has become small on either side joins its neighbours.
-        let arePages = node.branches[max(0, index - 1)].node.isPage
-        for place in stride(from: index - 1, through: index - 3, by: -1) {
-            node.join(place, arePages: arePages, &copiedBytes)
+        if hasRoom {
+            let arePages = node.branches[max(0, index - 1)].node.isPage
+            for place in stride(from: index - 1, through: index - 3, by: -1) {
+                node.join(place, arePages: arePages, &copiedBytes)
+            }
         }
         node.sumUp(to: removed.flatMap { node.extent.removing($0, at: places.lowerBound) })
         return removed
@@ -262,7 +267,8 @@ extension PackedTree {
             drop(scores.root)
             self.scores = nil
         } else if let scores {
-            elements.visit(places) {
+            // Not all of ``elements``: with a part in the scores' nodes they would have these copied.
+            Elements(root, scores: nil).visit(places) {
                 scores.remove($0.name)
                 return true
             }

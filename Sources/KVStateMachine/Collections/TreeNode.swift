@@ -187,6 +187,11 @@ extension TreeNode {
 
     func removeBranch(_ index: Int) -> TreeNode { branches.remove(at: index).node }
 
+    /// Whether it has no more than the smaller of two nodes that are put together.
+    var isSparse: Bool {
+        isPage ? used <= Self.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
+    }
+
     /// Puts two nodes below together that follow each other, if they leave room for more.
     func join(_ index: Int, arePages: Bool, _ copied: inout Int) {
         guard index >= 0, index + 1 < branches.count else { return }

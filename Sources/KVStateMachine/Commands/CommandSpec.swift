@@ -289,7 +289,8 @@ package struct KeyPositions: Sendable, Equatable {
     /// Any number of keys, each with a value, that one thing is done with.
     static let pairsTogether = KeyPositions(first: 1, last: -1, step: 2, areNotedApart: true)
     /// Any number of keys, each with a value and on its own.
-    static let pairs = KeyPositions(first: 1, last: -1, step: 2, areIndependent: true)
+    static let pairs = KeyPositions(
+        first: 1, last: -1, step: 2, areIndependent: true, areNotedApart: true)
 
     /// What a command costs that looks each key up.
     var complexity: StaticString {

@@ -14,7 +14,7 @@ public struct KVCommand: Sendable {
     private let reader: ByteReader
     private let command: CommandID
 
-    private static let numberBytes = 2
+    static let numberBytes = 2
 
     /// Whether it leaves everything as it is, and is no transaction.
     var isRead: Bool { command.kind == .read }

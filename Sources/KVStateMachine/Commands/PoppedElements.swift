@@ -92,6 +92,7 @@ extension KVStore {
             let places = tree.elements.places(count, at: end)
             guard tree.elements.fitsAnswer(places) else { throw .replyTooLarge }
             var replies: [KVReply] = []
+            replies.reserveCapacity(type.hasPairs ? 2 * places.count : places.count)
             tree.elements.visit(places, isReversed: end == .last) {
                 tell($0, &replies)
                 return true

@@ -105,7 +105,8 @@ extension CommandSpec {
         ) { store, call throws(KVError) in
             let (key, count) = (call.key(), try call.popCount())
             return try store.pop(count ?? 1, at: end, of: key, .sortedSet) {
-                $1 += [.bytes($0.name.bytes), .double($0.score)]
+                $1.append(.bytes($0.name.bytes))
+                $1.append(.double($0.score))
             } finish: {
                 count == nil ? .array($0 ?? []) : .grouped($0 ?? [], .pairs)
             }
@@ -249,7 +250,8 @@ extension Elements {
 
     /// Whether some elements are not too much for an answer.
     func fitsAnswer(_ places: Range<Int>) -> Bool {
-        bytes(before: places.upperBound) - bytes(before: places.lowerBound)
-            + KVReply.overhead * places.count <= KVStore.maximumReplyBytes
+        let room = KVStore.maximumReplyBytes - KVReply.overhead * places.count
+        return byteCount <= room
+            || bytes(before: places.upperBound) - bytes(before: places.lowerBound) <= room
     }
 }

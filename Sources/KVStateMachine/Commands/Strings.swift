@@ -51,8 +51,13 @@ extension CommandSpec {
         .write(
             8, "mset", -3, .denyoom, .string, since: "1.0.1", "Set the values of keys",
             keys: .pairs
-        ) {
-            while !$1.isEmpty { _ = $0.set($1.key(), $1.next(), SetOptions()) }
+        ) { store, call throws(KVError) in
+            while !call.isEmpty {
+                let (key, value) = (call.key(), call.next())
+                _ = try store.change(key, notedAs: call.command) {
+                    $0.set(key, value, SetOptions())
+                }
+            }
             return .ok
         },
         .write(

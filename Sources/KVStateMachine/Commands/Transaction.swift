@@ -172,9 +172,8 @@ struct TransactionProgress {
                 if readBytes > KVStore.maximumReplyBytes, its.command.kind == .read {
                     replies.append(.error(.replyTooLarge))
                 } else {
-                    let passed = store.lookups.passed
                     guard let reply = carryOut(&its, steps, on: &store) else { return nil }
-                    left -= (store.lookups.passed - passed) / 64
+                    left -= store.lookups.takeHandledSteps()
                     left -= reply.valueBytes / CommandCall.bytesPerStep
                     add(reply, to: its.command)
                 }

@@ -164,6 +164,7 @@ struct ScriptRun: LongWork {
                 } catch {
                     answer(.error(error))
                 }
+                steps -= store.lookups.takeHandledSteps()
             case .mayCall(let words): machine.lua.answer(permission(for: words, in: store))
             case .log, .paused: continue
             case .finished(let reply):

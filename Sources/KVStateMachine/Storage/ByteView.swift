@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CChecksum
+
 /// Bytes that somebody else owns, looked at for the length of one call.
 ///
 /// Every access is checked against the count. What is not checked is the owner's life: a view must
@@ -65,6 +67,10 @@
         }
         return word
     }
+
+    /// Has the processor begin to fetch the first KiB: memory gives many lines at once in the time of one.
+    @inline(__always)
+    func prefetch() { unsafe cchecksum_prefetch(base, min(count, 1024)) }
 
     /// The bytes as text; what is not UTF-8 becomes U+FFFD.
     var text: String { unsafe String(decoding: buffer, as: UTF8.self) }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CChecksum
+
 /// A key and its value in one piece of memory: a header of 32 bytes, the key, the value, some room.
 ///
 /// A handle, not the memory itself: copies name the same entry. Whoever takes an entry out of its
@@ -118,15 +120,9 @@
         unsafe Int(header.pointee.valueLength & Self.lengthBits)
     }
 
-    /// Has the processor fetch what follows the header, as far as a short entry goes.
-    /// - Returns: A byte that means nothing; unless it is used, the compiler leaves the reads out.
-    func touchPayload() -> Int {
-        let last = min(payloadBytes, 128) - 1
-        guard last >= 0 else { return 0 }
-        return unsafe Int(
-            keyStart.load(fromByteOffset: last, as: UInt8.self)
-                | keyStart.load(fromByteOffset: last >> 1, as: UInt8.self))
-    }
+    /// Has the processor begin to fetch it, as far as a short entry goes.
+    @inline(__always)
+    func prefetch() { unsafe cchecksum_prefetch(header, 128) }
 
     private var valueCapacity: Int {
         unsafe allocatedBytes - Self.headerBytes - Int(header.pointee.keyLength)

@@ -79,6 +79,14 @@ struct KeyTable: ~Copyable {
         return Position(entry: entry, place: place, slot: slot)
     }
 
+    /// Has the processor begin to fetch the slots where a key would stand, unless these are about to move.
+    @inline(__always)
+    func prefetchSlots(at place: KeyPlace) { current.prefetchSlots(at: place) }
+
+    /// The same for its entry; it waits for the slots.
+    @inline(__always)
+    func prefetchEntry(at place: KeyPlace) { current.prefetchEntry(at: place) }
+
     /// Adds an entry whose key is not in the table.
     /// - Parameter hash: That of the key.
     /// - Complexity: O(1) expected, also when the table grows.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CChecksum
+
 /// Open addressing in the order of the places.
 ///
 /// A key's home is given by the top bits of its place; it stands there or, by linear probing, as
@@ -38,7 +40,7 @@
     private static let preparedAtOnce = 64
     /// How many slots are looked at one after the other: hardly ever as many.
     private static let longestWalk = 32
-    private static let fetchedAtOnce = 16
+    private static let fetchedAhead = 16
 
     /// Makes an empty table of which only the first slots are prepared.
     init(homeBits: UInt64) {
@@ -123,12 +125,12 @@
     /// - Returns: Whether it wanted all.
     func visit(from start: Int, _ body: (KeyPlace, Entry) -> Bool) -> Bool {
         var position = start
-        // Whoever wants one only is not to wait for others.
+        // Whoever wants one only has no others fetched.
         var fetched = start + 1
         while position < prepared {
-            if position == fetched {
-                fetched = min(position + Self.fetchedAtOnce, prepared)
-                fetch(position..<fetched)
+            while position > start, fetched < min(position + Self.fetchedAhead, prepared) {
+                self[fetched].entry?.prefetch()
+                fetched += 1
             }
             if let entry = self[position].entry, !body(self[position].place, entry) { return false }
             position += 1
@@ -136,13 +138,20 @@
         return true
     }
 
-    /// Looks at entries that are about to be visited: memory gives many at once in the time of one.
-    private func fetch(_ positions: Range<Int>) {
-        var lengths = 0
-        for position in positions { lengths |= self[position].entry?.valueLength ?? 0 }
-        for position in positions { lengths |= self[position].entry?.touchPayload() ?? 0 }
-        // Were nothing made of them, the compiler would leave them out.
-        precondition(lengths < 2 * KVStore.maximumValueBytes, "a value of \(lengths) bytes")
+    /// Has the processor begin to fetch the slots where a key would stand.
+    @inline(__always)
+    func prefetchSlots(at place: KeyPlace) {
+        unsafe cchecksum_prefetch(slots + home(of: place), 4 * MemoryLayout<Slot>.stride)
+    }
+
+    /// The same for its entry; it waits for the slots.
+    @inline(__always)
+    func prefetchEntry(at place: KeyPlace) {
+        let first = home(of: place)
+        for position in first..<max(first, min(first + Self.longestWalk, prepared)) {
+            guard let entry = self[position].entry, self[position].place <= place else { return }
+            if self[position].place == place { return entry.prefetch() }
+        }
     }
 
     /// Adds an entry whose key is not in the table.

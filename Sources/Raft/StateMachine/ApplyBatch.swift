@@ -29,7 +29,9 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// All else that makes retries harmless; only commands that may be repeats come by here.
     private let sessions: SessionHolder
     private var reader: ByteReader
-    private var remaining: UInt32
+    @usableFromInline private(set) var remaining: UInt32
+    /// How many commands there are behind those that ``lookAhead()`` has shown.
+    @usableFromInline var unshown: UInt32
     /// The slice ends with the command that reaches this place.
     private var sliceEnd: Int
     /// Nil if every outcome is wanted.
@@ -60,6 +62,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             index: entry.index, term: entry.term, now: entry.time, version: version, steps: steps)
         reader = ByteReader(entry.bytes, in: LogEntry.headerLength..<entry.bytes.count)
         remaining = entry.commandCount
+        unshown = remaining
         awaitedStream = stream
         sliceEnd = reader.position + steps * Self.bytesPerStep
     }
@@ -74,6 +77,19 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     mutating func goOn() {
         isContinued = true
         sliceEnd = reader.position + context.steps * Self.bytesPerStep
+    }
+
+    /// Some of the next commands, if those that were shown before are done.
+    @inlinable
+    mutating func lookAhead() -> UpcomingCommands? {
+        remaining > 1 && remaining <= unshown ? showNext() : nil
+    }
+
+    @usableFromInline
+    mutating func showNext() -> UpcomingCommands {
+        let count = min(remaining, UpcomingCommands.mostCommands)
+        unshown = remaining - count
+        return UpcomingCommands(records: reader, count: count)
     }
 
     /// The next command that the machine has to carry out; nil after the last one, of the entry or of a slice.

@@ -111,6 +111,31 @@ public struct CommandRecord: Sendable {
     }
 }
 
+/// Commands that are about to be applied, see ``StateMachine/prefetch(for:)``.
+public struct UpcomingCommands {
+    /// Stands before the first.
+    let records: ByteReader
+    let count: UInt32
+
+    /// About as many lines as a processor fetches at once.
+    static let mostCommands: UInt32 = 16
+
+    /// Calls `body` with the bytes of each that has neither stamp nor token.
+    /// - Parameter body: Must not keep the pointer, nor rely on the bytes being a command's: they are not decoded yet.
+    public func forEach(_ body: (UnsafeRawBufferPointer) -> Void) {
+        var reader = records
+        for _ in 0..<count {
+            // No records are made: each would count a reference to the entry.
+            guard (try? reader.skip(CommandRecord.overhead - 4)) != nil,
+                let header = try? reader.read(UInt32.self),
+                let payload = try? reader.skip(CommandRecord.length(header))
+            else { return }
+            let isPlain = header == CommandRecord.header(length: payload.count, .plain)
+            if isPlain { unsafe reader.withBytes(in: payload, body) }
+        }
+    }
+}
+
 /// Whether the bytes that are left are a command of a state machine's, and nothing else; one whose output may be kept
 /// for a repeat, if it is to be.
 package typealias CommandCheck = @Sendable (ByteReader, _ keepsOutput: Bool) -> Bool

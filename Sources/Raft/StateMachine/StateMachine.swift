@@ -71,6 +71,12 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// ``proceed(_:)``, a little in every turn.
     var hasLeftovers: Bool { get }
 
+    /// Is shown some commands just before they are applied; does nothing by default.
+    ///
+    /// For a machine that is too large for the processor's caches: it may have fetched side by side what they will need.
+    /// - Parameter commands: Not the same on all members, and some may turn out to be repeats: nothing may depend on them.
+    func prefetch(for commands: UpcomingCommands)
+
     /// Whether a command may come with a stamp or a token, so that its output is kept for a repeat; true by default.
     ///
     /// What is kept is replicated: not for a command whose output may differ between members, as a read's may.
@@ -218,6 +224,10 @@ extension StateMachine where Self: ~Copyable {
         preconditionFailure("a machine that leaves something to do has to implement proceed(_:)")
     }
 
+    /// Does nothing.
+    @inlinable
+    public func prefetch(for commands: UpcomingCommands) {}
+
     /// Nothing: all is done when a command is.
     @inlinable
     public var hasLeftovers: Bool { false }
@@ -235,7 +245,9 @@ extension StateMachine where Self: ~Copyable {
             batch.begun = nil
             if begun.isAwaited { batch.finish(begun, with: output) }
         }
-        while let next = batch.next() {
+        while true {
+            if let upcoming = batch.lookAhead() { prefetch(for: upcoming) }
+            guard let next = batch.next() else { return }
             var reader = next.payload
             do throws(DecodingFailure) {
                 let command = try Self.readCommand(from: &reader)

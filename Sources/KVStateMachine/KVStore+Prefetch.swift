@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Raft
+
+extension KVStore {
+    /// How many keys are fetched ahead at most: about as many as the processor's nearest cache holds.
+    private static var prefetchedKeys: Int { 192 }
+
+    /// Has the slots of the next commands' keys fetched side by side, and then their entries.
+    ///
+    /// In a large store, waiting for these two, one after the other, is most of what a `SET` takes. Group prefetching: Chen,
+    /// Ailamaki, Gibbons & Mowry, "Improving hash join performance through prefetching", 2004.
+    public func prefetch(for commands: UpcomingCommands) {
+        let capacity = Self.prefetchedKeys
+        unsafe withUnsafeTemporaryAllocation(of: KeyPlace.self, capacity: capacity) { places in
+            var count = 0
+            unsafe commands.forEach { bytes in
+                Self.visitKeys(of: unsafe ByteView(bytes)) { key in
+                    guard count < capacity else { return false }
+                    let place = secret.place(of: key)
+                    shards[place.shard].table.prefetchSlots(at: place)
+                    unsafe places.initializeElement(at: count, to: place)
+                    count += 1
+                    return true
+                }
+            }
+            for index in 0..<count {
+                let place = unsafe places[index]
+                shards[place.shard].table.prefetchEntry(at: place)
+            }
+        }
+    }
+
+    /// Visits the short keys that a command for database 0 begins with, until `body` wants no more.
+    /// - Parameter bytes: Any: nobody has checked them yet.
+    @inline(__always)
+    private static func visitKeys(of bytes: ByteView, _ body: (Key) -> Bool) {
+        var offset = KVCommand.numberBytes
+        guard bytes.count > offset,
+            let command = CommandID(logged: bytes.load(UInt16.self, at: 0)), command.database == 0
+        else { return }
+        let keys = CommandSpec.keyPositions[Int(command.place)]
+        var argument = 1
+        while keys.first == 1, keys.last < 0 || argument <= keys.last,
+            bytes.count - offset >= CommandCall.lengthBytes
+        {
+            let length = Int(bytes.load(UInt32.self, at: offset))
+            offset += CommandCall.lengthBytes
+            guard length <= bytes.count - offset else { return }
+            if keys.contains(argument) {
+                // To hash a long one twice takes longer than to wait for it.
+                guard length <= 64, body(Key(bytes.view(at: offset, count: length))) else { return }
+            }
+            offset += length
+            argument += 1
+        }
+    }
+}
