@@ -42,6 +42,10 @@ enum KVDeed {
     case notes
     /// Moves an element from the list to the set, and tells how many are left.
     case script
+    /// Tries to move a member of the set into a string, and tells how many there are.
+    case misplace
+    /// Has a script put a random number into the hash.
+    case roll
 
     /// - Parameters:
     ///   - number: Rises from one to the next.
@@ -53,7 +57,7 @@ enum KVDeed {
         let field = "\(random.next(below: 6))"
         let amount = Int64(random.next(below: 9)) - 4
         let isLeft = random.next(below: 2) == 0
-        return switch random.next(below: 38) {
+        return switch random.next(below: 40) {
         case 0...3: .push(name, isLeft: isLeft)
         case 4: .pop(isLeft: isLeft)
         case 5: .await
@@ -84,6 +88,8 @@ enum KVDeed {
         case 34: .note(number)
         case 35: .strike(max(0, number - Int(random.next(below: 60))))
         case 36: .read
+        case 37: .misplace
+        case 38: .roll
         default: .notes
         }
     }
@@ -93,7 +99,7 @@ enum KVDeed {
         case .look, .fields, .members, .weigh, .ranking, .text, .notes: false
         case .push, .pop, .await, .turn, .insert, .erase, .trim, .put, .add, .drop, .join, .leave,
             .draw, .score, .raise, .reduce, .popLowest, .append, .overwrite, .mark, .note, .strike,
-            .read, .script:
+            .read, .script, .misplace, .roll:
             true
         }
     }
@@ -154,6 +160,21 @@ enum KVDeed {
                 return redis.call('LLEN', KEYS[1])
                 """, "2", list, set,
             ]
+        case .misplace:
+            [
+                "EVAL",
+                """
+                redis.call('SET', KEYS[2], 'no set')
+                redis.pcall('SMOVE', KEYS[1], KEYS[2], redis.call('SRANDMEMBER', KEYS[1]) or 'none')
+                return redis.call('SCARD', KEYS[1])
+                """, "2", set, "other" + name,
+            ]
+        case .roll:
+            [
+                "EVAL",
+                "local die = math.random(1000) redis.call('HSET', KEYS[1], 'die', die) return die",
+                "1", hash,
+            ]
         }
     }
 
@@ -171,7 +192,7 @@ enum KVDeed {
             return elements.map { $0.elements?.first?.text ?? "nothing" }.joined(separator: " ")
         case .push, .pop, .turn, .insert, .erase, .trim, .look, .put, .add, .drop, .join, .leave,
             .draw, .score, .raise, .reduce, .weigh, .popLowest, .ranking, .append, .overwrite,
-            .mark, .text, .note, .strike, .read, .script:
+            .mark, .text, .note, .strike, .read, .script, .misplace, .roll:
             return words.joined(separator: " ")
         }
     }
@@ -281,6 +302,10 @@ struct KVBelongings {
         case .script:
             if !list.isEmpty { set.insert(list.removeFirst()) }
             return "\(list.count)"
+        case .misplace: return "\(set.count)"
+        case .roll:
+            hash["die"] = told
+            return (1...1000).contains(Int(told) ?? 0) ? told : "a number from 1 to 1000"
         }
     }
 

@@ -28,6 +28,8 @@ final class KVHerald: SimulatedUser {
     private var latest: String?
     /// What it has published last, as long as it has not heard it.
     private var missed: String?
+    /// Whether that was so when its last message was answered: nobody is served again who is sent away.
+    private var wasDeaf = false
 
     init(number: Int, front: KVFront, random: SplitMix64) {
         self.number = number
@@ -44,7 +46,11 @@ final class KVHerald: SimulatedUser {
         case .connected:
             parser = ReplyParser()
             say([["HELLO", "3"], ["READONLY"]], [.nothing, .nothing], &turn)
-            say([["SUBSCRIBE", Self.channel]], [.subscription], &turn)
+            let subscriptions =
+                random.next(below: 2) == 0
+                ? [["SUBSCRIBE", Self.channel]]
+                : [["PSUBSCRIBE", "ol*"], ["PSUBSCRIBE", "ne*"], ["PUNSUBSCRIBE", "ol*"]]
+            say(subscriptions, subscriptions.map { _ in .subscription }, &turn)
             begin(&turn)
         case .refused, .disconnected: fail(&turn)
         case .received(let bytes):
@@ -81,7 +87,7 @@ final class KVHerald: SimulatedUser {
     }
 
     private func take(_ value: Value, _ turn: inout UserTurn) {
-        if case .push(let parts) = value, parts.first?.text == "message" {
+        if case .push(let parts) = value, ["message", "pmessage"].contains(parts.first?.text) {
             return hear(parts.last?.text ?? "", &turn)
         }
         guard !expected.isEmpty else {
@@ -101,6 +107,8 @@ final class KVHerald: SimulatedUser {
                 missed = nil
                 return end(isAcknowledged: false, &turn)
             }
+            if let missed, wasDeaf { front.blame(news: "silence", instead: missed) }
+            wasDeaf = missed != nil
             end(isAcknowledged: true, &turn)
         }
     }
@@ -123,6 +131,7 @@ final class KVHerald: SimulatedUser {
         parser = nil
         latest = nil
         missed = nil
+        wasDeaf = false
         expected.removeAll()
         member += 1
         if message != nil { end(isAcknowledged: false, &turn) }

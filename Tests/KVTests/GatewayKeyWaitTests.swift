@@ -29,6 +29,16 @@ import Testing
         harness.applier.machine._checkInvariants()
     }
 
+    @Test func `take what has come with a state that their member has taken over`() throws {
+        #expect(client.call("BLPOP a 0") == "")
+        let elsewhere = GatewayHarness()
+        for _ in 0..<5 { try elsewhere.commitElsewhere("RPUSH a 1") }
+        swap(&elsewhere.applier, &harness.applier)
+        harness.gateway.applied(harness.applier.machine, at: harness.applier.index)
+        harness.run()
+        #expect(client.answer == "*2|$1|a|$1|1")
+    }
+
     @Test func `take as many as are asked for, or wait for the first`() {
         _ = client.call("RPUSH b 1 2 3", "ZADD z 1 x 2 y")
         #expect(client.call("LMPOP 2 a b RIGHT COUNT 2") == "*2|$1|b|*2|$1|3|$1|2")

@@ -162,6 +162,24 @@ import Testing
         #expect(try SnapshotStore.indexes(in: disk).count == (isDamaged ? 2 : 1))
     }
 
+    @Test func `a snapshot that was received outlasts a power cut as soon as it counts`() throws {
+        let identity = StorageRig.founding.identity
+        var sender = SnapshotStore(fileSystem: StorageDisk(), identity: identity)
+        let last = LogEnd(term: Term(1), index: LogIndex(9))
+        try sender.begin(Origin(last: last, members: StorageRig.founding.origin.members))
+        try sender.append([UInt8](repeating: 7, count: 100))
+        let snapshot = try #require(try sender.finish()?.0)
+        let disk = StorageDisk()
+        let receiver = SnapshotStore(fileSystem: disk, identity: identity)
+        try receiver.receive(sender.read(snapshot, from: 0, count: snapshot.byteCount), at: 0)
+        try receiver.adopt(snapshot)
+        var random = SplitMix64(seed: 1)
+        disk.crash(CrashPolicy(.nothing), random: &random)
+        let state = try SnapshotStore.read(
+            SnapshotStore.path(last.index), in: disk, identity: identity)
+        #expect(state.snapshot == snapshot)
+    }
+
     @Test func `who is alone has nobody to ask, and is told of the damage`() throws {
         var rig = StorageRig()
         try rig.start()

@@ -32,6 +32,16 @@ import Testing
         return Founding(identity, from: Origin(members: [peer]), isEstablished: true)
     }
 
+    private static func serving() throws -> Member {
+        var member = try loaded(try established())
+        var founding = try established()
+        founding.isEstablished = false
+        let (_, recovered) = try WriteAheadLog.recover(
+            in: StorageDisk(), founding: founding, salt: 1)
+        member.take(.recovered(recovered), at: now)
+        return member
+    }
+
     /// It founded its group, or began another segment, before it said that the port is taken.
     @Test(arguments: [false, true])
     func `a member that cannot listen leaves its directory as it was`(isFounded: Bool) throws {
@@ -56,12 +66,7 @@ import Testing
     @Test func `a member that was asked to end does not begin anew with a state that arrives`()
         throws
     {
-        var member = try Self.loaded(try Self.established())
-        var founding = try Self.established()
-        founding.isEstablished = false
-        let (_, recovered) = try WriteAheadLog.recover(
-            in: StorageDisk(), founding: founding, salt: 1)
-        member.take(.recovered(recovered), at: Self.now)
+        var member = try Self.serving()
         member.stop(at: Self.now)
         let last = LogEnd(term: Term(1), index: LogIndex(9))
         let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
@@ -84,6 +89,40 @@ import Testing
             #expect(isTaken)
             member.take(.snapshotNotReceived(FileError("write", "a", .inputOutput)), at: Self.now)
         }
+    }
+
+    @Test
+    func `a member that is mended takes the state of a new leader instead of half of another`()
+        throws
+    {
+        let last = LogEnd(term: Term(1), index: LogIndex(9))
+        let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
+        var mending = Mending(HearingReplica.founding, needing: last.index, in: .zero, at: .zero)
+        for number in 1...2 {
+            let (leader, term) = (HearingReplica.ids[number], Term(UInt64(number)))
+            mending.heard(Heartbeat(term: term, commit: .zero, round: 0), from: leader, at: .zero)
+            let part = SnapshotPart(term: term, snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
+            let isTaken = mending.take(part, from: leader, at: .zero) != nil
+            #expect(isTaken)
+        }
+    }
+
+    @Test func `a snapshot that could not be written is not under way any more`() throws {
+        var member = try Self.serving()
+        member.replica?.addToSnapshot(CapturedPart(isFirst: true, bytes: { [] }, progress: .more))
+        var isTaking = [member.replica?.isTakingSnapshot]
+        member.take(.snapshotFailed(FileError("write", "a", .inputOutput)), at: Self.now)
+        isTaking.append(member.replica?.isTakingSnapshot)
+        #expect(isTaking == [true, false])
+    }
+
+    @Test func `what waits for room is tried again though nothing could be thrown away`() throws {
+        var member = try Self.serving()
+        member.room.lacks(.log, isMakingRoom: true, at: Self.now.monotonic)
+        let snapshot = Snapshot(last: .zero, byteCount: 100, checksum: 1)
+        member.take(.keptOnly(snapshot, RaftError(.logDamaged, "not whole")), at: Self.now)
+        let next = member.room.nextAttempt
+        #expect(next == Self.now.monotonic)
     }
 
     @Test func `a member that is asked to end while its directory is looked at does not begin`()
