@@ -33,6 +33,8 @@ extension World {
     /// A member has taken a snapshot: its log is kept for those who are behind, but not for ever.
     func judgeCompaction(of member: SimulatedMember, through index: LogIndex, _ byteCount: Int) {
         member.snapshotBytes = byteCount
+        // One of the same entry takes the other's place, and lets go of nothing.
+        guard index != member.snapshots.last else { return }
         member.snapshots.append(index)
         guard let old = member.snapshots.dropLast(8).last,
             member.replica?.glanceAtSegments(before: old) == true
