@@ -12,9 +12,9 @@ extension Gateway {
         let look = memory.waiting.isEmpty ? .max : memory.lastLook + ClientMemory.lookInterval
         let next = min(look, waits.idle.places.first?.order ?? .max)
         // Nobody lives to see what is later.
-        guard next < .max / 1_000_000 else { return batchDeadline }
+        guard next < .max / 1_000_000 else { return groupCommit.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)
-        return min(time, batchDeadline ?? time)
+        return min(time, groupCommit.deadline ?? time)
     }
 
     /// Lets a connection have so many bytes more held for it, or has it wait until there is room.

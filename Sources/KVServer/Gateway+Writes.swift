@@ -19,20 +19,13 @@ extension Gateway {
     /// Whether what was gathered for the log is so much that it may wait for the next turn.
     public var hasLongWrites: Bool { batchBytes > 1 << 20 }
 
-    /// Takes what was gathered for the log, unless it is a few short commands and more than these are under way: then they
-    /// wait for others, for 2 ms at most (``nextDeadline``).
-    ///
-    /// An entry costs every member a message and a sync, as much as some twenty short commands do. Left alone, clients that
-    /// wait for their replies drift apart into ever smaller entries. Eight that don't pipeline never wait for each other.
+    /// Takes what was gathered for the log, unless it is a few short commands and others are expected: then they wait for
+    /// these, for 2 ms at most (``nextDeadline``).
     public mutating func takeWritesIfDue() -> WriteRound? {
-        guard !batch.isEmpty else { return nil }
-        let isLittle = batchWaiters.count < 32 && batchBytes < 16 << 10
-        guard isLittle, writesUnderWay >= 8, batchWaiters.count < writesUnderWay else {
-            return takeWrites()
-        }
-        let end = batchDeadline ?? turnTime + .milliseconds(2)
-        batchDeadline = end
-        return turnTime < end ? nil : takeWrites()
+        guard !batch.isEmpty,
+            groupCommit.isDue(count: batchWaiters.count, byteCount: batchBytes, at: turnTime)
+        else { return nil }
+        return takeWrites()
     }
 
     /// Takes what was gathered for the log; nil if nothing was.
@@ -48,15 +41,18 @@ extension Gateway {
                 scriptTime: scripts.takeBatch()))
         if batchAnswerBytes > 0 { boundAnswers() }
         statistics.writeRounds += 1
-        writesUnderWay += batchWaiters.count
+        groupCommit.take(batchWaiters.count)
         let round = WriteRound(number: number, batch: batch)
+        // The next one is about as large, and would grow step by step.
+        let count = min(batchWaiters.count, 1024)
         batch = ProposalBatch(chunkBytes: options.chunkBytes)
+        batch.writer.bytes.reserveCapacity(min(batchBytes, options.chunkBytes / 4))
         batchWaiters = []
+        batchWaiters.reserveCapacity(count)
         batchBytes = 0
         batchAnswerBytes = 0
         batchLongWrites = 0
         batchDataLimit = nil
-        batchDeadline = nil
         return round
     }
 
@@ -71,7 +67,7 @@ extension Gateway {
                 "the outcome of command \(result.ordinal) of \(waiters.count)")
             finish(waiters[result.ordinal], result.result)
         }
-        writesUnderWay -= results.count
+        groupCommit.finish(results.count)
         pendingWrites[number]?.remaining -= results.count
         if pendingWrites[number]?.remaining == 0, let ended = pendingWrites.take(number) {
             memory.answerBytes -= ended.answerBytes
@@ -166,6 +162,7 @@ extension Gateway {
             Waiter(
                 place: UInt32(truncatingIfNeeded: place),
                 generation: connections[place].generation, reply: reply))
+        groupCommit.add(&connections[place].habit, reply: reply, at: turnTime)
         connections[place].unfinishedWrites += 1
         connections[place].longestWrite = max(connections[place].longestWrite, byteCount)
         if answerBytes > 0 {
@@ -283,10 +280,13 @@ extension Gateway {
         guard let place = place(of: waiter) else { return }
         let slot = connections[place].replies.slot(waiter.reply)
         connections[place].unfinishedWrites -= 1
-        if connections[place].unfinishedWrites == 0 { connections[place].longestWrite = 0 }
+        if connections[place].unfinishedWrites == 0 {
+            connections[place].longestWrite = 0
+            connections[place].isExpanding = false
+            groupCommit.answer(&connections[place].habit, at: turnTime)
+        }
         if slot.answersValue { connections[place].unfinishedLogReads -= 1 }
         connections[place].expectedBytes -= slot.expectedBytes
-        if connections[place].unfinishedWrites == 0 { connections[place].isExpanding = false }
         markDirty(place)
         if connections[place].keyWait != nil, waitsOn(place, waiter.reply, result) { return }
         let asides =

@@ -96,8 +96,6 @@ public struct Gateway: ~Copyable {
     var batch: ProposalBatch
     var batchWaiters: [Waiter] = []
     var batchBytes = 0
-    /// Until when the batch waits for more, if it does.
-    var batchDeadline: MonotonicTime?
     /// Bytes that their answers are expected to have, of those that answer with values.
     var batchAnswerBytes = 0
     /// How many of them are long.
@@ -107,8 +105,7 @@ public struct Gateway: ~Copyable {
     /// A command on its way into a transaction: one that is refused half-way must leave nothing there.
     var encoded = ByteWriter()
     var pendingWrites = RoundQueue<PendingWrites>()
-    /// How many commands were taken whose outcomes are not told yet.
-    var writesUnderWay = 0
+    var groupCommit = GroupCommit()
     /// How the command in hand is told from others, if it says so itself.
     var identity = CommandIdentity.none
     /// Bytes of keys that are watched or waited for, of commands that wait for `EXEC`, and of subscriptions.

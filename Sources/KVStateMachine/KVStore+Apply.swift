@@ -41,7 +41,7 @@ extension KVStore {
             return carryOutElsewhere(&call, isInTransaction, steps)
         }
         do throws(KVError) {
-            switch actions[Int(call.command.place)] {
+            switch call.command.spec.action {
             case .read(_, let read):
                 let answer = try read(self, &call)
                 if answer.isFound,
@@ -57,7 +57,7 @@ extension KVStore {
                 let reply =
                     unsafe news.isWatched
                     ? try carryOut(&call, noting: write) : try write(&self, &call)
-                if unfinished == nil { return reply }
+                if !hasUnfinished { return reply }
                 return goOn(with: call, steps)
             case .longWrite(_, let begin):
                 guard unsafe news.isWatched else { return proceed(try begin(&self, &call), steps) }
@@ -111,7 +111,7 @@ extension KVStore {
     @inline(__always)
     func answer(_ call: inout CommandCall) -> KVAnswer {
         if call.command.database != 0 { return answerElsewhere(&call) }
-        guard case .read(_, let read) = actions[Int(call.command.place)] else {
+        guard case .read(_, let read) = call.command.spec.action else {
             return answerTransaction(&call)
         }
         do throws(KVError) {
@@ -143,9 +143,9 @@ extension KVStore {
         let key = unsafe Key(ByteView(key))
         return withDatabase(database) { store in
             guard let entry = store.shards[key.hash].entry(of: key, at: now) else { return 0 }
-            let bytes = entry.contentBytes
-            guard elements < .max, !entry.isString else { return bytes }
-            let count = entry.elements.count
+            guard elements < .max, !entry.isString else { return entry.contentBytes }
+            let all = entry.elements
+            let (bytes, count) = (all.byteCount, all.count)
             return elements < count ? bytes / count * elements : bytes
         }
     }

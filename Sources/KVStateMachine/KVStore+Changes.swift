@@ -33,11 +33,10 @@ extension KVStore {
     mutating func carryOut(
         _ call: inout CommandCall, noting write: CommandSpec.Write
     ) throws(KVError) -> KVReply {
-        guard call.command.database == 0, CommandSpec.hasOneKey[Int(call.command.place)] else {
+        guard call.command.database == 0, call.command.spec.keys.isOne else {
             return try carryOut(&call, notingAll: write)
         }
-        var rest = call
-        return try change(rest.key(), notedAs: call.command) { store throws(KVError) in
+        return try change(call.firstKey(), notedAs: call.command) { store throws(KVError) in
             try write(&store, &call)
         }
     }
@@ -52,7 +51,7 @@ extension KVStore {
         let (digest, expired) = (shards[key.hash].digest, expiredHere)
         let reply = try body(&self)
         guard shards[key.hash].digest != digest else { return reply }
-        if let entry = shards[key.hash].entry(of: key, at: now) {
+        if let entry = shards[key.hash].entry(ofChanged: key, at: now) {
             news.note(.set, key.bytes, entry, in: number, by: Change.Cause(command))
         } else if expiredHere == expired {
             news.note(.deleted, key.bytes, in: number, by: Change.Cause(command))
@@ -92,7 +91,7 @@ extension KVStore {
 
     /// The keys of a command, and what tells their present states from others.
     func marks(of call: CommandCall) -> [(key: Key, before: UInt64?)] {
-        let positions = CommandSpec.keyPositions[Int(call.command.place)]
+        let positions = call.command.spec.keys
         var rest = call
         var keys: [(key: Key, before: UInt64?)] = []
         if positions.areInStreams, let request = try? StreamRequest(&rest) {

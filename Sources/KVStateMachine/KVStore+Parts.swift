@@ -12,12 +12,11 @@ extension KVStore {
             arrive(at: context)
             let reply = command.withCall(at: now) { carryOut(&$0, steps: context.steps) }
             // Each is short, but hundreds of them on long strings are not.
-            if lookups.handledSteps > context.steps, unfinished == nil {
+            if lookups.handledSteps > context.steps, !hasUnfinished {
                 _ = lookups.takeHandledSteps()
                 unfinished = FinishedWork(reply: reply)
             }
-            // Hardly ever: to take it costs more than to look.
-            guard unfinished != nil, let work = unfinished.take() else { return reply }
+            guard hasUnfinished, let work = unfinished.take() else { return reply }
             begun = BegunCommand(work)
             return nil
         }

@@ -4,7 +4,7 @@ public import Raft
 
 extension KVStore {
     /// How many keys are fetched ahead at most: about as many as the processor's nearest cache holds.
-    private static var prefetchedKeys: Int { 192 }
+    private static var prefetchedKeys: Int { 128 }
 
     /// Has the slots of the next commands' keys fetched side by side, and then their entries.
     ///
@@ -14,10 +14,13 @@ extension KVStore {
         let capacity = Self.prefetchedKeys
         unsafe withUnsafeTemporaryAllocation(of: KeyPlace.self, capacity: capacity) { places in
             var count = 0
+            var last = ByteView.empty
             unsafe commands.forEach { bytes in
                 Self.visitKeys(of: unsafe ByteView(bytes)) { key in
                     guard count < capacity else { return false }
-                    let place = secret.place(of: key)
+                    if key == last { return true }
+                    last = key
+                    let place = secret.place(of: Key(key))
                     shards[place.shard].table.prefetchSlots(at: place)
                     unsafe places.initializeElement(at: count, to: place)
                     count += 1
@@ -34,12 +37,12 @@ extension KVStore {
     /// Visits the short keys that a command for database 0 begins with, until `body` wants no more.
     /// - Parameter bytes: Any: nobody has checked them yet.
     @inline(__always)
-    private static func visitKeys(of bytes: ByteView, _ body: (Key) -> Bool) {
+    private static func visitKeys(of bytes: ByteView, _ body: (ByteView) -> Bool) {
         var offset = KVCommand.numberBytes
         guard bytes.count > offset,
             let command = CommandID(logged: bytes.load(UInt16.self, at: 0)), command.database == 0
         else { return }
-        let keys = CommandSpec.keyPositions[Int(command.place)]
+        let keys = command.spec.keys
         var argument = 1
         while keys.first == 1, keys.last < 0 || argument <= keys.last,
             bytes.count - offset >= CommandCall.lengthBytes
@@ -49,7 +52,7 @@ extension KVStore {
             guard length <= bytes.count - offset else { return }
             if keys.contains(argument) {
                 // To hash a long one twice takes longer than to wait for it.
-                guard length <= 64, body(Key(bytes.view(at: offset, count: length))) else { return }
+                guard length <= 64, body(bytes.view(at: offset, count: length)) else { return }
             }
             offset += length
             argument += 1

@@ -46,7 +46,9 @@ public struct KVStore: StateMachine, ~Copyable {
     /// A command of which a part is carried out.
     var begun: BegunCommand?
     /// What the last command has left to do, until somebody takes it who sees to that.
-    var unfinished: (any LongWork)?
+    var unfinished: (any LongWork)? { didSet { hasUnfinished = unfinished != nil } }
+    /// Asked after every command; to look at the work itself would take a copy of it.
+    private(set) var hasUnfinished = false
     /// A capture of which a part is written, or that was given up and has left something to do.
     var captureInParts: CaptureInParts?
     /// What was removed at once and takes its time to be freed; no part of the state.
@@ -68,8 +70,6 @@ public struct KVStore: StateMachine, ~Copyable {
     var scriptSteps: Int?
     /// The machine version in force at the newest entry with a command.
     var version = MachineVersion.first
-    /// At hand, as a global is not looked at for nothing.
-    let actions = CommandSpec.actions
     /// What was looked up to be read.
     package let lookups: Lookups
     /// What the answers of reads in the log may take.

@@ -9,7 +9,7 @@ package final class News {
     /// What an entry has changed, or a part of that if it is much.
     package struct Changes {
         /// As ``Change`` reads them.
-        package let bytes: [UInt8]
+        package var bytes: [UInt8]
         /// Which of the entry's changes these are, counted from 0.
         package let numbers: Range<Int>
     }
@@ -102,6 +102,7 @@ package final class News {
         }
     }
 
+    @inline(__always)
     private static func write(
         _ bytes: ByteView?, to free: UnsafeMutableRawBufferPointer, at start: Int
     ) -> Int {

@@ -13,6 +13,7 @@ public enum DecimalInteger {
     }
 
     /// Reads `bytes[start..<end]`.
+    @inline(__always)
     static func parse(_ bytes: Span<UInt8>, from start: Int, to end: Int) -> Int64? {
         guard start < end else { return nil }
         if end == start + 1 {
@@ -43,6 +44,14 @@ public enum DecimalInteger {
 
     /// Appends the digits of `value`.
     public static func append(_ value: Int64, to out: inout [UInt8]) {
+        out.append(addingCapacity: longest) { append(value, to: &$0) }
+    }
+
+    /// The most bytes that a number takes.
+    static let longest = 20
+
+    @inline(__always)
+    static func append(_ value: Int64, to out: inout OutputSpan<UInt8>) {
         if value >= 0 && value < 10 {
             out.append(ASCII.zero + UInt8(truncatingIfNeeded: value))
             return

@@ -3,9 +3,7 @@
 extension ReplyWriter {
     /// Appends a bulk string.
     public func bulk(_ bytes: [UInt8], to out: inout [UInt8]) {
-        head(ASCII.dollar, Int64(bytes.count), to: &out)
-        out.append(contentsOf: bytes)
-        lineBreak(to: &out)
+        unsafe bytes.withUnsafeBytes { unsafe bulk($0, to: &out) }
     }
 
     /// Appends a bulk string.
@@ -30,11 +28,9 @@ extension ReplyWriter {
             free.append(ASCII.dollar)
             if count >= 10 { free.append(ASCII.zero + count / 10) }
             free.append(ASCII.zero + count % 10)
-            free.append(ASCII.carriageReturn)
-            free.append(ASCII.lineFeed)
+            free.endLine()
             for index in 0..<bytes.count { unsafe free.append(bytes[index]) }
-            free.append(ASCII.carriageReturn)
-            free.append(ASCII.lineFeed)
+            free.endLine()
         }
     }
 

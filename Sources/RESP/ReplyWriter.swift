@@ -17,7 +17,12 @@ public struct ReplyWriter: Sendable, Equatable {
 
     /// Appends `+OK`.
     public func ok(to out: inout [UInt8]) {
-        out.append(contentsOf: [UInt8(ascii: "+"), UInt8(ascii: "O"), UInt8(ascii: "K"), 13, 10])
+        out.append(addingCapacity: 5) { free in
+            free.append(UInt8(ascii: "+"))
+            free.append(UInt8(ascii: "O"))
+            free.append(UInt8(ascii: "K"))
+            free.endLine()
+        }
     }
 
     /// Appends a simple string; line breaks in `text` become spaces.
@@ -70,17 +75,12 @@ public struct ReplyWriter: Sendable, Equatable {
 
     /// Appends a type byte, a number and a line break.
     func head(_ type: UInt8, _ value: Int64, to out: inout [UInt8]) {
-        if value >= 0, value < 10 {
-            // Most heads. Byte by byte is less work than a few bytes at once.
-            out.append(type)
-            out.append(ASCII.zero + UInt8(value))
-            out.append(ASCII.carriageReturn)
-            out.append(ASCII.lineFeed)
-            return
+        // Room is asked for once: that takes longer than a byte does.
+        out.append(addingCapacity: DecimalInteger.longest + 3) { free in
+            free.append(type)
+            DecimalInteger.append(value, to: &free)
+            free.endLine()
         }
-        out.append(type)
-        DecimalInteger.append(value, to: &out)
-        lineBreak(to: &out)
     }
 
     /// Appends a type byte, a text without its line breaks and a line break.
@@ -93,5 +93,13 @@ public struct ReplyWriter: Sendable, Equatable {
             out[index] = UInt8(ascii: " ")
         }
         lineBreak(to: &out)
+    }
+}
+
+extension OutputSpan<UInt8> {
+    @inline(__always)
+    mutating func endLine() {
+        append(ASCII.carriageReturn)
+        append(ASCII.lineFeed)
     }
 }

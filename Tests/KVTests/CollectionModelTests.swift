@@ -224,7 +224,31 @@ extension StoreBench {
             }
         }
         _ = tree.takeCopiedBytes()
-        for _ in 0..<100 { tree.removeMembers(0..<1) }
+        for _ in 0..<100 {
+            tree.removeMembers(0..<2)
+            tree.removeMember(at: 0) { _ in }
+        }
         #expect(tree.takeCopiedBytes() == 0)
+    }
+}
+
+@Suite struct `A list of many short elements, on three levels` {
+    @Test func `gives them up one by one, at its ends and between, and a copy keeps them`() {
+        var random = SplitMix64(seed: 1)
+        let tree = PackedTree(.list)
+        // Some have a page of their own.
+        var model = (0..<12_000).map {
+            "\($0)".bytes + repeatElement(0, count: $0 % 999 == 0 ? 2000 : 0)
+        }
+        for value in model { value.withUnsafeBytes { tree.append(ByteView($0)) } }
+        let (copy, digest) = (PackedTree(sharing: tree), tree.digest)
+        while !model.isEmpty {
+            let anywhere = Int(random.next(below: UInt64(model.count)))
+            let place = [0, model.count - 1, model.count - 1, anywhere][Int(random.next(below: 4))]
+            #expect(tree.takeName(at: place) == model.remove(at: place))
+            if model.count % 500 == 0 { #expect(tree.elements.recount == tree.root.extent) }
+        }
+        #expect(tree.isEmpty)
+        #expect(copy.elements.recount.digest(.list) == digest)
     }
 }

@@ -86,3 +86,101 @@ import Testing
         #expect(client.answer == "+OK|$3|new")
     }
 }
+
+@Suite struct `Clients that write again as soon as they are answered` {
+    private let harness = GatewayHarness()
+
+    /// So many clients that have done so often enough to be expected, and were just answered.
+    private func writers(_ count: Int) -> [GatewayHarness.Client] {
+        harness.isPatient = true
+        let clients = (0..<count).map { _ in harness.connect() }
+        for _ in 0..<4 {
+            write(clients)
+            harness.run()
+        }
+        return clients
+    }
+
+    private func write(_ clients: some Sequence<GatewayHarness.Client>) {
+        for client in clients { client.ask("INCR n") }
+        harness.turn()
+    }
+
+    private var batches: [Int] { harness.writes.map(\.batch.count) }
+
+    @Test func `share one entry, though they come back one after the other`() {
+        let clients = writers(20)
+        for client in clients.dropLast() { write([client]) }
+        #expect(batches == [])
+        write(clients.suffix(1))
+        #expect(batches == [20])
+    }
+
+    @Test func `that have drifted apart come together again`() {
+        let clients = writers(20)
+        harness.isPatient = false
+        write(clients.prefix(10))
+        write(clients.suffix(10))
+        harness.isPatient = true
+        harness.commit()
+        write(clients.prefix(10))
+        harness.commit()
+        harness.turn()
+        #expect(batches == [])
+        write(clients.suffix(10))
+        #expect(batches == [20])
+    }
+
+    @Test func `wait a tenth of a millisecond for one that is slower, and only once`() {
+        let clients = writers(20)
+        write(clients.dropLast())
+        #expect(harness.gateway.nextDeadline == MonotonicTime(nanoseconds: 100_000))
+        harness.advance(milliseconds: 1)
+        harness.turn()
+        #expect(batches == [19])
+        harness.commit()
+        write(clients.dropLast())
+        #expect(batches == [19])
+    }
+
+    @Test func `do not wait for fewer than they are that are under way`() {
+        let clients = writers(20)
+        harness.isPatient = false
+        write(clients.prefix(9))
+        harness.isPatient = true
+        write(clients.suffix(11))
+        #expect(batches == [9, 11])
+    }
+
+    @Test func `do not keep somebody else waiting`() {
+        write(writers(20).prefix(3) + [harness.connect()])
+        #expect(batches == [4])
+    }
+
+    @Test func `do not wait for each other if they are eight`() {
+        write(writers(8).prefix(1))
+        #expect(batches == [1])
+    }
+
+    @Test func `do not wait once they are sixty-four`() {
+        let clients = writers(100)
+        write(clients.prefix(63))
+        #expect(batches == [])
+        write([clients[63]])
+        #expect(batches == [64])
+    }
+
+    @Test func `do not wait after a pause`() {
+        let clients = writers(20)
+        harness.advance(milliseconds: 2)
+        write(clients.prefix(1))
+        #expect(batches == [1])
+    }
+
+    @Test func `do not wait after a read`() {
+        let client = writers(20)[0]
+        _ = client.call("GET n")
+        write([client])
+        #expect(batches == [1])
+    }
+}

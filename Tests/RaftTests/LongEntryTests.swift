@@ -57,6 +57,6 @@ import Testing
         batch.writer.write(UInt64(2))
         #expect(batch.end() == 1)
         #expect(batch.commands.map(\.first) == [1, 2])
-        #expect(batch.byteCount == 2 * (CommandRecord.overhead + 8))
+        #expect(batch.byteCount == 2 * (CommandHead.overhead + 8))
     }
 }

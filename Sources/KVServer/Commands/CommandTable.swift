@@ -37,7 +37,7 @@ struct CommandTable: Sendable {
         for id in CommandID.all where !id.spec.isInternal {
             let spec = id.spec
             let command = Command(
-                id: id, kind: spec.kind, isNew: spec.version(ofWords: .max) > .first,
+                id: id, kind: spec.kind, isNew: id.version(ofWords: .max) > .first,
                 isBlocking: spec.flags.contains(.blocking), isAudited: spec.isAudited,
                 wordCounts: spec.wordCounts)
             guard spec.name.utf8CodeUnitCount <= CommandName.maximumLength else {

@@ -29,7 +29,7 @@ extension Gateway {
             return reject(place, command.id, Array(ErrorText.loading.utf8))
         }
         if command.isNew {
-            let version = command.id.spec.version(ofWords: arguments.count)
+            let version = command.id.version(ofWords: arguments.count)
             guard isInForce(version) else {
                 let text = ErrorText.notInForce(command.id.name, version)
                 return reject(place, command.id, Array(text.utf8))

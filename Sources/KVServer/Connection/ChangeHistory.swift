@@ -43,7 +43,7 @@ struct ChangeHistory {
     private struct Entry {
         let index: LogIndex
         /// All of the entry's, or a part.
-        let changes: News.Changes
+        var changes: News.Changes
     }
 
     private var entries = Queue<Entry>()
@@ -61,7 +61,10 @@ struct ChangeHistory {
     mutating func append(_ changes: News.Changes, of index: LogIndex) {
         entries.append(Entry(index: index, changes: changes))
         byteCount += changes.bytes.count + Self.overhead
-        while byteCount > limit, let first = entries.popFirst() {
+        while byteCount > limit, let first = entries.first {
+            // A queue would keep them until as many again have gone.
+            entries[0].changes.bytes = []
+            entries.removeFirst(1)
             byteCount -= first.changes.bytes.count + Self.overhead
             start = first.index
         }

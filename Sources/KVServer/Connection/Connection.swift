@@ -37,6 +37,7 @@ struct Connection {
     var unfinishedLogReads = 0
     /// Bytes of the longest of the commands in the log, since all were finished last.
     var longestWrite = 0
+    var habit = GroupCommit.Habit()
     /// Whether one of them may make a value far longer than that.
     var isExpanding = false
     /// Reads beside the log that are not answered yet.

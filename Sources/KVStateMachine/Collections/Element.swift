@@ -241,6 +241,7 @@ struct ElementKey {
 
     /// Calls `body` with the bytes of an element that has this key.
     /// - Parameter value: What belongs to the name in a hash or a stream.
+    @inline(__always)
     func withElement<Result>(
         _ type: KVType, _ value: ByteView = .empty, _ body: (ByteView) -> Result
     ) -> Result {

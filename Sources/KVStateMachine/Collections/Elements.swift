@@ -56,7 +56,13 @@ extension Elements {
     /// The element at a place; there is one.
     /// - Complexity: O(log n).
     func element(at place: Int) -> Element {
-        let (page, place) = findPage(ofElement: place)
+        var place = place
+        let page =
+            root?.findPage { node in
+                let branch = node.branch(holding: place)
+                place -= branch.start
+                return branch.index
+            } ?? page
         return page.element(at: page.offset(ofElement: place, type), type)
     }
 
@@ -65,26 +71,14 @@ extension Elements {
         guard let root, place < root.extent.count else {
             return root?.extent.bytes ?? page.offset(ofElement: place, type)
         }
-        var (node, place, bytes) = (root, place, 0)
-        while !node.isPage {
+        var (place, bytes) = (place, 0)
+        let page = root.findPage { node in
             let branch = node.branch(holding: place)
             place -= branch.start
             bytes += branch.bytes
-            node = node.branches[branch.index].node
+            return branch.index
         }
-        return bytes + node.page.offset(ofElement: place, type)
-    }
-
-    private func findPage(ofElement place: Int) -> (page: ByteView, place: Int) {
-        guard var node = root else { return (page, place) }
-        var place = place
-        while !node.isPage {
-            let branch = node.branch(holding: place)
-            place -= branch.start
-            node = node.branches[branch.index].node
-        }
-        if place > 0 { node.page.prefetch() }
-        return (node.page, place)
+        return bytes + page.offset(ofElement: place, type)
     }
 
     /// Where the first element is that does not come before a key.
@@ -92,16 +86,12 @@ extension Elements {
     /// - Complexity: O(log n).
     func search(_ key: ElementKey) -> (place: Int, found: Element?) {
         var start = 0
-        var page = page
-        if var node = root {
-            while !node.isPage {
+        let page =
+            root?.findPage { node in
                 let branch = node.branch(before: key)
                 start += branch.start
-                node = node.branches[branch.index].node
-            }
-            page = node.page
-            page.prefetch()
-        }
+                return branch.index
+            } ?? page
         let (place, offset) = page.search(key, type)
         if offset < page.count {
             return (start + place, matching(page.element(at: offset, type), key))

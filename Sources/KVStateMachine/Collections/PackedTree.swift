@@ -14,7 +14,7 @@ final class PackedTree {
     /// Bytes of nodes that had to be copied because somebody else has them, since they were last taken.
     @safe @exclusivity(unchecked) private var copiedBytes = 0
     /// Nodes that went with all that is below them, and are too much to be freed at once.
-    private var removed: [TreeNode] = []
+    @safe @exclusivity(unchecked) private var removed: [TreeNode] = []
     /// Bytes that its shard has counted.
     private(set) var countedBytes = 0
 
@@ -61,32 +61,78 @@ extension PackedTree {
     /// - Complexity: O(log n).
     func insert(_ element: ByteView, at place: Int) {
         precondition(place >= 0 && place <= count, "an element at place \(place) of \(count)")
-        let (node, its) = (changeableRoot(), Extent(element, type))
-        let more =
+        let its = Extent(element, type)
+        var copied = 0
+        let more = changeRoot { node in
             node.isPage
-            ? node.insert(element, its, at: place, most: TreeNode.lonePageBytes)
-            : insert(element, its, at: place, in: node)
+                ? node.insert(element, its, at: place, most: TreeNode.lonePageBytes)
+                : Self.insert(element, its, at: place, in: node, &copied)
+        }
         if !more.isEmpty { root = TreeNode(type, above: ([root] + more).map(TreeNode.Branch.init)) }
-        isChanged = true
+        finishChange(copied)
     }
 
-    private func insert(
-        _ element: ByteView, _ its: Extent, at place: Int, in node: TreeNode
+    /// - Returns: What follows the node from now on, if there was no room.
+    private static func insert(
+        _ element: ByteView, _ its: Extent, at place: Int, in node: TreeNode, _ copied: inout Int
     ) -> [TreeNode] {
-        if node.isPage { return node.insert(element, its, at: place) }
         // Between two nodes it goes to the end of the first.
         let (index, start, _) = node.branch(holding: place - 1)
-        let below = node.changeable(index, &copiedBytes)
-        let more = insert(element, its, at: place - start, in: below)
-        return node.update(index, followedBy: more, sum: node.extent.adding(its, at: place))
+        let more = node.change(index, &copied) { below, copied in
+            below.isPage
+                ? below.insert(element, its, at: place - start)
+                : insert(element, its, at: place - start, in: below, &copied)
+        }
+        guard more.isEmpty else { return node.insert(more, behind: index) }
+        node.sumUp(to: node.extent.adding(its, at: place))
+        return more
     }
 
-    private func overwrite(_ element: ByteView, at place: Int, in node: TreeNode) {
+    private static func overwrite(
+        _ element: ByteView, at place: Int, in node: TreeNode, _ copied: inout Int
+    ) {
         if node.isPage { return node.overwrite(element, at: place) }
         let (index, start, _) = node.branch(holding: place)
-        overwrite(element, at: place - start, in: node.changeable(index, &copiedBytes))
-        node.update(index)
+        node.change(index, &copied) { overwrite(element, at: place - start, in: $0, &$1) }
         node.sumUp()
+    }
+
+    /// Takes an element out.
+    /// - Parameter look: Sees it before; must not look at the collection.
+    /// - Complexity: O(log n).
+    func remove(at place: Int, _ look: (Element) -> Void = { _ in }) {
+        precondition(place >= 0 && place < count, "the element at place \(place) of \(count)")
+        guard count > 1 else {
+            look(elements.element(at: 0))
+            return removeAll()
+        }
+        var copied = 0
+        _ = changeRoot { remove(at: place, from: $0, &copied, look) }
+        finishChange(copied)
+    }
+
+    /// - Parameter node: Has other elements too.
+    /// - Returns: What the element amounted to.
+    private func remove(
+        at place: Int, from node: TreeNode, _ copied: inout Int, _ look: (Element) -> Void
+    ) -> Extent {
+        if node.isPage { return node.remove(at: place, look) }
+        let (index, start, _) = node.branch(holding: place)
+        var its = node.branches[index].extent
+        if its.count == 1 {
+            let last = node.removeBranch(index)
+            look(Elements(last, scores: nil).element(at: 0))
+            drop(last)
+            node.joinNodes(around: index, &copied)
+        } else {
+            let isSparse = node.change(index, &copied) { below, copied in
+                its = remove(at: place - start, from: below, &copied, look)
+                return below.isSparse
+            }
+            if isSparse { node.joinNodes(around: index + 1, &copied) }
+        }
+        node.sumUp(to: node.extent.removing(its, at: place))
+        return its
     }
 
     /// Takes elements out.
@@ -95,61 +141,57 @@ extension PackedTree {
         precondition(
             places.lowerBound >= 0 && places.upperBound <= count,
             "elements at \(places) of \(count)")
-        guard !places.isEmpty else { return }
-        isChanged = true
-        if places.count == count {
-            drop(root)
-            root = TreeNode(type)
-            return
-        }
-        _ = remove(places, from: changeableRoot())
-        while root.branches.count == 1 { root = root.branches[0].node }
+        guard places.count > 1 else { return places.isEmpty ? () : remove(at: places.lowerBound) }
+        guard places.count < count else { return removeAll() }
+        var copied = 0
+        changeRoot { remove(places, from: $0, &copied) }
+        finishChange(copied)
     }
 
     /// - Parameter places: Some of the node's elements, not all.
-    /// - Returns: What the element amounted to, if it was one and that is known.
-    private func remove(_ places: Range<Int>, from node: TreeNode) -> Extent? {
+    private func remove(_ places: Range<Int>, from node: TreeNode, _ copied: inout Int) {
         if node.isPage { return node.remove(places) }
         let branch = node.branch(holding: places.lowerBound)
         var index = branch.index
         var first = places.lowerBound - branch.start
         var left = places.count
-        var removed: Extent?
-        var hasRoom = false
         while left > 0 {
             let count = node.branches[index].extent.count
             let taken = min(left, count - first)
             if taken == count {
                 drop(node.removeBranch(index))
-                hasRoom = true
             } else {
-                let below = node.changeable(index, &copiedBytes)
-                let its = remove(first..<first + taken, from: below)
-                if places.count == 1 { removed = its }
-                if below.isSparse { hasRoom = true }
-                node.update(index)
+                node.change(index, &copied) { remove(first..<first + taken, from: $0, &$1) }
                 index += 1
             }
             left -= taken
             first = 0
         }
-        // What has become small on either side joins its neighbours.
-        if hasRoom {
-            let arePages = node.branches[max(0, index - 1)].node.isPage
-            for place in stride(from: index - 1, through: index - 3, by: -1) {
-                node.join(place, arePages: arePages, &copiedBytes)
-            }
-        }
-        node.sumUp(to: removed.flatMap { node.extent.removing($0, at: places.lowerBound) })
-        return removed
+        node.joinNodes(around: index, &copied)
+        node.sumUp()
     }
 
-    private func changeableRoot() -> TreeNode {
+    private func removeAll() {
+        drop(root)
+        root = TreeNode(type)
+        isChanged = true
+    }
+
+    /// Has `body` change the root, which nobody else has then; it must not put another one in its place.
+    @inline(__always)
+    private func changeRoot<Result>(_ body: (TreeNode) -> Result) -> Result {
         if !isKnownUniquelyReferenced(&root) {
             root = root.copy()
             copiedBytes += root.memoryBytes
         }
-        return root
+        return root.withoutCounting(body)
+    }
+
+    /// - Parameter copied: Bytes of nodes that had to be copied.
+    private func finishChange(_ copied: Int) {
+        while root.branches.count == 1 { root = root.branches[0].node }
+        copiedBytes += copied
+        isChanged = true
     }
 
     private func drop(_ node: TreeNode) {
@@ -179,9 +221,11 @@ extension PackedTree {
         return copiedBytes + (scores?.takeCopiedBytes() ?? 0)
     }
 
+    /// Whether there is something for ``takeRemoved()``.
+    var hasRemoved: Bool { !removed.isEmpty || scores?.hasRemoved ?? false }
+
     /// Gives the nodes that were removed since the last call.
     func takeRemoved() -> [TreeNode] {
-        guard !removed.isEmpty else { return scores?.takeRemoved() ?? [] }
         defer { removed = [] }
         return removed + (scores?.takeRemoved() ?? [])
     }
@@ -203,10 +247,11 @@ extension PackedTree {
         if old != nil, type == .set { return false }
         key.withElement(type, value) { element in
             if old?.bytes.count == element.count {
-                isChanged = true
-                return overwrite(element, at: place, in: changeableRoot())
+                var copied = 0
+                changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
+                return finishChange(copied)
             }
-            if old != nil { remove(place..<place + 1) }
+            if old != nil { remove(at: place) }
             insert(element, at: place)
         }
         return old == nil
@@ -219,14 +264,14 @@ extension PackedTree {
     func remove(_ name: ByteView) -> Bool {
         guard type == .sortedSet else {
             let (place, found) = elements.search(type.key(of: name))
-            if found != nil { remove(place..<place + 1) }
+            if found != nil { remove(at: place) }
             return found != nil
         }
         guard let score = elements.score(of: name) else { return false }
         let key = ElementKey(score: ElementKey.ordered(score), name)
         let place = elements.search(key).place
         scores?.remove(name)
-        remove(place..<place + 1)
+        remove(at: place)
         return true
     }
 }
@@ -244,7 +289,7 @@ extension PackedTree {
                 let place = elements.search(
                     ElementKey(score: ElementKey.ordered(old), name)
                 ).place
-                remove(place..<place + 1)
+                remove(at: place)
             }
             insert(element, at: elements.search(key).place)
         }
@@ -257,6 +302,16 @@ extension PackedTree {
                 return true
             }
             self.scores = scores
+        }
+    }
+
+    /// Takes an element out by its place, be it of a sorted set.
+    /// - Parameter look: Sees it before; must not look at the collection.
+    /// - Complexity: O(log n).
+    func removeMember(at place: Int, _ look: (Element) -> Void) {
+        remove(at: place) {
+            look($0)
+            scores?.remove($0.name)
         }
     }
 
@@ -278,6 +333,15 @@ extension PackedTree {
 }
 
 extension PackedTree {
+    /// Takes an element out of a list or a set.
+    /// - Returns: Its value or name.
+    /// - Complexity: O(log n).
+    func takeName(at place: Int) -> [UInt8] {
+        var name: [UInt8] = []
+        remove(at: place) { name = $0.name.bytes }
+        return name
+    }
+
     /// Stops the process if the order of the elements, or what nodes know of what is below them, is wrong.
     /// - Returns: How many bytes there are.
     func checkInvariants() -> Int {

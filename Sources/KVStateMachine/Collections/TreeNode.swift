@@ -11,18 +11,17 @@
         /// That of the first key below: see ``ElementKey/word``.
         private(set) var word: UInt64
         private(set) var extent: Extent
+        /// Where its elements or its branches were last. Never read: only to be fetched side by side with the node itself.
+        fileprivate var contents: ByteView
 
         init(_ node: TreeNode) {
             self.node = node
-            word = node.firstWord
-            extent = node.extent
+            (word, extent, contents) = node.summary
         }
 
         /// Learns what has become of the node.
-        mutating func refresh() {
-            word = node.firstWord
-            extent = node.extent
-        }
+        @inline(__always)
+        mutating func refresh() { (word, extent, contents) = node.withoutCounting { $0.summary } }
     }
 
     /// The most bytes of a page below a node, unless it has one element only: finding something there takes half of that.
@@ -40,6 +39,8 @@
     @exclusivity(unchecked) private var memory: UnsafeMutableRawPointer
     @safe @exclusivity(unchecked) private var capacity: Int
     @safe @exclusivity(unchecked) private var used = 0
+    /// An element a little before the one that was changed last, and where it begins: from its end a page can't be read.
+    @safe @exclusivity(unchecked) private var bookmark: (place: Int32, offset: Int32) = (0, 0)
 
     /// Creates an empty page.
     init(_ type: KVType, capacity: Int = 0) {
@@ -71,11 +72,22 @@
 
     var page: ByteView { unsafe ByteView(UnsafeRawPointer(memory), count: used) }
 
-    private var firstWord: UInt64 {
-        if let first = branches.first { return first.word }
-        guard type != .list, used > 0 else { return 0 }
-        let first = page[page.run(at: 0)]
-        return first.leadingWord
+    /// What the node above knows of it; in a list nothing is searched for.
+    @inline(__always)
+    private var summary: (word: UInt64, extent: Extent, contents: ByteView) {
+        guard type != .list else { return (0, extent, page) }
+        guard isPage else {
+            return unsafe (
+                branches[0].word, extent, branches.withUnsafeBytes { unsafe ByteView($0) }
+            )
+        }
+        return (used > 0 ? page[page.run(at: 0)].leadingWord : 0, extent, page)
+    }
+
+    /// Calls `body` with a node that stays where it is meanwhile: to count the reference takes as long as most changes.
+    @inline(__always)
+    func withoutCounting<Result>(_ body: (TreeNode) -> Result) -> Result {
+        unsafe Unmanaged.passUnretained(self)._withUnsafeGuaranteedRef(body)
     }
 
     /// The same for somebody who changes it.
@@ -89,11 +101,13 @@
 
     /// Adds up what is below.
     /// - Parameter known: What that amounts to, if it is known already.
-    func sumUp(to known: Extent? = nil) {
-        if let known {
-            extent = known
-            return
-        }
+    @inline(__always)
+    func sumUp(to known: Extent?) {
+        if let known { extent = known } else { sumUp() }
+    }
+
+    /// Adds up what is below.
+    func sumUp() {
         // Here and below by index, in a local array: anything else counts a reference for each branch.
         let branches = branches
         var sum = Extent()
@@ -105,8 +119,24 @@
 // MARK: - Nodes with nodes below
 
 extension TreeNode {
+    /// Goes down to a page.
+    /// - Parameter choose: Names a branch of each node on the way.
+    @inline(__always)
+    func findPage(_ choose: (TreeNode) -> Int) -> ByteView {
+        var next = unsafe Unmanaged.passUnretained(self)
+        while unsafe !next._withUnsafeGuaranteedRef({ $0.isPage }) {
+            unsafe next = next._withUnsafeGuaranteedRef { node in
+                let index = choose(node)
+                node.branches[index].contents.prefetch()
+                return unsafe .passUnretained(node.branches[index].node)
+            }
+        }
+        return unsafe next._withUnsafeGuaranteedRef { $0.page }
+    }
+
     /// The node below that has the element at a place; there is one.
     /// - Returns: With how many elements and bytes come before that node.
+    @inline(__always)
     func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
         let branches = branches
         // Lists grow and shrink at their ends.
@@ -125,6 +155,7 @@ extension TreeNode {
 
     /// The last node below whose first element comes before a key; the first if none does.
     /// - Returns: With how many elements come before that node.
+    @inline(__always)
     func branch(before key: ElementKey) -> (index: Int, start: Int) {
         let branches = branches
         var (index, start) = (0, 0)
@@ -132,7 +163,17 @@ extension TreeNode {
             start += branches[index].extent.count
             index += 1
         }
-        // Many may begin with the same word, and to tell them apart takes a way down.
+        guard index + 1 < branches.count, branches[index + 1].word == key.word else {
+            return (index, start)
+        }
+        return branch(before: key, from: index, start)
+    }
+
+    /// The same where many may begin with the key's word: to tell them apart takes a way down.
+    @inline(never)
+    private func branch(
+        before key: ElementKey, from index: Int, _ start: Int
+    ) -> (index: Int, start: Int) {
         var (lower, upper) = (index + 1, branches.count)
         while lower < upper, branches[lower].word == key.word {
             let middle = (lower + upper) / 2
@@ -140,24 +181,30 @@ extension TreeNode {
                 branches[middle].word == key.word && branches[middle].node.isFirst(before: key)
             if isBefore { lower = middle + 1 } else { upper = middle }
         }
-        for passed in index..<lower - 1 { start += branches[passed].extent.count }
-        return (lower - 1, start)
+        return (lower - 1, (index..<lower - 1).reduce(start) { $0 + branches[$1].extent.count })
     }
 
     private func isFirst(before key: ElementKey) -> Bool {
-        var node = self
-        while let first = node.branches.first { node = first.node }
-        return node.page.hasElement(at: 0, type, before: key)
+        findPage { _ in 0 }.hasElement(at: 0, type, before: key)
     }
 
-    /// Gives a node below, to be changed: nobody else has it.
-    /// - Parameter copied: Grows by the bytes that had to be copied for that.
-    func changeable(_ index: Int, _ copied: inout Int) -> TreeNode {
-        if !isKnownUniquelyReferenced(&branches[index].node) {
-            branches[index].node = branches[index].node.copy()
-            copied += branches[index].node.memoryBytes
+    /// Has `body` change a node below, which nobody else has then, and learns what has become of it.
+    /// - Parameters:
+    ///   - copied: Grows by the bytes that had to be copied for that.
+    ///   - body: Gets the node and `copied`; must not look at this node.
+    @inline(__always)
+    func change<Result>(
+        _ index: Int, _ copied: inout Int, _ body: (TreeNode, inout Int) -> Result
+    ) -> Result {
+        precondition(branches.indices.contains(index), "node \(index) of \(branches.count)")
+        return unsafe branches.withUnsafeMutableBufferPointer { branches in
+            if unsafe !isKnownUniquelyReferenced(&branches[index].node) {
+                unsafe branches[index].node = branches[index].node.copy()
+                unsafe copied += branches[index].node.memoryBytes
+            }
+            defer { unsafe branches[index].refresh() }
+            return unsafe branches[index].node.withoutCounting { body($0, &copied) }
         }
-        return branches[index].node
     }
 
     /// Whether somebody else has nodes that are below this one.
@@ -165,25 +212,17 @@ extension TreeNode {
         branches.indices.contains { !isKnownUniquelyReferenced(&branches[$0].node) }
     }
 
-    /// Learns that a node below has changed, and that others follow it from now on.
-    /// - Parameter sum: What all amount to now, if that is known.
+    /// Takes more nodes behind one that is below.
     /// - Returns: What follows this one, if it has become too much.
-    func update(_ index: Int, followedBy more: [TreeNode], sum: Extent?) -> [TreeNode] {
-        branches[index].refresh()
-        if !more.isEmpty { branches.insert(contentsOf: more.map(Branch.init), at: index + 1) }
-        guard branches.count > Self.fanout else {
-            sumUp(to: sum)
-            return []
-        }
+    func insert(_ more: [TreeNode], behind index: Int) -> [TreeNode] {
+        branches.insert(contentsOf: more.map(Branch.init), at: index + 1)
+        defer { sumUp() }
+        guard branches.count > Self.fanout else { return [] }
         let half = branches.count / 2
         let next = TreeNode(type, above: Array(branches[half...]))
         branches.removeSubrange(half...)
-        sumUp()
         return [next]
     }
-
-    /// Learns that a node below has changed.
-    func update(_ index: Int) { branches[index].refresh() }
 
     func removeBranch(_ index: Int) -> TreeNode { branches.remove(at: index).node }
 
@@ -192,17 +231,25 @@ extension TreeNode {
         isPage ? used <= Self.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
     }
 
+    /// Has what has become small on either side of an index join its neighbours.
+    func joinNodes(around index: Int, _ copied: inout Int) {
+        guard branches.count > 1 else { return }
+        let arePages = branches[0].node.withoutCounting { $0.isPage }
+        for first in stride(from: index - 1, through: max(0, index - 3), by: -1) {
+            join(first, arePages: arePages, &copied)
+        }
+    }
+
     /// Puts two nodes below together that follow each other, if they leave room for more.
-    func join(_ index: Int, arePages: Bool, _ copied: inout Int) {
-        guard index >= 0, index + 1 < branches.count else { return }
+    private func join(_ index: Int, arePages: Bool, _ copied: inout Int) {
+        guard index + 1 < branches.count else { return }
         let size =
             arePages
             ? branches[index].extent.bytes + branches[index + 1].extent.bytes
             : branches[index].node.branches.count + branches[index + 1].node.branches.count
         guard size <= (arePages ? Self.pageBytes : Self.fanout) * 3 / 4 else { return }
         let next = branches.remove(at: index + 1).node
-        changeable(index, &copied).append(next)
-        branches[index].refresh()
+        change(index, &copied) { node, _ in node.append(next) }
     }
 
     /// Takes over what another node has, behind what this one has.
@@ -232,7 +279,7 @@ extension TreeNode {
             if place <= extent.count { return insert(element, its, at: place) + [next] }
             return [next] + next.insert(element, its, at: place - extent.count)
         }
-        let offset = place == extent.count ? used : page.offset(ofElement: place, type)
+        let offset = place == extent.count ? used : offset(ofElement: place)
         splice(offset..<offset, element)
         extent = extent.adding(its, at: place) ?? Extent(page: page, type)
         return []
@@ -240,7 +287,7 @@ extension TreeNode {
 
     /// Gives the element at a place other bytes, as many; not in a list.
     func overwrite(_ element: ByteView, at place: Int) {
-        let offset = page.offset(ofElement: place, type)
+        let offset = offset(ofElement: place)
         let old = offset..<page.endOfElement(at: offset, type)
         precondition(old.count == element.count, "\(element.count) bytes for \(old.count)")
         let rest = extent.removing(Extent(page[old], type), at: place)
@@ -248,22 +295,38 @@ extension TreeNode {
         extent = rest?.adding(Extent(element, type), at: place) ?? Extent(page: page, type)
     }
 
+    /// Takes an element out of the page, after `look` has seen it.
+    /// - Returns: What it amounted to.
+    @inline(__always)
+    func remove(at place: Int, _ look: (Element) -> Void) -> Extent {
+        let start = offset(ofElement: place)
+        let element = page.element(at: start, type)
+        look(element)
+        let its = Extent(element.bytes, type)
+        splice(start..<start + its.bytes, .empty)
+        extent = extent.removing(its, at: place) ?? Extent(page: page, type)
+        return its
+    }
+
     /// Takes elements out of the page.
-    /// - Returns: What the element amounted to, if it was one.
-    func remove(_ places: Range<Int>) -> Extent? {
-        let start = page.offset(ofElement: places.lowerBound, type)
-        var end = start
-        var rest: Extent? = extent
-        var its = Extent()
-        for _ in places {
-            let next = page.endOfElement(at: end, type)
-            its = Extent(page[end..<next], type)
-            rest = rest?.removing(its, at: places.lowerBound)
-            end = next
+    func remove(_ places: Range<Int>) {
+        splice(
+            offset(ofElement: places.lowerBound)..<page.offset(ofElement: places.upperBound, type),
+            .empty)
+        extent = Extent(page: page, type)
+    }
+
+    /// Where the element at a place begins, for somebody who changes the page.
+    /// - Complexity: O(1) amortised near the place before, else O(n).
+    private func offset(ofElement place: Int) -> Int {
+        func offset(of place: Int) -> Int {
+            let start = Int(bookmark.offset)
+            return start + page[start..<used].offset(ofElement: place - Int(bookmark.place), type)
         }
-        splice(start..<end, .empty)
-        extent = rest ?? Extent(page: page, type)
-        return places.count == 1 ? its : nil
+        let near = place & ~15
+        if near < bookmark.place { bookmark = (0, 0) }
+        if near > bookmark.place { bookmark = (Int32(near), Int32(offset(of: near))) }
+        return offset(of: place)
     }
 
     /// Leaves the elements from a place on to another page.
@@ -292,6 +355,7 @@ extension TreeNode {
         let count = used - range.count + bytes.count
         let tail = used - range.upperBound
         let end = range.lowerBound + bytes.count
+        if range.lowerBound < bookmark.offset { bookmark = (0, 0) }
         if count > capacity || capacity > 2 * Self.pageBytes && count < capacity / 2 {
             // Pages grow, long elements hardly.
             capacity = count > Self.pageBytes ? count : min(Self.pageBytes, max(count * 5 / 4, 64))

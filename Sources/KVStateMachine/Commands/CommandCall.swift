@@ -15,6 +15,8 @@ package struct CommandCall {
     var isLogged = true
     /// Which of its script's commands it is, from 1 on; 0 if it is none's: random choices differ.
     var turn: UInt32 = 0
+    /// That of the first argument, if it was asked for.
+    private var firstHash: KeyHash?
 
     /// The bytes of an argument's length, which stands before it.
     static let lengthBytes = 4
@@ -66,7 +68,19 @@ package struct CommandCall {
 
     /// Takes the next argument, which is a key.
     @inline(__always)
-    mutating func key() -> Key { Key(next()) }
+    mutating func key() -> Key {
+        guard position == 0, let firstHash else { return Key(next()) }
+        return Key(bytes: next(), hash: firstHash)
+    }
+
+    /// The first argument, which is a key, without taking it; who takes it later need not hash it again.
+    @inline(__always)
+    mutating func firstKey() -> Key {
+        precondition(position == 0, "the first key of a call that is at byte \(position)")
+        let key = key()
+        (position, firstHash) = (0, key.hash)
+        return key
+    }
 
     /// Takes the next argument, which is a number.
     mutating func integer() throws(KVError) -> Int64 {
@@ -108,7 +122,7 @@ package struct CommandCall {
     func withPart<Result>(
         from start: inout Int, steps: Int, _ body: (inout CommandCall) -> Result
     ) -> Result {
-        let keys = CommandSpec.all[Int(command.place)].keys
+        let keys = command.spec.keys
         var rest = self
         // Every part of a command about one key begins with that.
         let head = keys.argumentsPerElement == 0 ? 0 : headEnd
@@ -166,9 +180,9 @@ package struct CommandCall {
         }
         // Its commands say for themselves whose keys they are about.
         if command.kind == .transaction { return command.database == 0 && isSoundTransaction() }
-        let spec = CommandSpec.all[Int(command.place)]
-        return spec.wordCounts.contains(count + 1)
-            && (spec.keys.step < 2 || count.isMultiple(of: spec.keys.step))
+        let step = command.spec.keys.step
+        return command.spec.wordCounts.contains(count + 1)
+            && (step < 2 || count.isMultiple(of: step))
     }
 
     /// The command as one would type it, long words cut short: to be read, not parsed.

@@ -1,10 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Raft
+
 /// A command that this program knows, by the place of its entry in ``CommandSpec/all``, and where it is to be carried out.
 ///
 /// An entry is large; fast code must not copy it.
-package struct CommandID: Sendable {
+@safe package struct CommandID: @unchecked Sendable {
+    /// Never changed and never freed: to look at it takes no more than a load.
+    private let entry: UnsafePointer<CommandSpec>
     package let place: UInt16
+    /// Who carries it out.
+    package let kind: CommandSpec.Kind
+    /// Whether it runs a script: then what it does depends on who has said it.
+    package let isScript: Bool
     /// 0 to 15.
     package var database: UInt8 = 0
     /// Whether it runs a script that is to add no data, as there is no room. Others are refused then.
@@ -13,7 +21,12 @@ package struct CommandID: Sendable {
     package var hasCaller = false
 
     /// Every command, in the order of ``CommandSpec/all``.
-    package static let all = CommandSpec.all.indices.map { CommandID(place: UInt16($0)) }
+    package static let all = {
+        let entries = UnsafeMutableBufferPointer<CommandSpec>.allocate(
+            capacity: CommandSpec.all.count)
+        _ = unsafe entries.initialize(from: CommandSpec.all)
+        return CommandSpec.all.indices.map { unsafe CommandID(place: $0, in: entries) }
+    }()
 
     private static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
 
@@ -29,7 +42,14 @@ package struct CommandID: Sendable {
         return commands
     }()
 
-    private init(place: UInt16) { self.place = place }
+    private init(place: Int, in entries: UnsafeMutableBufferPointer<CommandSpec>) {
+        guard let first = entries.baseAddress else { preconditionFailure("there are no commands") }
+        unsafe entry = UnsafePointer(first + place)
+        self.place = UInt16(place)
+        let spec = unsafe entries[place]
+        kind = spec.kind
+        isScript = spec.group == .scripting && CommandSpec.subcommands[spec.name.description] == nil
+    }
 
     /// The command of that name, in any case; nil if there is none.
     package init?(named name: [UInt8]) {
@@ -66,24 +86,29 @@ package struct CommandID: Sendable {
     /// How it is written in the log.
     @inline(__always)
     package var logged: UInt16 {
-        CommandSpec.all[Int(place)].number | UInt16(database) << Self.numberBits
+        spec.number | UInt16(database) << Self.numberBits
             | (lacksRoom ? Self.roomBit : 0) | (hasCaller ? Self.callerBit : 0)
     }
 
-    /// Whether it runs a script: then what it does depends on who has said it.
-    package var isScript: Bool { CommandSpec.scripted[Int(place)] }
-
     /// Whether it runs or loads Lua, and may take much longer than its words suggest.
-    package var isScripting: Bool { CommandSpec.groups[Int(place)] == .scripting }
+    package var isScripting: Bool { spec.group == .scripting }
 
     /// Whether it runs a script that may write.
     package var isWritingScript: Bool { isScript && makesDataGrow }
 
     /// Its entry.
-    package var spec: CommandSpec { CommandSpec.all[Int(place)] }
+    package var spec: CommandSpec { unsafeAddress { unsafe entry } }
 
-    /// Who carries it out.
-    package var kind: CommandSpec.Kind { CommandSpec.kinds[Int(place)] }
+    /// Whether the command may make the data grow, and is refused when there is no memory for that.
+    package var makesDataGrow: Bool { spec.flags.contains(.denyoom) }
+
+    /// Whether it may add far more than its own length: see ``KVStore/dataLimit``.
+    package var expands: Bool { spec.flags.contains(.expands) }
+
+    /// The machine version that it asks for with so many words, its name included.
+    package func version(ofWords count: Int) -> MachineVersion {
+        count > abs(spec.arity) ? max(spec.version, spec.optionsVersion) : spec.version
+    }
 
     /// The name in small letters.
     package var name: String { spec.name.description }
@@ -92,7 +117,7 @@ package struct CommandID: Sendable {
     @inline(__always)
     package func isLong(_ byteCount: Int, steps: Int) -> Bool {
         // A key takes five bytes at least.
-        byteCount / 5 > steps && CommandSpec.divisible[Int(place)]
+        byteCount / 5 > steps && (spec.keys.areIndependent || spec.keys.argumentsPerElement > 0)
     }
 
     /// The most bytes that the argument at an index, from 1 on, may have.

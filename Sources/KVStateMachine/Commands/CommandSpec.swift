@@ -105,11 +105,6 @@ package struct CommandSpec: Sendable {
         return spec
     }
 
-    /// The machine version that a command of so many words asks for, its name included.
-    package func version(ofWords count: Int) -> MachineVersion {
-        count > abs(arity) ? max(version, optionsVersion) : version
-    }
-
     /// Whether an operator should find it in the log that it was said.
     package var isAudited: Bool {
         flags.contains(.admin) || flags.contains(.dangerous) && kind == .write
@@ -140,31 +135,6 @@ extension CommandSpec {
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages
         + scripts + functions + users + dataLimits + transactions + gateway
-
-    /// What they do, by place, apart from all else, which would be copied with it.
-    static let actions = all.map(\.action)
-    static let kinds = all.map(\.kind)
-
-    /// Which can be carried out in parts, by place.
-    static let divisible = all.map { $0.keys.areIndependent || $0.keys.argumentsPerElement > 0 }
-
-    /// Where their keys are, by place, and whether it is only one.
-    static let keyPositions = all.map(\.keys)
-    static let hasOneKey = keyPositions.map { $0.first == 1 && $0.last == 1 && !$0.areNotedApart }
-
-    /// How many arguments belong to each key, that one included, by place.
-    static let argumentsPerKey = all.map(\.keys.step)
-
-    /// Which may make the data grow, by place.
-    fileprivate static let growing = all.map { $0.flags.contains(.denyoom) }
-    fileprivate static let expanding = all.map { $0.flags.contains(.expands) }
-
-    static let groups = all.map(\.group)
-
-    /// Which run scripts, by place.
-    static let scripted = all.map {
-        $0.group == .scripting && subcommands[$0.name.description] == nil
-    }
 
     /// An entry for a command that leaves everything as it is.
     /// - Parameters:
@@ -229,14 +199,6 @@ extension CommandSpec {
     }
 }
 
-extension CommandID {
-    /// Whether the command may make the data grow, and is refused when there is no memory for that.
-    package var makesDataGrow: Bool { CommandSpec.growing[Int(place)] }
-
-    /// Whether it may add far more than its own length: see ``KVStore/dataLimit``.
-    package var expands: Bool { CommandSpec.expanding[Int(place)] }
-}
-
 /// Where a command's keys stand among its arguments; all zero: it has none.
 package struct KeyPositions: Sendable, Equatable {
     package let first: Int
@@ -292,6 +254,9 @@ package struct KeyPositions: Sendable, Equatable {
     static let pairs = KeyPositions(
         first: 1, last: -1, step: 2, areIndependent: true, areNotedApart: true)
 
+    /// Whether there is one, the first argument, and the command leaves it to others to tell what becomes of it.
+    var isOne: Bool { first == 1 && last == 1 && !areNotedApart }
+
     /// What a command costs that looks each key up.
     var complexity: StaticString {
         if argumentsPerElement > 0 { return "O(N) where N is the number of elements named." }
@@ -300,7 +265,8 @@ package struct KeyPositions: Sendable, Equatable {
 
     /// Whether a key may stand there.
     package func contains(_ index: Int) -> Bool {
-        step > 0 && index >= first && (last < 0 || index <= last) && (index - first) % step == 0
+        step > 0 && index >= first && (last < 0 || index <= last)
+            && (step == 1 || (index - first) % step == 0)
     }
 }
 

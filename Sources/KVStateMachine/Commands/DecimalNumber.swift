@@ -153,10 +153,33 @@ extension CommandCall {
 extension ByteView {
     /// The floating-point number that the bytes are, infinity included.
     var double: Double? {
-        // Most scores.
-        if count < 16, let number = IntegerText.parse(self) { return Double(number) }
+        if let number = shortDecimal { return number }
         guard count <= 400, let number = Double(text), !number.isNaN else { return nil }
         // What is too large for 64 bits is no infinity.
         return number.isInfinite && !text.lowercased().contains("inf") ? nil : number
+    }
+
+    /// The same for most scores: a few digits, perhaps with a minus and a point.
+    ///
+    /// Digits and power of ten are exact, so their quotient is rounded once, as it has to be (Clinger, "How to read floating
+    /// point numbers accurately", 1990).
+    private var shortDecimal: Double? {
+        guard count > 0, count < 16 else { return nil }
+        let first = self[0] == UInt8(ascii: "-") ? 1 : 0
+        var digits = 0
+        var point: Int?
+        for index in first..<count {
+            let digit = self[index] &- UInt8(ascii: "0")
+            if digit <= 9 {
+                digits = 10 * digits + Int(digit)
+            } else if self[index] == UInt8(ascii: "."), point == nil {
+                point = index
+            } else {
+                return nil
+            }
+        }
+        guard count > first + (point == nil ? 0 : 1) else { return nil }
+        let power = (((point ?? count - 1) + 1)..<count).reduce(1.0) { power, _ in 10 * power }
+        return Double(digits) / (first == 1 ? -power : power)
     }
 }

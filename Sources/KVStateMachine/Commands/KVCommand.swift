@@ -12,7 +12,17 @@ public import Raft
 public struct KVCommand: Sendable {
     /// Its bytes: two for database and number, then the arguments, each behind its length in four, up to the end.
     private let reader: ByteReader
-    private let command: CommandID
+
+    /// Not kept: with it a command would not fit into registers, and be copied at every call.
+    private var command: CommandID {
+        @inline(__always) get {
+            let number = withView { $0.load(UInt16.self, at: 0) }
+            guard let command = CommandID(logged: number) else {
+                preconditionFailure("command number \(number) has passed the door")
+            }
+            return command
+        }
+    }
 
     static let numberBytes = 2
 
@@ -44,7 +54,6 @@ public struct KVCommand: Sendable {
     init(_ command: CommandID, _ words: [[UInt8]]) throws(KVError) {
         var writer = ByteWriter()
         _ = try Self.encode(command, Array(words.dropFirst()), at: 0, to: &writer)
-        self.command = command
         reader = ByteReader(writer.bytes)
     }
 
@@ -76,7 +85,6 @@ public struct KVCommand: Sendable {
     package init(_ transaction: Transaction) {
         var writer = ByteWriter()
         transaction.write(to: &writer)
-        command = Transaction.command
         reader = ByteReader(writer.bytes)
     }
 
@@ -94,14 +102,14 @@ public struct KVCommand: Sendable {
         _ command: CommandID, count: Int, extent: Int, at now: Int64, to writer: inout ByteWriter,
         argument: (Int) -> UnsafeRawBufferPointer
     ) throws(KVError) -> CommandSpec.AnswerSize {
-        let argumentsPerKey = CommandSpec.argumentsPerKey[Int(command.place)]
+        let argumentsPerKey = command.spec.keys.step
         guard argumentsPerKey < 2 || (count - 1).isMultiple(of: argumentsPerKey) else {
             throw .wrongArity(command)
         }
         let start = writer.bytes.count
-        writer.write(command.logged)
-        try unsafe writer.write(upTo: extent) { free throws(KVError) in
-            var at = 0
+        try unsafe writer.write(upTo: numberBytes + extent) { free throws(KVError) in
+            unsafe free.storeBytes(of: command.logged.littleEndian, as: UInt16.self)
+            var at = numberBytes
             for index in 1..<max(1, count) {
                 let bytes = unsafe argument(index)
                 if bytes.count > KVStore.maximumKeyBytes {
@@ -109,14 +117,12 @@ public struct KVCommand: Sendable {
                     guard bytes.count <= limit else { throw .tooLarge(limit: limit) }
                 }
                 at = unsafe CommandCall.write(bytes, to: free, at: at)
-                guard at <= KVStore.maximumCommandBytes - numberBytes else {
-                    throw .commandTooLarge
-                }
+                guard at <= KVStore.maximumCommandBytes else { throw .commandTooLarge }
             }
             return at
         }
         let check: CommandSpec.Check
-        switch CommandSpec.actions[Int(command.place)] {
+        switch command.spec.action {
         case .read(let its, _), .write(let its, _), .longWrite(let its, _): check = its
         case .transaction, .gateway: preconditionFailure("'\(command.name)' holds no words")
         }
@@ -134,8 +140,8 @@ public struct KVCommand: Sendable {
     /// much work.
     @inline(__always)
     func isLong(_ steps: Int) -> Bool {
-        command.isLong(reader.remaining, steps: steps)
-            || command.kind == .transaction
+        let command = command
+        return command.isLong(reader.remaining, steps: steps) || command.kind == .transaction
     }
 
     /// Calls `body` with the command, to be carried out.
@@ -157,9 +163,9 @@ extension KVCommand: WireCodable {
         guard let command = CommandID(logged: number) else {
             throw DecodingFailure("a command, not number \(number)", at: self.reader.position)
         }
-        self.command = command
         _ = try reader.skip(reader.remaining)
-        guard withCall(at: 0, { $0.isSound() }) else {
+        guard withView({ CommandCall(command, $0[Self.numberBytes..<$0.count], now: 0).isSound() })
+        else {
             throw DecodingFailure(
                 "arguments of '\(command.name)'", at: self.reader.position + Self.numberBytes)
         }
@@ -170,6 +176,7 @@ extension KVCommand: WireCodable {
         withView { view in unsafe writer.write(raw: view.buffer) }
     }
 
+    @inline(__always)
     private func withView<Result>(_ body: (ByteView) -> Result) -> Result {
         unsafe reader.withBytes(in: reader.position..<reader.end) { bytes in
             body(unsafe ByteView(bytes))

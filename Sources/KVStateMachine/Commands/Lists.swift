@@ -4,14 +4,18 @@ internal import Raft
 
 extension CommandSpec {
     static let lists: [CommandSpec] = [
-        push(60, "lpush", "Add elements before the first of a list", .first),
-        push(61, "rpush", "Add elements after the last of a list", .last),
-        push(
-            62, "lpushx", "Add elements before the first of a list that exists", .first,
-            creates: false),
-        push(
-            63, "rpushx", "Add elements after the last of a list that exists", .last, creates: false
-        ),
+        push(60, "lpush", since: "1.0.0", "Add elements before the first of a list") {
+            store, call throws(KVError) in try store.push(&call, at: .first)
+        },
+        push(61, "rpush", since: "1.0.0", "Add elements after the last of a list") {
+            store, call throws(KVError) in try store.push(&call, at: .last)
+        },
+        push(62, "lpushx", since: "2.2.0", "Add elements before the first of a list that exists") {
+            store, call throws(KVError) in try store.push(&call, at: .first, creates: false)
+        },
+        push(63, "rpushx", since: "2.2.0", "Add elements after the last of a list that exists") {
+            store, call throws(KVError) in try store.push(&call, at: .last, creates: false)
+        },
         pop(64, "lpop", "Remove the first elements of a list and get them", .first),
         pop(65, "rpop", "Remove the last elements of a list and get them", .last),
         .read(
@@ -58,7 +62,7 @@ extension CommandSpec {
                 guard let place = tree.elements.place(index) else {
                     throw KVError("ERR index out of range")
                 }
-                tree.remove(place..<place + 1)
+                tree.remove(at: place)
                 tree.insert(value, before: place)
                 return .ok
             }
@@ -156,19 +160,12 @@ extension CommandSpec {
     }
 
     private static func push(
-        _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ end: ListEnd,
-        creates: Bool = true
+        _ number: UInt16, _ name: StaticString, since: StaticString, _ summary: StaticString,
+        run: @escaping Write
     ) -> CommandSpec {
         .write(
-            number, name, -3, [.denyoom, .fast], .list, since: creates ? "1.0.0" : "2.2.0", summary,
-            keys: .elements(of: 1, answersLast: true), from: 3
-        ) { store, call throws(KVError) in
-            try store.change(call.key(), .list) { tree throws(KVError) in
-                guard creates || !tree.isEmpty else { return .integer(0) }
-                while !call.isEmpty { tree.insert(call.next(), before: tree.place(at: end)) }
-                return .integer(Int64(tree.count))
-            }
-        }
+            number, name, -3, [.denyoom, .fast], .list, since: since, summary,
+            keys: .elements(of: 1, answersLast: true), from: 3, run: run)
     }
 
     private static func pop(
@@ -183,9 +180,13 @@ extension CommandSpec {
             }
         ) { store, call throws(KVError) in
             let (key, count) = (call.key(), try call.popCount())
-            return try store.pop(count ?? 1, at: end, of: key, .list) {
-                if count == nil { return $0?[0] ?? .null }
-                return $0.map { .array($0) } ?? .noArray
+            guard let count else {
+                return try store.change(key, .list) { tree throws(KVError) in
+                    tree.isEmpty ? .null : .bytes(tree.takeName(at: tree.place(ofElementAt: end)))
+                }
+            }
+            return try store.pop(count, at: end, of: key, .list) {
+                $0.map { .array($0) } ?? .noArray
             }
         }
     }
@@ -204,6 +205,17 @@ extension CommandCall {
 }
 
 extension KVStore {
+    /// `LPUSH`, `RPUSH`, `LPUSHX`, `RPUSHX`
+    fileprivate mutating func push(
+        _ call: inout CommandCall, at end: ListEnd, creates: Bool = true
+    ) throws(KVError) -> KVReply {
+        try change(call.key(), .list) { tree throws(KVError) in
+            guard creates || !tree.isEmpty else { return .integer(0) }
+            while !call.isEmpty { tree.insert(call.next(), before: tree.place(at: end)) }
+            return .integer(Int64(tree.count))
+        }
+    }
+
     /// `LMOVE`, `RPOPLPUSH`, and the same for whoever waits
     mutating func move(
         from source: Key, _ sourceEnd: ListEnd, to target: Key, _ targetEnd: ListEnd
@@ -213,9 +225,7 @@ extension KVStore {
         if let other = find(target), other.entry.type != .list { throw .wrongType }
         let isSame = source.bytes == target.bytes
         let value: [UInt8] = try change(source, .list) { tree throws(KVError) in
-            let place = sourceEnd == .first ? 0 : tree.count - 1
-            let value = tree.elements.element(at: place).name.bytes
-            tree.remove(place..<place + 1)
+            let value = tree.takeName(at: tree.place(ofElementAt: sourceEnd))
             if isSame { tree.insert(value, at: targetEnd) }
             return value
         }
@@ -256,12 +266,16 @@ extension Elements {
 }
 
 extension PackedTree {
+    /// Where the element at an end is; there is one.
+    func place(ofElementAt end: ListEnd) -> Int { end == .first ? 0 : count - 1 }
+
     /// Where an element is added to have it at an end.
     fileprivate func place(at end: ListEnd) -> Int { end == .first ? 0 : count }
 
     /// Adds a value at the end of a list.
     func append(_ value: ByteView) { insert(value, before: count) }
 
+    @inline(__always)
     fileprivate func insert(_ value: ByteView, before place: Int) {
         ElementKey(score: 0, value).withElement(.list) { insert($0, at: place) }
     }

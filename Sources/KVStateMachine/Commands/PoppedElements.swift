@@ -89,9 +89,14 @@ extension KVStore {
         }
         return try change(key, type) { tree throws(KVError) in
             if tree.isEmpty { return finish(nil) }
+            var replies: [KVReply] = []
+            if count == 1 {
+                replies.reserveCapacity(2)
+                tree.removeMember(at: tree.place(ofElementAt: end)) { tell($0, &replies) }
+                return finish(replies)
+            }
             let places = tree.elements.places(count, at: end)
             guard tree.elements.fitsAnswer(places) else { throw .replyTooLarge }
-            var replies: [KVReply] = []
             replies.reserveCapacity(type.hasPairs ? 2 * places.count : places.count)
             tree.elements.visit(places, isReversed: end == .last) {
                 tell($0, &replies)

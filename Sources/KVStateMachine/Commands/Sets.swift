@@ -99,10 +99,7 @@ extension KVStore {
         guard let wanted else {
             return try change(key, .set) { tree throws(KVError) in
                 guard !tree.isEmpty else { return .null }
-                let place = random.place(below: tree.count)
-                let member = tree.elements.element(at: place).name.bytes
-                tree.remove(place..<place + 1)
-                return .bytes(member)
+                return .bytes(tree.takeName(at: random.place(below: tree.count)))
             }
         }
         let members = try elements(of: key, .set)

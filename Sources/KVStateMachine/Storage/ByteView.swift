@@ -59,13 +59,16 @@ internal import CChecksum
     @inline(__always)
     func paddedWord(at offset: Int) -> UInt64 {
         if offset <= count - 8 { return load(UInt64.self, at: offset) }
-        var word: UInt64 = 0
-        var index = count - 1
-        while index >= offset {
-            word = unsafe word << 8 | UInt64(buffer[index])
-            index -= 1
+        let left = count - offset
+        guard left > 0 else { return 0 }
+        precondition(offset >= 0, "bytes from \(offset) on")
+        // Two loads, or three, which may overlap.
+        func part<T: FixedWidthInteger & BitwiseCopyable>(_: T.Type, _ at: Int) -> UInt64 {
+            let bytes = unsafe buffer.loadUnaligned(fromByteOffset: offset &+ at, as: T.self)
+            return UInt64(truncatingIfNeeded: bytes.littleEndian) &<< (8 &* at)
         }
-        return word
+        if left >= 4 { return part(UInt32.self, 0) | part(UInt32.self, left - 4) }
+        return part(UInt8.self, 0) | part(UInt8.self, left / 2) | part(UInt8.self, left - 1)
     }
 
     /// Has the processor begin to fetch the first KiB: memory gives many lines at once in the time of one.

@@ -11,7 +11,7 @@ extension Shard {
         revision: UInt32
     ) {
         tree.flatten()
-        removedNodes.add(tree.takeRemoved())
+        if tree.hasRemoved { removedNodes.add(tree.takeRemoved()) }
         let copiedBytes = tree.takeCopiedBytes()
         if isCaptured { keptNodeBytes += copiedBytes }
         guard !tree.isEmpty else {

@@ -13,6 +13,9 @@ struct Shard: ~Copyable {
     /// Bytes of memory of the entries.
     private(set) var entryBytes = 0
 
+    /// The entry that was counted last, until any is counted no more: so it is always one of the table's.
+    private var lastAdded: Entry?
+
     /// What entries carry that the last capture has passed, or that came after it had been begun; the others are older.
     var epoch = Entry.Epoch()
     /// How many entries are older, those included that are kept.
@@ -49,6 +52,14 @@ struct Shard: ~Copyable {
     func entry(of key: Key, at now: Int64) -> Entry? {
         guard let entry = table.find(key)?.entry, !entry.isDue(at: now) else { return nil }
         return entry
+    }
+
+    /// The same for a key that has just changed: mostly it need not be looked up.
+    @inline(__always)
+    func entry(ofChanged key: Key, at now: Int64) -> Entry? {
+        guard let lastAdded, lastAdded.key == key.bytes else { return entry(of: key, at: now) }
+        assert(table.find(key)?.entry.address == lastAdded.address, "an entry that has gone")
+        return lastAdded.isDue(at: now) ? nil : lastAdded
     }
 
     /// Looks a key up, for a change; the position is good until then.
@@ -203,6 +214,7 @@ struct Shard: ~Copyable {
     }
 
     mutating func add(_ entry: Entry, _ hash: KeyHash) {
+        lastAdded = entry
         digest &+= entry.stateDigest(hash)
         payloadBytes += entry.payloadBytes
         entryBytes += entry.allocatedBytes
@@ -210,6 +222,7 @@ struct Shard: ~Copyable {
     }
 
     mutating func subtract(_ entry: Entry, _ hash: KeyHash) {
+        lastAdded = nil
         digest &-= entry.stateDigest(hash)
         payloadBytes -= entry.payloadBytes
         entryBytes -= entry.allocatedBytes

@@ -23,7 +23,7 @@ public struct ProposalBatch: Sendable {
     /// A command that is being written.
     private struct Record: Sendable {
         let start: Int
-        let form: CommandRecord.Form
+        let form: CommandHead.Form
     }
 
     /// How many commands it holds.
@@ -124,7 +124,7 @@ public struct ProposalBatch: Sendable {
 
     @discardableResult
     private mutating func append(
-        _ form: CommandRecord.Form, _ body: (inout ByteWriter) -> Void
+        _ form: CommandHead.Form, _ body: (inout ByteWriter) -> Void
     ) -> Int {
         begin(form)
         body(&writer)
@@ -137,7 +137,7 @@ public struct ProposalBatch: Sendable {
         for chunk in chunks + [Chunk(count: openCount, writer: writer)] {
             var at = 0
             while at < chunk.writer.bytes.count {
-                let start = at + CommandRecord.overhead
+                let start = at + CommandHead.overhead
                 at = start + Self.length(of: chunk.writer.bytes, at: at)
                 commands.append(chunk.writer.bytes[start..<at])
             }
@@ -151,7 +151,7 @@ public struct ProposalBatch: Sendable {
         isMalformed = !chunks.allSatisfy { chunk in
             var reader = ByteReader(chunk.writer.bytes)
             return (0..<chunk.count).allSatisfy { _ in
-                let record = try? CommandRecord(from: &reader, awaiting: nil)
+                let record = try? CommandRecord(from: &reader)
                 return record?.isWhole(isCommand) ?? false
             }
         }
@@ -159,7 +159,9 @@ public struct ProposalBatch: Sendable {
 
     /// The length of the command whose record starts here.
     private static func length(of bytes: [UInt8], at start: Int) -> Int {
-        CommandRecord.length((0..<4).reduce(0) { $0 | UInt32(bytes[start + 16 + $1]) << (8 * $1) })
+        let header = unsafe bytes.span.bytes.unsafeLoadUnaligned(
+            fromByteOffset: start + 16, as: UInt32.self)
+        return CommandHead.length(header.littleEndian)
     }
 
     private mutating func close() {
@@ -185,7 +187,7 @@ public struct ProposalBatch: Sendable {
             while at < chunk.writer.bytes.count {
                 chunk.writer.overwrite(stream.rawValue, at: at)
                 chunk.writer.overwrite(sequence, at: at + 8)
-                at += CommandRecord.overhead + Self.length(of: chunk.writer.bytes, at: at)
+                at += CommandHead.overhead + Self.length(of: chunk.writer.bytes, at: at)
                 sequence += 1
             }
             stamped.append(
@@ -212,12 +214,13 @@ extension ProposalBatch {
         token.write(to: &writer)
     }
 
-    private mutating func begin(_ form: CommandRecord.Form) {
+    private mutating func begin(_ form: CommandHead.Form) {
         begun = Record(start: writer.bytes.count, form: form)
         // Stream and sequence are filled in when the batch is submitted.
-        writer.write(UInt64(0))
-        writer.write(UInt64(0))
-        writer.write(UInt32(0))
+        unsafe writer.write(upTo: CommandHead.overhead) { free in
+            unsafe free.storeBytes(of: InlineArray(repeating: 0), as: InlineArray<20, UInt8>.self)
+            return CommandHead.overhead
+        }
     }
 
     /// Adds the command that was begun.
@@ -226,9 +229,9 @@ extension ProposalBatch {
     package mutating func end() -> Int {
         guard let record = begun else { preconditionFailure("no command was begun") }
         begun = nil
-        let length = writer.bytes.count - record.start - CommandRecord.overhead
+        let length = writer.bytes.count - record.start - CommandHead.overhead
         // A longer one is refused when the batch is proposed, whatever stands here.
-        let header = CommandRecord.header(length: min(length, LogEntry.maximumLength), record.form)
+        let header = CommandHead.header(length: min(length, LogEntry.maximumLength), record.form)
         writer.overwrite(header, at: record.start + 16)
         openCount += 1
         count += 1
@@ -260,7 +263,7 @@ public struct ProposalResult<Output: Sendable>: Sendable {
     public let result: Result<Applied<Output>, ProposalError>
 
     /// Creates a result.
-    @inline(__always)
+    @inlinable
     public init(ordinal: Int, result: Result<Applied<Output>, ProposalError>) {
         self.ordinal = ordinal
         self.result = result
@@ -275,7 +278,7 @@ public struct Applied<Output: Sendable>: Sendable {
     public let index: LogIndex
 
     /// Creates a pair.
-    @inline(__always)
+    @inlinable
     public init(output: Output, index: LogIndex) {
         self.output = output
         self.index = index

@@ -2,7 +2,7 @@
 
 /// Whom to tell what became of commands, by their sequence in this life's stream.
 package struct ProposalCallers<Output: Sendable> {
-    package typealias Completion = @Sendable ([ProposalResult<Output>]) -> Void
+    package typealias Completion = @Sendable (Outcomes<Output>) -> Void
     package typealias SessionCompletion = @Sendable (Result<SessionID, ProposalError>) -> Void
 
     private enum Caller {
@@ -17,6 +17,16 @@ package struct ProposalCallers<Output: Sendable> {
         /// Those that failed while others of the batch still waited.
         var givenUp: [Range<UInt64>] = []
         let caller: Caller
+
+        /// Up to where commands are given up, or waited for, as that of a sequence is.
+        func run(from sequence: UInt64) -> (end: UInt64, isGivenUp: Bool) {
+            var end = first + UInt64(count)
+            for part in givenUp {
+                if part.contains(sequence) { return (part.upperBound, true) }
+                if part.lowerBound > sequence { end = min(end, part.lowerBound) }
+            }
+            return (end, false)
+        }
     }
 
     /// In order of sequences; finished batches are dropped from the front.
@@ -59,22 +69,16 @@ package struct ProposalCallers<Output: Sendable> {
                 finish(1, slot)
                 completion(result)
             case .commands(let completion):
-                let end = batch.first + UInt64(batch.count)
-                var results: [ProposalResult<Output>] = []
-                results.reserveCapacity(min(batch.count, outputs.count - position))
-                while position < outputs.count, outputs[position].sequence < end {
-                    let sequence = outputs[position].sequence
-                    if !batch.givenUp.contains(where: { $0.contains(sequence) }) {
-                        results.append(
-                            ProposalResult(
-                                ordinal: Int(sequence - batch.first),
-                                result: outputs[position].outcome.result(at: index)))
-                    }
-                    position += 1
-                }
-                guard !results.isEmpty else { continue }
-                finish(results.count, slot)
-                completion(results)
+                let sequence = outputs[position].sequence
+                let run = batch.run(from: sequence)
+                // Sequences rise, and nearly always by one: no others need be looked at.
+                var end = min(outputs.count, position + Int(run.end - sequence))
+                while outputs[end - 1].sequence >= run.end { end -= 1 }
+                let told = position..<end
+                position = end
+                guard !run.isGivenUp else { continue }
+                finish(told.count, slot)
+                completion(.applied(outputs[told], first: batch.first, at: index))
             }
         }
     }
@@ -92,10 +96,8 @@ package struct ProposalCallers<Output: Sendable> {
             switch batch.caller {
             case .operation(let completion): completion(.failure(error))
             case .commands(let completion):
-                completion(
-                    failed.map {
-                        ProposalResult(ordinal: Int($0 - batch.first), result: .failure(error))
-                    })
+                let ordinal = Int(failed.lowerBound - batch.first)
+                completion(.failed(ordinal..<ordinal + failed.count, error))
             }
         }
     }
@@ -124,10 +126,34 @@ package struct ProposalCallers<Output: Sendable> {
     }
 }
 
+/// What became of some commands of a batch.
+///
+/// The caller makes the results, as it knows the type of the outputs: code that does not takes ten times as long for each.
+@usableFromInline
+package enum Outcomes<Output: Sendable> {
+    /// They were in an entry; the batch begins with the sequence `first`.
+    case applied(ArraySlice<AppliedCommand<Output>>, first: UInt64, at: LogIndex)
+    /// Those of these ordinals have no output.
+    case failed(Range<Int>, ProposalError)
+
+    @inlinable
+    package var results: [ProposalResult<Output>] {
+        switch self {
+        case .applied(let commands, let first, let index):
+            commands.map {
+                ProposalResult(
+                    ordinal: Int($0.sequence - first), result: $0.outcome.result(at: index))
+            }
+        case .failed(let ordinals, let error):
+            ordinals.map { ProposalResult(ordinal: $0, result: .failure(error)) }
+        }
+    }
+}
+
 extension CommandOutcome {
     /// What whoever proposed a command is told.
     /// - Parameter index: Where it stands in the log.
-    @inline(__always)
+    @inlinable
     package func result(at index: LogIndex) -> Result<Applied<Output>, ProposalError> {
         switch self {
         case .executed(let output): .success(Applied(output: output, index: index))

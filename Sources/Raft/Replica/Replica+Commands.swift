@@ -203,7 +203,7 @@ extension Forward {
         var reader = ByteReader(bytes)
         for _ in 0..<count {
             let offset = reader.position
-            let record = try CommandRecord(from: &reader, awaiting: stream)
+            let record = try CommandRecord(from: &reader)
             guard record.stream == stream, record.sequence < 1 << 62, record.isWhole(isCommand)
             else { throw DecodingFailure("a command of the stream", at: offset) }
         }

@@ -7,7 +7,9 @@ extension NodeLane where Machine: ~Copyable {
     func takeInputs(at now: Moment) {
         for report in takenReports {
             switch report {
-            case .log(let done): member.take(done, at: now)
+            case .log(let done):
+                precedence.answered()
+                member.take(done, at: now)
             case .reader(.snapshotLent(let bytes)): finishSnapshotRead(bytes)
             case .reader(let done):
                 member.take(done, at: now)
@@ -101,7 +103,7 @@ extension NodeLane where Machine: ~Copyable {
             proposalTimes.began(sequences.lowerBound, at: now.monotonic)
             pending.add(sequences, completion)
         case .failure(let rejection):
-            completion(Self.rejections(count, rejection.reason))
+            completion(.failed(0..<count, .rejected(rejection.reason)))
         }
     }
 

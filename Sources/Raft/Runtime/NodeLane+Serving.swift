@@ -79,8 +79,12 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func carryOut(_ output: ReplicaOutput) {
+        // Frames first: the way to a follower's disk is longer than that to the own.
         if !output.frames.isEmpty { transport.send(output.frames) }
-        for job in output.logJobs { submit(.perform(job)) }
+        for job in output.logJobs {
+            submit(.perform(job))
+            precedence.asked()
+        }
         for job in output.readerJobs { submit(job) }
         for (sequences, reason) in output.rejected { pending.fail(sequences, .rejected(reason)) }
         for sequences in output.unknown { pending.fail(sequences, .outcomeUnknown) }
@@ -247,8 +251,9 @@ extension NodeLane where Machine: ~Copyable {
         return part.progress == .done ? nil : now.monotonic
     }
 
-    /// Until when at most applying waits for a capture; nil if it does not. Never within an entry: nobody could read.
+    /// Until when at most applying waits for the log or a capture; nil if it does not. Never within an entry: nobody could read.
     func applyingWaits(at now: Moment) -> MonotonicTime? {
+        if let end = precedence.end { return end }
         guard isCapturing, !applier.isHalfway else { return nil }
         return capturePace.holdsCommands(
             at: now.monotonic, isUrgent: applier.machine.isCaptureUrgent)

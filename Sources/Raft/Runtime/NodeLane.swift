@@ -66,6 +66,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var capturePace = CapturePace()
     /// Whether the state machine may have something left to do that no command waits for: see ``keepsRequests``.
     var mayHaveLeftovers = true
+    var precedence = LogPrecedence()
     var pending = ProposalCallers<Machine.Output>()
     /// Entries handed out to be applied; of the first a part may be.
     var applying = Queue<LogEntry>()
@@ -153,7 +154,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     ) {
         switch request {
         case .submit(let batch, _, let completion):
-            completion(Self.rejections(batch.count, rejection))
+            completion(.failed(0..<batch.count, .rejected(rejection)))
         case .operate(_, _, let completion): completion(.failure(.rejected(rejection)))
         case .read(_, _, let reader): reader.failure(error)
         // All that had begun has been told.
@@ -163,12 +164,6 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case .transfer(_, let completion): completion(.failure(.stopped))
         case .changeMembers(_, _, let completion): completion(.failure(.stopped))
         }
-    }
-
-    static func rejections(
-        _ count: Int, _ reason: ProposalError.Rejection
-    ) -> [ProposalResult<Machine.Output>] {
-        (0..<count).map { ProposalResult(ordinal: $0, result: .failure(.rejected(reason))) }
     }
 
     func report(_ report: LaneReport) {
@@ -215,6 +210,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         takeRequests(at: now)
         member.endTurn(at: now)
         carryOut(at: now)
+        precedence.decide(
+            isAwaited: !pending.isEmpty || !readers.isEmpty, at: now.monotonic)
         // What was applied may have resolved commands and freed the way for others.
         if !goOnReading(), applyingWaits(at: now) == nil, applySlice(at: now) {
             member.endTurn(at: now)
@@ -229,6 +226,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         let wait = applyingWaits(at: now)
         if let wait { deadline = min(deadline ?? wait, wait) }
         let mayApply = wait == nil && (!applying.isEmpty || member.hasBacklog())
+        precedence.isApplyingBehind = mayApply
         return Turn(
             deadline: deadline?.nanoseconds,
             again: mayHaveLeftovers || isBeingRead || mayApply)

@@ -72,8 +72,8 @@ extension RaftNode where Machine: ~Copyable {
         _ batch: ProposalBatch, _ timeout: Duration?
     ) async throws(ProposalError) -> Applied<Machine.Output> {
         let outcome = await outcome(timeout) { patience, done in
-            .submit(examined(batch), patience) { results in
-                for result in results { done(result.result) }
+            .submit(examined(batch), patience) { outcomes in
+                for result in outcomes.results { done(result.result) }
             }
         }
         return try outcome.get()

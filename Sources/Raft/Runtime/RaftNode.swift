@@ -116,18 +116,24 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ///     outcome of the others is unknown.
     ///   - completion: Called on the loop, once for every entry that carried some of the commands.
     /// - Complexity: O(n) in the bytes of the batch; the leader encodes and checksums an entry once for all members.
+    @inlinable
     public func submit(
         _ batch: ProposalBatch, timeout: Interval? = nil, completion: @escaping ProposalCompletion
     ) {
         guard !batch.isEmpty else { return }
-        lane.request(.submit(examined(batch), patience(timeout), completion))
+        submit(checked: examined(batch), timeout: timeout) { completion($0.results) }
     }
 
     /// The same for commands, at least one, that were checked when they were written.
-    package func submit(checked batch: ProposalBatch, completion: @escaping ProposalCompletion) {
-        lane.request(.submit(batch, patience(nil), completion))
+    @usableFromInline
+    package func submit(
+        checked batch: ProposalBatch, timeout: Interval? = nil,
+        completion: @escaping @Sendable (Outcomes<Machine.Output>) -> Void
+    ) {
+        lane.request(.submit(batch, patience(timeout), completion))
     }
 
+    @usableFromInline
     func examined(_ batch: consuming ProposalBatch) -> ProposalBatch {
         batch.examine(by: Applier<Machine>.commandCheck)
         return batch

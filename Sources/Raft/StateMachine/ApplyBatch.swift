@@ -19,7 +19,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Whether some of the entry's work has been done in an earlier slice.
     @usableFromInline private(set) var isContinued = false
     /// A command that the machine has begun and not finished.
-    @usableFromInline var begun: CommandRecord?
+    @usableFromInline var begun: CommandHead?
 
     @usableFromInline var kept: [AppliedCommand<Output>]
     /// Whether a command so far had to do with clients' sessions or tokens.
@@ -93,11 +93,11 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     }
 
     /// The next command that the machine has to carry out; nil after the last one, of the entry or of a slice.
-    public mutating func next() -> CommandRecord? {
+    public mutating func next() -> CommandHead? {
         while remaining > 0, reader.position < sliceEnd, failure == nil {
             remaining -= 1
             do throws(DecodingFailure) {
-                let record = try CommandRecord(from: &reader, awaiting: awaitedStream)
+                let record = try CommandHead(from: &reader, awaiting: awaitedStream)
                 let isAdmitted = streams.admit(record.stream, record.sequence)
                 if isAdmitted, record.form == .plain { return record }
                 if let due = try take(record, isAdmitted: isAdmitted) { return due }
@@ -108,12 +108,15 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         return nil
     }
 
+    /// The bytes of a command that ``next()`` has given.
+    public func payload(of command: CommandHead) -> ByteReader { reader.sub(command.payload) }
+
     /// Takes whatever is not a plain first use.
     /// - Returns: What the machine has to carry out of it.
     @inline(never)
     private mutating func take(
-        _ record: CommandRecord, isAdmitted: Bool
-    ) throws(DecodingFailure) -> CommandRecord? {
+        _ record: CommandHead, isAdmitted: Bool
+    ) throws(DecodingFailure) -> CommandHead? {
         guard isAdmitted else {
             refuse(record)
             return nil
@@ -122,14 +125,17 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         case .plain: return record
         case .ofSession:
             var command = record
-            let stamp = try SessionStamp(from: &command.payload)
+            var payload = payload(of: record)
+            let stamp = try SessionStamp(from: &payload)
+            command.payload = payload.position..<payload.end
             let decision = sessions.table.use(stamp, at: context.index, context.now)
             return try isDue(command, decision) ? command : nil
         case .ofToken:
             var command = record
-            let token = try CommandToken(from: &command.payload)
-            let bytes = command.payload.position..<command.payload.end
-            let digest = unsafe command.payload.withBytes(in: bytes) {
+            var payload = payload(of: record)
+            let token = try CommandToken(from: &payload)
+            command.payload = payload.position..<payload.end
+            let digest = unsafe payload.withBytes(in: command.payload) {
                 unsafe SessionDigest($0).value
             }
             let decision = sessions.table.tokens.use(
@@ -148,7 +154,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     ///   - command: The one that was taken last.
     ///   - output: What it gave.
     @inlinable
-    public mutating func finish(_ command: CommandRecord, with output: Output) {
+    public mutating func finish(_ command: CommandHead, with output: Output) {
         if command.keepsOutput {
             var writer = ByteWriter(capacity: 16)
             Machine.write(output: output, to: &writer)
@@ -162,12 +168,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// - Parameters:
     ///   - command: The one that was taken last.
     ///   - failure: What is wrong with it; the member stops and says so.
-    public mutating func stop(at command: CommandRecord, _ failure: DecodingFailure) {
+    public mutating func stop(at command: CommandHead, _ failure: DecodingFailure) {
         self.failure = failure
     }
 
     @usableFromInline
-    mutating func keep(_ reply: [UInt8], of command: CommandRecord) {
+    mutating func keep(_ reply: [UInt8], of command: CommandHead) {
         if command.form == .ofToken {
             sessions.table.tokens.keep(reply)
         } else {
@@ -175,25 +181,25 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         }
     }
 
-    private mutating func keep(_ outcome: CommandOutcome<Output>, of command: CommandRecord) {
+    private mutating func keep(_ outcome: CommandOutcome<Output>, of command: CommandHead) {
         guard isWaitedFor(command) else { return }
         kept.append(AppliedCommand(sequence: command.sequence, outcome: outcome))
     }
 
     @usableFromInline
-    func isWaitedFor(_ command: CommandRecord) -> Bool {
+    func isWaitedFor(_ command: CommandHead) -> Bool {
         awaitedStream == nil || command.stream == awaitedStream
     }
 
     /// A member's stream has come past this command, or has ended: nobody waits for it.
-    private mutating func refuse(_ command: CommandRecord) {
+    private mutating func refuse(_ command: CommandHead) {
         // Who wants everybody's outcomes wants one for each command.
         if awaitedStream == nil { keep(.refused(.outcomeUnknown), of: command) }
     }
 
     /// Whether the machine has to carry out a command that may be a repeat.
     private mutating func isDue(
-        _ command: CommandRecord, _ decision: SessionTable.Decision
+        _ command: CommandHead, _ decision: SessionTable.Decision
     ) throws(DecodingFailure) -> Bool {
         hasSessions = true
         switch decision {
@@ -207,13 +213,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     // These are rare, and generic code takes its time before it begins.
 
     @inline(never)
-    private mutating func refuse(_ command: CommandRecord, _ error: ProposalError) {
+    private mutating func refuse(_ command: CommandHead, _ error: ProposalError) {
         keep(.refused(error), of: command)
     }
 
     @inline(never)
     private mutating func answer(
-        _ command: CommandRecord, _ reply: SessionTable.Reply
+        _ command: CommandHead, _ reply: SessionTable.Reply
     ) throws(DecodingFailure) {
         guard isWaitedFor(command) else { return }
         guard let bytes = reply.bytes else {
@@ -223,9 +229,9 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         keep(.repeated(try Machine.readOutput(from: &reader), at: reply.index), of: command)
     }
 
-    private mutating func perform(_ command: CommandRecord) throws(DecodingFailure) {
+    private mutating func perform(_ command: CommandHead) throws(DecodingFailure) {
         hasSessions = true
-        var reader = command.payload
+        var reader = payload(of: command)
         let operation = try SessionOperation(from: &reader)
         try reader.finish()
         let result = sessions.table.perform(operation, at: context.now)

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// One command as it stands in an entry.
+/// What stands before a command in an entry.
 ///
-/// Stream 8 bytes, sequence 8, length 4, and as many bytes as the length says. The topmost four bits of
+/// Stream 8 bytes, sequence 8, length 4; as many bytes follow as the length says. The topmost four bits of
 /// the length say what the bytes are (`Form`), so a plain command, which is nearly every one, pays
 /// nothing for sessions, any mixture of forms keeps its order in one entry, and a version that knows
 /// less of them than the writer finds a length that cannot be, and stops.
-public struct CommandRecord: Sendable {
+///
+/// It has no part in the entry: to count the references would take longer than many a command does.
+public struct CommandHead: Sendable {
     /// What the bytes of a record are.
     enum Form: UInt8, Sendable {
         /// A command.
@@ -23,8 +25,8 @@ public struct CommandRecord: Sendable {
     public let stream: StreamID
     /// Its place in that stream, counted from 1.
     public let sequence: UInt64
-    /// The command's bytes.
-    public internal(set) var payload: ByteReader
+    /// Where in the entry the command's bytes are.
+    var payload: Range<Int>
     /// Whether the output is wanted: by somebody on this member, or to be kept for a repeat.
     public let isAwaited: Bool
     /// Whether the output is kept for a repeat: the command is of a client's session or has a token.
@@ -45,22 +47,44 @@ public struct CommandRecord: Sendable {
     /// The length that such four bytes tell.
     static func length(_ header: UInt32) -> Int { Int(header & (1 << lengthBits - 1)) }
 
-    /// Takes a record off the front of `reader`.
+    /// Takes a head off the front of `reader`, and passes its command.
     /// - Parameter awaited: Whose commands' outputs are wanted; nil for everybody's.
-    package init(
-        from reader: inout ByteReader, awaiting awaited: StreamID?
-    ) throws(DecodingFailure) {
-        stream = StreamID(rawValue: try reader.read())
-        sequence = try reader.read()
-        let offset = reader.position
-        let header = try reader.read(UInt32.self)
+    @inline(__always)
+    init(from reader: inout ByteReader, awaiting awaited: StreamID?) throws(DecodingFailure) {
+        let fields = try reader.skip(Self.overhead)
+        let header: UInt32
+        (stream, sequence, header) = unsafe reader.withBytes(in: fields) {
+            unsafe (
+                StreamID(rawValue: $0.loadUnaligned(as: UInt64.self).littleEndian),
+                $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self).littleEndian,
+                $0.loadUnaligned(fromByteOffset: 16, as: UInt32.self).littleEndian
+            )
+        }
         guard let form = Form(rawValue: UInt8(header >> Self.lengthBits)) else {
-            throw DecodingFailure("a known form of command, not \(header)", at: offset)
+            throw DecodingFailure(
+                "a known form of command, not \(header)", at: fields.lowerBound + 16)
         }
         self.form = form
         keepsOutput = form == .ofSession || form == .ofToken
-        payload = reader.sub(try reader.skip(Self.length(header)))
+        payload = try reader.skip(Self.length(header))
         isAwaited = awaited == nil || stream == awaited || keepsOutput
+    }
+}
+
+/// One command as it stands in an entry, for whoever looks at it without applying it.
+package struct CommandRecord: Sendable {
+    private let head: CommandHead
+    /// The command's bytes.
+    package let payload: ByteReader
+
+    package var stream: StreamID { head.stream }
+    package var sequence: UInt64 { head.sequence }
+    private var form: CommandHead.Form { head.form }
+
+    /// Takes a record off the front of `reader`.
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        head = try CommandHead(from: &reader, awaiting: nil)
+        payload = reader.sub(head.payload)
     }
 
     /// Of a record as it stands in an entry, the stamp of its session; nil if it has none.
@@ -97,7 +121,7 @@ public struct CommandRecord: Sendable {
         } catch {
             return false
         }
-        return isCommand(bytes, keepsOutput)
+        return isCommand(bytes, head.keepsOutput)
     }
 
     /// All records of an entry as they stand there, whatever becomes of them.
@@ -105,7 +129,7 @@ public struct CommandRecord: Sendable {
         var reader = ByteReader(entry.bytes, in: LogEntry.headerLength..<entry.bytes.count)
         var records: [CommandRecord] = []
         for _ in 0..<entry.commandCount {
-            records.append(try CommandRecord(from: &reader, awaiting: nil))
+            records.append(try CommandRecord(from: &reader))
         }
         return records
     }
@@ -125,13 +149,8 @@ public struct UpcomingCommands {
     public func forEach(_ body: (UnsafeRawBufferPointer) -> Void) {
         var reader = records
         for _ in 0..<count {
-            // No records are made: each would count a reference to the entry.
-            guard (try? reader.skip(CommandRecord.overhead - 4)) != nil,
-                let header = try? reader.read(UInt32.self),
-                let payload = try? reader.skip(CommandRecord.length(header))
-            else { return }
-            let isPlain = header == CommandRecord.header(length: payload.count, .plain)
-            if isPlain { unsafe reader.withBytes(in: payload, body) }
+            guard let head = try? CommandHead(from: &reader, awaiting: nil) else { return }
+            if head.form == .plain { unsafe reader.withBytes(in: head.payload, body) }
         }
     }
 }

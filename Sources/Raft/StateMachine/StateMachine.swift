@@ -248,7 +248,7 @@ extension StateMachine where Self: ~Copyable {
         while true {
             if let upcoming = batch.lookAhead() { prefetch(for: upcoming) }
             guard let next = batch.next() else { return }
-            var reader = next.payload
+            var reader = batch.payload(of: next)
             do throws(DecodingFailure) {
                 let command = try Self.readCommand(from: &reader)
                 try reader.finish()

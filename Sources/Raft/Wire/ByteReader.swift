@@ -103,10 +103,14 @@ public struct ByteReader: Sendable {
 
     /// Checks that nothing is left over.
     /// - Throws: If bytes are left: whatever follows was not written by the same codec.
+    @inlinable
     public func finish() throws(DecodingFailure) {
-        guard remaining == 0 else {
-            throw DecodingFailure("nothing more, \(remaining) bytes left", at: position)
-        }
+        guard remaining == 0 else { throw leftOver }
+    }
+
+    @usableFromInline
+    var leftOver: DecodingFailure {
+        DecodingFailure("nothing more, \(remaining) bytes left", at: position)
     }
 }
 

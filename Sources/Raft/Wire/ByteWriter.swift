@@ -69,13 +69,13 @@ public struct ByteWriter: Sendable {
     ///   - value: The integer to stand there now.
     ///   - offset: Where its first byte was written.
     @inlinable
-    public mutating func overwrite(_ value: some FixedWidthInteger, at offset: Int) {
+    public mutating func overwrite<Value: FixedWidthInteger>(_ value: Value, at offset: Int) {
         let width = value.bitWidth / 8
         precondition(
             offset >= 0 && offset + width <= bytes.count,
             "overwriting \(width) bytes at \(offset) of \(bytes.count)")
-        unsafe withUnsafeBytes(of: value.littleEndian) { source in
-            for i in 0..<width { bytes[offset + i] = unsafe source[i] }
+        unsafe bytes.withUnsafeMutableBytes {
+            unsafe $0.storeBytes(of: value.littleEndian, toByteOffset: offset, as: Value.self)
         }
     }
 }

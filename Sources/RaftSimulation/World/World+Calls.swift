@@ -73,7 +73,8 @@ extension World {
         switch result {
         case .success(let sequences):
             calls.accepted(first, sequences, in: stream)
-            member.pending.add(sequences) { [told = member.told] in told.add($0, of: first) }
+            member.pending.add(sequences) { [told = member.told] in told.add($0.results, of: first)
+            }
             begin(
                 first..<first + count, as: sequences.lowerBound, impatience, member, moment)
         case .failure: for call in first..<first + count { finish(call, .rejected) }

@@ -50,7 +50,7 @@ final class OutboundConnection: IOHandler, @unchecked Sendable {
 
     func stop() { perform(link.stop()) }
 
-    /// Queues a frame, if it fits; it leaves when the turn is flushed.
+    /// Queues a frame, if it fits; it leaves with ``flush()``.
     func send(_ frame: Frame) {
         let endpoint = endpoint
         guard frame.byteCount > 0, frame.byteCount <= maximumLength else {

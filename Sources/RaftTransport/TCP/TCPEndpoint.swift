@@ -230,7 +230,7 @@ final class TCPEndpoint: @unchecked Sendable {
 
 // What happens once a turn.
 extension TCPEndpoint {
-    /// Writes a connection's queue when the turn is flushed.
+    /// Writes a connection's queue with ``writeScheduled()``, at the latest when the turn is flushed.
     func schedule(_ connection: OutboundConnection) {
         scheduled.append(connection)
         wakeIfFlushed()
@@ -286,9 +286,14 @@ extension TCPEndpoint {
         delivering.removeAll(keepingCapacity: true)
     }
 
-    fileprivate func flush() -> Turn {
+    /// Writes what connections have queued.
+    func writeScheduled() {
         for connection in scheduled { connection.flush() }
         scheduled.removeAll(keepingCapacity: true)
+    }
+
+    fileprivate func flush() -> Turn {
+        writeScheduled()
         lastFlush = loop.turnCount
         if metrics != published {
             published = metrics

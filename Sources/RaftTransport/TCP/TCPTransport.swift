@@ -12,7 +12,7 @@ public import Raft
 /// the life of what it sends on, and makes the end of a connection *from* a peer mean that peer.
 ///
 /// In a turn of the loop everything that was read is delivered as one batch, in the phase `collect`,
-/// and everything that was sent leaves in one write for each peer and channel, in the phase `flush`.
+/// and frames that are sent together leave in one write for each peer and channel.
 ///
 /// Queues are bounded, see ``queueLimit(on:)``; what does not fit is dropped and counted
 /// (``metrics``). Frames for a peer that is not connected are dropped at once: a stale backlog
@@ -181,11 +181,13 @@ public final class TCPTransport: Transport {
 
     /// Hands over frames to send.
     ///
-    /// On the loop's thread they are copied into the queues of their connections; on any other, they
+    /// On the loop's thread they are written at once, as far as their connections take them; on any other, they
     /// wait for the loop's next turn.
     public func send(_ frames: [Frame]) {
         if loop.isCurrent {
             for frame in frames { endpoint.send(frame) }
+            // Now, not behind what else the turn has to do: others wait for them.
+            endpoint.writeScheduled()
         } else if shared.post(frames) {
             loop.wake()
         }

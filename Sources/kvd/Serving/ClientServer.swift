@@ -251,7 +251,8 @@ final class ClientServer: @unchecked Sendable {
             // Whoever waits for the outcomes must not keep the commands.
             let number = round.number
             let start = SystemClock.monotonicNanoseconds()
-            node.submit(checked: round.batch) { [self] results in
+            node.submit(checked: round.batch) { [self] outcomes in
+                let results = outcomes.results
                 writeTimes.add(Self.time(since: start), count: results.count)
                 gateway.finishWrites(number, results)
             }

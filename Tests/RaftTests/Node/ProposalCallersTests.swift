@@ -10,9 +10,11 @@ import Testing
         let results = Locked<[(batch: String, ordinal: Int, output: Int64?)]>([])
 
         func completion(_ batch: String) -> ProposalCallers<Int64>.Completion {
-            { results in
+            { outcomes in
                 self.results.withLock { told in
-                    told += results.map { (batch, $0.ordinal, try? $0.result.get().output) }
+                    told += outcomes.results.map {
+                        (batch, $0.ordinal, try? $0.result.get().output)
+                    }
                 }
             }
         }
@@ -56,6 +58,25 @@ import Testing
         pending.finish(outputs(1...2), at: LogIndex(9))
         pending.finish(outputs(3...3), at: LogIndex(10))
         #expect(told.lines == ["a0 failed", "a1 20", "a2 30"])
+    }
+
+    @Test func `what was given up in the middle of a batch is left out`() {
+        let told = Told()
+        var pending = ProposalCallers<Int64>()
+        pending.add(1..<6, told.completion("a"))
+        pending.fail(2..<4, .outcomeUnknown)
+        pending.finish(outputs(1...5), at: LogIndex(9))
+        #expect(told.lines == ["a1 failed", "a2 failed", "a0 10", "a3 40", "a4 50"])
+        #expect(pending.isEmpty)
+    }
+
+    @Test func `a batch of which an entry lacks some is told nothing of the next one`() {
+        let told = Told()
+        var pending = ProposalCallers<Int64>()
+        pending.add(1..<4, told.completion("a"))
+        pending.add(4..<6, told.completion("b"))
+        pending.finish(outputs(1...1) + outputs(3...5), at: LogIndex(9))
+        #expect(told.lines == ["a0 10", "a2 30", "b0 40", "b1 50"])
     }
 
     @Test func `a batch completes in as many parts as entries carried it`() {
