@@ -184,6 +184,8 @@ extension RaftCore {
             read(.peer(sender, request.id), at: now, into: &effects)
         case .readIndexReply(let reply):
             guard reply.term == term, leader == sender else { return }
+            // A read index is a commit index, and the read waits for no other word of it.
+            follow(commit: reply.index, into: &effects)
             effects.add(.readable(reply.id, at: reply.index))
         case .transferRequest(let request):
             guard request.term == term else { return }

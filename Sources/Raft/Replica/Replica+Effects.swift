@@ -107,6 +107,7 @@ extension Replica {
 
     mutating func appendToWindow(_ entry: LogEntry) {
         window.append(entry)
+        announcementDeadline = nil
         logBytes += entry.bytes.count
         lastStamp = max(lastStamp, entry.time)
     }

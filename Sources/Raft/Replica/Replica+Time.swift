@@ -136,9 +136,22 @@ extension Replica {
 
     /// Tells all followers at once that an entry is committed for which somebody may wait there: reads for a tick,
     /// commands that the last leader did not take for the first entry of the term.
+    ///
+    /// Of any other they hear with the next one; if none comes, those who watch their states must not wait for a heartbeat.
     mutating func announceAwaited(through index: LogIndex, at now: Moment) {
-        guard let awaited = awaitedEntry, awaited <= index else { return }
-        awaitedEntry = nil
+        if let awaited = awaitedEntry, awaited <= index {
+            awaitedEntry = nil
+            announceCommit(at: now)
+        } else if core.role == .leader, index == core.log.lastIndex {
+            announcementDeadline = now.monotonic + Self.announcementDelay
+        }
+    }
+
+    /// Clients that write one thing after the other are back sooner, and cost no message.
+    private static var announcementDelay: Interval { .milliseconds(2) }
+
+    mutating func announceCommit(at now: Moment) {
+        announcementDeadline = nil
         for peer in core.leadership?.progress.map(\.member) ?? [] {
             step(.announceCommit(to: peer), at: now)
         }

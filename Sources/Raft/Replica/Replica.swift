@@ -69,6 +69,8 @@ package struct Replica: ~Copyable, Sendable {
     var lastTick = MonotonicTime.zero
     /// All followers are told at once when this entry is committed, as somebody may wait for it there.
     var awaitedEntry: LogIndex?
+    /// When they are told that the last entry is committed, unless another one has brought the news by then.
+    var announcementDeadline: MonotonicTime?
 
     // Time.
     var clock = ClusterClock()
@@ -205,6 +207,7 @@ package struct Replica: ~Copyable, Sendable {
         releaseReads()
         expireReads(at: now)
         if !snapshots.sending.isEmpty { sendSnapshotsAgain(at: now) }
+        if let due = announcementDeadline, now.monotonic >= due { announceCommit(at: now) }
         closeJobIfLaneHasRoom()
     }
 
@@ -212,6 +215,7 @@ package struct Replica: ~Copyable, Sendable {
     package func deadline(at now: Moment) -> MonotonicTime {
         var deadline = core.deadline
         if let other = commandDeadline(at: now) { deadline = min(deadline, other) }
+        if let other = announcementDeadline { deadline = min(deadline, other) }
         if let other = readDeadline { deadline = min(deadline, other) }
         if let other = tickDeadline(at: now) { deadline = min(deadline, other) }
         if let other = versionDeadline { deadline = min(deadline, other) }

@@ -78,8 +78,9 @@ extension LogJudge {
         switch message {
         case .heartbeat(let heartbeat): said = heartbeat.commit
         case .commitNotice(let notice): said = notice.commit
+        case .readIndexReply(let reply): said = reply.index
         case .preVoteRequest, .preVoteReply, .voteRefused, .appendRejected, .heartbeatReply,
-            .readIndexRequest, .readIndexReply, .transferRequest, .timeoutNow:
+            .readIndexRequest, .transferRequest, .timeoutNow:
             return
         }
         if said > ghosts[member].commit {
