@@ -189,7 +189,7 @@ extension PackedTree {
 
     /// - Parameter copied: Bytes of nodes that had to be copied.
     private func finishChange(_ copied: Int) {
-        while root.branches.count == 1 { root = root.branches[0].node }
+        while root.withoutCounting({ $0.branches.count == 1 }) { root = root.branches[0].node }
         copiedBytes += copied
         isChanged = true
     }

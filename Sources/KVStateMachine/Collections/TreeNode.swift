@@ -196,14 +196,18 @@ extension TreeNode {
     func change<Result>(
         _ index: Int, _ copied: inout Int, _ body: (TreeNode, inout Int) -> Result
     ) -> Result {
-        precondition(branches.indices.contains(index), "node \(index) of \(branches.count)")
-        return unsafe branches.withUnsafeMutableBufferPointer { branches in
-            if unsafe !isKnownUniquelyReferenced(&branches[index].node) {
-                unsafe branches[index].node = branches[index].node.copy()
-                unsafe copied += branches[index].node.memoryBytes
+        unsafe branches.withUnsafeMutableBufferPointer { branches in
+            guard let first = branches.baseAddress, index >= 0, index < branches.count else {
+                preconditionFailure("node \(index) of \(branches.count)")
             }
-            defer { unsafe branches[index].refresh() }
-            return unsafe branches[index].node.withoutCounting { body($0, &copied) }
+            // Not by a subscript, which would copy the branch.
+            let branch = unsafe first + index
+            if unsafe !isKnownUniquelyReferenced(&branch.pointee.node) {
+                unsafe branch.pointee.node = branch.pointee.node.copy()
+                unsafe copied += branch.pointee.node.memoryBytes
+            }
+            defer { unsafe branch.pointee.refresh() }
+            return unsafe branch.pointee.node.withoutCounting { body($0, &copied) }
         }
     }
 

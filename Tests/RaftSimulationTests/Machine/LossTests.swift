@@ -133,9 +133,10 @@ import Testing
                 .damageDisk(.member(victim), DiskDamage(.rot, .log, choice: choice)))
             #expect(cluster.hitMembers == [victim])
             restart(victim, of: cluster)
-            guard cluster.lostMembers.isEmpty else { continue }
+            // Who has missed something takes no part for longer than that, and is sent a state.
+            guard cluster.role(of: victim) != nil else { continue }
             found += 1
-            #expect(cluster.hitMembers.isEmpty && cluster.role(of: victim) != nil)
+            #expect(cluster.hitMembers.isEmpty && cluster.count(of: .startedFromSnapshot) == 0)
             #expect(cluster.count(of: .damageHarmless) == 1)
             cluster.finish()
         }

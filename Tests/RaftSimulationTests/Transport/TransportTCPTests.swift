@@ -43,21 +43,21 @@ import Testing
         await two.stop()
     }
 
-    @Test func `what is sent in one turn leaves in one write for each channel`() async throws {
+    @Test func `what is sent together leaves at once, in one write for each channel`() async throws {
         let (one, two) = try await connectedPair()
         let before = one.transport.metrics
         await one.inOneTurn { transport in
-            for number in 0..<500 {
-                transport.send([
-                    controlFrame(to: 2, bytes(of: number)), bulkFrame(to: 2, bytes(of: number)),
-                ])
-            }
+            transport.send(
+                (0..<500).flatMap {
+                    [controlFrame(to: 2, bytes(of: $0)), bulkFrame(to: 2, bytes(of: $0))]
+                })
+            transport.send([controlFrame(to: 2, bytes(of: 500))])
         }
         let after = one.transport.metrics
-        #expect(after.framesQueued - before.framesQueued == 1000)
-        #expect(after.writes - before.writes == 2)
-        #expect(after.bytesSent - before.bytesSent == 1000 * (FrameCodec.headerLength + 4))
-        await two.probe.wait { $0.frames.count == 1000 }
+        #expect(after.framesQueued - before.framesQueued == 1001)
+        #expect(after.writes - before.writes == 2 + 1)
+        #expect(after.bytesSent - before.bytesSent == 1001 * (FrameCodec.headerLength + 4))
+        await two.probe.wait { $0.frames.count == 1001 }
         await one.stop()
         await two.stop()
     }

@@ -10,8 +10,8 @@ import Testing
         let (one, two) = try await connectedPair()
         let mebibyte = [UInt8](repeating: 1, count: 1 << 20)
         await one.inOneTurn { transport in
-            for _ in 0..<40 { transport.send([bulkFrame(to: 2, mebibyte)]) }
-            for _ in 0..<3 { transport.send([controlFrame(to: 2, Array(mebibyte.dropLast(8)))]) }
+            transport.send((0..<40).map { _ in bulkFrame(to: 2, mebibyte) })
+            transport.send((0..<3).map { _ in controlFrame(to: 2, Array(mebibyte.dropLast(8))) })
         }
         // 31 with their headers in 32 MiB; one in 1 MiB.
         await two.probe.wait { $0.frames.count == 31 + 1 }
