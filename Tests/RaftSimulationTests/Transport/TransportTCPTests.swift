@@ -43,7 +43,8 @@ import Testing
         await two.stop()
     }
 
-    @Test func `what is sent together leaves at once, in one write for each channel`() async throws {
+    @Test func `what is sent together leaves at once, in one write for each channel`() async throws
+    {
         let (one, two) = try await connectedPair()
         let before = one.transport.metrics
         await one.inOneTurn { transport in
