@@ -232,7 +232,7 @@ extension StoreBench {
     }
 }
 
-@Suite struct `A list of many short elements, on three levels` {
+@Suite struct `A list of many short elements` {
     @Test func `gives them up one by one, at its ends and between, and a copy keeps them`() {
         var random = SplitMix64(seed: 1)
         let tree = PackedTree(.list)
@@ -250,5 +250,16 @@ extension StoreBench {
         }
         #expect(tree.isEmpty)
         #expect(copy.elements.recount.digest(.list) == digest)
+    }
+
+    @Test func `joins no page that a copy has`() {
+        var random = SplitMix64(seed: 1)
+        let tree = PackedTree(.list)
+        for number in 0..<3000 { "\(number)".bytes.withUnsafeBytes { tree.append(ByteView($0)) } }
+        while !tree.isEmpty {
+            let copy = PackedTree(sharing: tree)
+            tree.remove(at: Int(random.next(below: UInt64(tree.count))))
+            #expect(copy.root.branches.allSatisfy { $0.node.extent == $0.extent })
+        }
     }
 }
