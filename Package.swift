@@ -19,8 +19,8 @@ let common: [SwiftSetting] =
 /// For targets whose code must say `unsafe` wherever it leaves the safe language.
 let strict: [SwiftSetting] = common + [.strictMemorySafety()]
 
-/// For the simulated world, a web of classes in which checks of exclusive access take a tenth of all time. Debug builds, and so
-/// all tests, have them; so has, in every build, the code that is simulated.
+/// For the gateway and the simulator, which consist of classes. Checks of exclusive access would take a tenth of their time.
+/// Debug builds, and so all tests, keep the checks.
 let unchecked: [SwiftSetting] = [
     .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
@@ -67,7 +67,7 @@ let package = Package(
         .target(name: "HTTP", swiftSettings: strict),
         .target(
             name: "KVServer", dependencies: ["Raft", "RESP", "KVStateMachine"],
-            swiftSettings: strict),
+            swiftSettings: strict + unchecked),
         .target(
             name: "KVWeb",
             dependencies: [

@@ -1,107 +1,108 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVStateMachine
-public import Raft
+package import Raft
 
-/// What a ``Gateway`` may hold, and what it says of the process it is in.
-public struct GatewayOptions: Sendable {
-    /// The most connections at a time; further ones are refused.
-    public var maximumClients = 10_000
+/// The limits and settings of a ``Gateway``.
+package struct GatewayOptions: Sendable {
+    /// The maximum number of connections. Further ones are refused.
+    package var maximumClients = 10_000
 
-    /// The most commands of one connection that are not answered yet; further ones wait unread.
-    public var maximumPipeline = 16_384
+    /// The maximum number of unanswered commands of one connection. Further ones wait unparsed.
+    package var maximumPipeline = 16_384
 
-    /// The most commands of one connection in the log that answer with a value of the store.
+    /// The maximum number of commands of one connection in the log that reply with a value.
     ///
-    /// Their outputs are made where the log is applied, whether the client takes replies or not.
-    public var maximumLogReads = 256
+    /// Their outputs are created when the log is applied, whether or not the client reads its replies.
+    package var maximumLogReads = 256
 
-    /// Bytes of replies of one connection, not taken by the client, above which its commands wait.
+    /// The bytes of unsent replies above which the commands of a connection wait. A single reply may be longer.
+    package var maximumOutputBytes = 8 << 20
+
+    /// The bytes of unsent output above which a Pub/Sub message closes the connection (`client-output-buffer-limit
+    /// pubsub`). A single message may be longer.
+    package var maximumPushedBytes = 32 << 20
+
+    /// The bytes of recent changes that are kept for watchers. A watcher that is further behind gets a full resync.
+    package var historyBytes = 32 << 20
+
+    /// The bytes of all proposed commands and pending reads above which further commands wait.
     ///
-    /// A single reply may be longer. Reads under way that would add to more than that are asked
-    /// again when the client has taken some.
-    public var maximumOutputBytes = 8 << 20
+    /// With one more command it is still below the node's own limit, so the node refuses nothing as overloaded.
+    package var maximumInFlightBytes = 24 << 20
 
-    /// Bytes for one connection that wait to be taken by its client, above which the next message ends the connection
-    /// (`client-output-buffer-limit pubsub`). A single one may be longer.
-    public var maximumPushedBytes = 32 << 20
+    /// The bytes of all queued transactions, watched keys, keys of blocked clients and subscriptions above which further
+    /// ones are refused. They cannot wait, because these may last for ever.
+    package var maximumCollectedBytes = 64 << 20
 
-    /// Bytes of the latest changes that are kept for those who watch keys: who comes back later is shown them anew.
-    public var historyBytes = 32 << 20
+    /// The bytes of waiting commands that a connection may have in each of three stages: unparsed, in the queue to the back
+    /// end, and in the back end. When all are full, its socket is not read.
+    package var maximumUnreadBytes = 64 << 10
 
-    /// Bytes of commands of all connections on their way through the log or waiting for a read,
-    /// above which further commands wait unread.
+    /// The approximate number of bytes of commands that travel to the leader together.
+    package var chunkBytes = 128 << 10
+
+    /// Whether a small batch of writes may wait for more; see ``GroupCommit``.
+    package var usesGroupCommit = true
+
+    /// The budget for all memory that is held for clients (`maxmemory-clients`).
     ///
-    /// With one command more, less than a member's own bound: nothing is refused for want of room
-    /// there.
-    public var maximumInFlightBytes = 24 << 20
+    /// When it is used up, long commands wait in the socket and long replies are created later. A single one may be longer.
+    package var clientMemory = 256 << 20
 
-    /// Bytes of all connections' commands between `MULTI` and `EXEC`, of keys that are watched or waited for, and of
-    /// subscriptions, above which further ones are refused: nobody knows when they end.
-    public var maximumCollectedBytes = 64 << 20
+    /// The bytes that every connection may use, however little of the budget is left.
+    package var assuredBytes = 64 << 10
 
-    /// Bytes of a connection that are kept while its commands wait; then its socket is not read.
-    public var maximumUnreadBytes = 64 << 10
+    /// The time after which a connection is closed if it uses more than ``assuredBytes`` while others wait for memory, and
+    /// its client has sent or received less than a 32nd of it.
+    package var maximumIdleMilliseconds: UInt64 = 30_000
 
-    /// About how many bytes of a turn's commands travel to the leader together.
-    public var chunkBytes = 128 << 10
+    /// The limit on ``KVStore/Statistics/datasetBytes`` (`maxmemory`); nil for none. The smallest limit of all members
+    /// applies to the whole cluster.
+    package var maximumDatasetBytes: Int?
 
-    /// Bytes of memory for everything that is held for clients: commands that have arrived in part or wait,
-    /// answers on their way or not taken (`maxmemory-clients`).
-    ///
-    /// When there is no room left, long commands wait in the socket and long answers are made later. A single one may
-    /// be longer.
-    public var clientMemory = 256 << 20
-
-    /// Bytes that every connection may have held for it, however little room there is.
-    public var assuredBytes = 64 << 10
-
-    /// After how long a connection is closed for which more than that is held while others wait for room, if its
-    /// client has sent and taken less than a 32nd of it, in milliseconds.
-    public var maximumIdleMilliseconds: UInt64 = 30_000
-
-    /// The most bytes of data with which commands may make it grow (`maxmemory`), see
-    /// ``Gateway/glance``; nil for any number. Counted as ``KVStore/Statistics/datasetBytes``.
-    ///
-    /// The smallest limit of all members applies to the whole cluster.
-    public var maximumDatasetBytes: Int?
-
-    /// What clients have to say before anything else, at least one byte; nil if all are welcome.
-    public var password: [UInt8]?
+    /// The default user's password; nil if it needs none.
+    package var password: PasswordHash?
 
     /// Another spelling of ``password`` that the default user may give, such as the one without a trailing space.
     package var passwordAlias: PasswordHash?
 
-    /// The longest argument, in bytes: longer ones end the connection.
-    public var maximumArgumentBytes = 64 << 20
+    /// The longest argument in bytes. A longer one closes the connection.
+    package var maximumArgumentBytes = 64 << 20
 
-    /// The longest command, in bytes as it arrives: longer ones end the connection.
-    public var maximumRequestBytes = 128 << 20
+    /// The longest command in bytes, as it arrives. A longer one closes the connection.
+    package var maximumRequestBytes = 128 << 20
 
-    /// The machine version that is in force for certain, whatever the member's status says.
-    public var machineVersion = MachineVersion.first
+    /// A machine version that all members support for certain, whatever the node's status says.
+    package var machineVersion = MachineVersion.first
 
-    /// The version of the program, such as `1.2.0`.
-    public var version = SwiftRaft.version
+    package var process = ProcessDescription()
 
-    /// The number of the process, for `INFO`.
-    public var processID: Int32 = 0
+    package init() {}
 
-    /// The port clients connect to, for `INFO`.
-    public var port: UInt16 = 0
+    /// The effective limit for ``FrontEndUsage/collectedBytes`` of all front ends.
+    var collectedLimit: Int { min(maximumCollectedBytes, clientMemory / 4) }
+}
 
-    /// The Sentinel port, for `INFO`; 0 if there is none.
+/// What a gateway tells clients about its process, and the services that it needs from it.
+package struct ProcessDescription: Sendable {
+    /// The version of kvd, such as `1.2.0`.
+    package var version = SwiftRaft.version
+    package var id: Int32 = 0
+    /// The client port.
+    package var port: UInt16 = 0
+    /// The Sentinel port; 0 if there is none.
     package var sentinelPort: UInt16 = 0
-
-    /// After how long without a response the leader reports a connected follower as down.
+    package var ioThreads = 0
+    /// The time without a response after which the leader reports a connected follower as down.
     package var downAfter = Interval.seconds(1)
+    /// 40 hexadecimal digits that identify this run of the process.
+    package var runID = String(repeating: "0", count: 40)
+    /// Measures the resident memory of the process.
+    package var residentBytes: (@Sendable () -> Int)?
+    /// Returns so many cryptographically secure random bytes as hexadecimal digits.
+    package var randomHexadecimal: (@Sendable (_ byteCount: Int) -> String)?
 
-    /// 40 hexadecimal digits that no other run of the process has, for `INFO`.
-    public var runID = String(repeating: "0", count: 40)
-
-    /// Creates options with the defaults that are documented with each.
-    public init() {}
-
-    /// The version of Redis whose behaviour is taken for right, as clients look for one.
+    /// The version of Redis whose behavior kvd has. Clients look for one.
     static let redisVersion = "7.0.15"
 }

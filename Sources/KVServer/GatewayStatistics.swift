@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a ``Gateway`` has done since it was made.
+/// What a member has done for its clients since it started, or since `CONFIG RESETSTAT`.
 public struct GatewayStatistics: Sendable, Equatable {
     /// Connections accepted.
     public internal(set) var connectionsReceived: UInt64 = 0
@@ -8,7 +8,7 @@ public struct GatewayStatistics: Sendable, Equatable {
     public internal(set) var connectionsRejected: UInt64 = 0
     /// Connections closed because their clients held memory that others waited for.
     public internal(set) var connectionsEvicted: UInt64 = 0
-    /// Commands carried out or refused.
+    /// Commands executed or refused.
     public internal(set) var commandsProcessed: UInt64 = 0
     /// Bytes received.
     public internal(set) var inputBytes: UInt64 = 0
@@ -20,13 +20,25 @@ public struct GatewayStatistics: Sendable, Equatable {
     public internal(set) var keyspaceMisses: UInt64 = 0
     /// Error replies.
     public internal(set) var errorReplies: UInt64 = 0
-    /// Batches given to the log.
+    /// Batches proposed.
     public internal(set) var writeRounds: UInt64 = 0
-    /// Reads beside the log, each of any number of commands.
+    /// Reads of the node, each for any number of commands.
     public internal(set) var readRounds: UInt64 = 0
-    /// Writes whose outcome could not be told.
+    /// Writes whose outcome is unknown.
     public internal(set) var writesInDoubt: UInt64 = 0
 
     /// Creates statistics that are all zero.
     public init() {}
+
+    /// Adds the counters that a front end keeps.
+    mutating func add(frontEnd other: GatewayStatistics) {
+        connectionsReceived &+= other.connectionsReceived
+        connectionsRejected &+= other.connectionsRejected
+        connectionsEvicted &+= other.connectionsEvicted
+        commandsProcessed &+= other.commandsProcessed
+        inputBytes &+= other.inputBytes
+        outputBytes &+= other.outputBytes
+        errorReplies &+= other.errorReplies
+        writesInDoubt &+= other.writesInDoubt
+    }
 }

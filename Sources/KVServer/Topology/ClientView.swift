@@ -18,6 +18,9 @@ struct ClientView {
     /// channels must not receive them.
     var wantsAllSentinelEvents: Bool { isOnSentinelPort || hasSentSentinel }
 
+    /// True if the member reports the master role to this client; see ``ReplicationRole``.
+    func seesMaster(onLeader isLeader: Bool) -> Bool { isLeader || !isOnSentinelPort }
+
     mutating func noteSentinelCommand() { hasSentSentinel = true }
 
     /// Records a command that StackExchange.Redis never sends to a Sentinel.

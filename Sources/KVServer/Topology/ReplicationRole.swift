@@ -3,7 +3,7 @@
 internal import RESP
 internal import Raft
 
-/// A member's role in the terms of Redis replication: the one source of `ROLE`, `INFO replication` and `HELLO`.
+/// A member's role in the terms of Redis replication: the one source of `ROLE` and `INFO replication`.
 ///
 /// On the client port every member is a master, because every member accepts writes and some clients refuse to write
 /// to a replica. On the Sentinel port only the leader is. Offsets are log indexes.
@@ -17,14 +17,6 @@ enum ReplicationRole {
     case master(offset: UInt64, replicas: [Replica])
     /// `master` is the most recent leader, or nil if there was none yet.
     case replica(offset: UInt64, master: HostAndPort?, isConnected: Bool)
-
-    /// The role as `HELLO` names it.
-    var name: String {
-        switch self {
-        case .master: "master"
-        case .replica: "replica"
-        }
-    }
 
     /// Appends the reply to `ROLE`.
     func append(with writer: ReplyWriter, to out: inout [UInt8]) {

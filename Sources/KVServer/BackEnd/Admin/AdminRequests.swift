@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Answers ``AdminRequest``s, and owns the `ACL LOG` and the `CLIENT LIST`s that front ends have yet to contribute to.
+final class AdminRequests {
+    private let member: MemberState
+    private let clients: ClientTable
+    private let reads: ReadBatcher
+    private let dataLimit: DataLimit
+    private let pubSub: PubSub
+    private let blocked: BlockedClients
+    private let info: InfoReport
+    private let cluster: ClusterRequests
+    private var refusals = RefusalLog()
+    private var listings = RoundQueue<Listing>()
+
+    private struct Listing {
+        let ticket: Ticket
+        /// By front end.
+        var parts: [String?]
+    }
+
+    init(
+        _ member: MemberState, _ clients: ClientTable, _ reads: ReadBatcher, _ dataLimit: DataLimit,
+        _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport
+    ) {
+        self.member = member
+        self.clients = clients
+        self.reads = reads
+        self.dataLimit = dataLimit
+        self.pubSub = pubSub
+        self.blocked = blocked
+        self.info = info
+        cluster = ClusterRequests(member: member)
+    }
+
+    func start(_ request: AdminRequest, _ ticket: Ticket) {
+        switch request {
+        case .time:
+            let now = member.clusterTime
+            ticket.answer(
+                words: [String(now / 1000), String(now % 1000 * 1000)].map { Array($0.utf8) })
+        case .info(let sections, let view): describe(sections, for: view, ticket)
+        case .stateHash: findStateHash(ticket)
+        case .stateAge: cluster.findStateAge(ticket)
+        case .role(let view):
+            ticket.answer { member.replicationRole(for: view).append(with: $0, to: &$1) }
+        case .leader(let question, let view): cluster.findLeader(question, for: view, ticket)
+        case .clusterInfo: cluster.describeCluster(ticket)
+        case .nodeID: cluster.identify(ticket)
+        case .listMembers: cluster.listMembers(ticket)
+        case .changeMembers(let changes): cluster.changeMembers(changes, ticket)
+        case .transferLeadership(let successor): cluster.transferLeadership(to: successor, ticket)
+        case .takeSnapshot:
+            member.node.takeSnapshot()
+            ticket.send(.output(.ok))
+        case .readSnapshot(let index, let offset, let count):
+            member.node.readSnapshot(at: index, from: offset, count: count) { bytes in
+                guard let bytes else { return ticket.refuse(ErrorText.noSnapshot) }
+                ticket.answer(byteCount: bytes.count + 16) { $0.bulk(bytes, to: &$1) }
+            }
+        case .getConfig(let patterns): showConfig(patterns, ticket)
+        case .setConfig(let change):
+            apply(change)
+            ticket.send(.output(.ok))
+        case .channels(let pattern):
+            ticket.answer(words: pubSub.subscribers.channels.names(matching: pattern))
+        case .subscriberCounts(let names):
+            let pairs = names.flatMap { name -> [KVReply] in
+                [.bytes(name), .integer(Int64(pubSub.subscribers.channels[name].count))]
+            }
+            ticket.answer { $0.append(.array(pairs), to: &$1) }
+        case .patternCount: ticket.send(.output(.integer(Int64(pubSub.subscribers.patterns.count))))
+        case .refusals(let count):
+            ticket.answer { refusals.append(latest: count, at: member.now, with: $0, to: &$1) }
+        case .resetRefusals:
+            refusals.removeAll()
+            ticket.send(.output(.ok))
+        case .listClients:
+            clients.broadcast(.listClients(listing: listings.nextNumber))
+            listings.append(Listing(ticket: ticket, parts: clients.outboxes.map { _ in nil }))
+        case .unblock(let id, let withError):
+            let isUnblocked = blocked.unblock(clientID: id, withError: withError)
+            ticket.send(.output(.integer(isUnblocked ? 1 : 0)))
+        }
+    }
+
+    func logRefusal(
+        _ refusal: Refusal?, _ context: RefusalLog.Context, user: [UInt8], client: String
+    ) {
+        refusals.add(refusal, context, user, client, at: member.now)
+    }
+
+    /// Takes one front end's part of a `CLIENT LIST`, and replies once it has all parts.
+    func addClientLines(_ text: String, from frontEnd: Int, to number: UInt64) {
+        listings[number]?.parts[frontEnd] = text
+        guard listings[number]?.parts.contains(nil) == false, let listing = listings.take(number)
+        else { return }
+        let all = listing.parts.compactMap { $0 }.joined()
+        listing.ticket.answer(byteCount: all.utf8.count) { $0.verbatim(all, to: &$1) }
+    }
+
+    private func describe(_ sections: InfoSections, for view: ClientView, _ ticket: Ticket) {
+        let answer: (borrowing KVStore) -> Void = { [info] store in
+            let text = info.text(sections, of: store, for: view)
+            ticket.answer { $0.verbatim(text, to: &$1) }
+        }
+        reads.addLocal(for: ticket.client, needsStatus: true, run: answer) { [member] error in
+            // A member that is loading its data takes no reads, but can describe itself.
+            if member.view.isServing {
+                ticket.refuse(error.replyText)
+            } else {
+                member.node.withStore(answer)
+            }
+        }
+    }
+
+    private func findStateHash(_ ticket: Ticket) {
+        reads.addLocal(for: ticket.client, needsStatus: true) { [member] _ in
+            // The status has the hash of all replicated state, which is more than the store.
+            let index = member.status?.appliedIndex ?? member.appliedIndex
+            ticket.answer { writer, out in
+                writer.beginArray(2, to: &out)
+                writer.integer(Int64(bitPattern: index.rawValue), to: &out)
+                writer.bulk(hexadecimal(member.status?.stateHash ?? 0), to: &out)
+            }
+        } fail: { error in
+            ticket.refuse(error.replyText)
+        }
+    }
+
+    private func apply(_ change: ConfigChange) {
+        switch change {
+        case .maximumMemory(let bytes): dataLimit.own = bytes
+        case .keyEvents(let events): pubSub.keyEvents = events
+        case .refusalLogLength(let length): refusals.limit = length
+        case .resetStatistics:
+            member.statistics = GatewayStatistics()
+            // As in Redis, the command itself counts.
+            member.statistics.commandsProcessed = 1
+        }
+    }
+
+    private func showConfig(_ patterns: [[UInt8]], _ ticket: Ticket) {
+        let found = ConfigParameter.allCases.filter { patterns.contains(where: $0.matches) }
+        ticket.answer { writer, out in
+            writer.beginMap(found.count, to: &out)
+            for parameter in found {
+                writer.bulk(parameter.rawValue, to: &out)
+                writer.bulk(value(of: parameter), to: &out)
+            }
+        }
+    }
+
+    /// The value that a Redis with kvd's behavior would show.
+    private func value(of parameter: ConfigParameter) -> String {
+        switch parameter {
+        case .aclLogLength: String(refusals.limit)
+        case .appendOnly: "yes"
+        case .appendSync: "always"
+        case .save: ""
+        case .databases: String(KVStore.databaseCount)
+        case .maximumClients: String(member.view.maximumClients)
+        case .maximumMemory: String(dataLimit.effective ?? 0)
+        case .clientMemory: String(member.options.clientMemory)
+        case .evictionPolicy: "noeviction"
+        case .keyEvents: pubSub.keyEvents?.text ?? ""
+        case .port: String(member.options.process.port)
+        case .maximumValue: String(KVStore.maximumValueBytes)
+        case .timeout: "0"
+        case .clusterEnabled: "no"
+        }
+    }
+}
+
+extension Ticket {
+    /// Answers with an array of bulk strings.
+    fileprivate func answer(words: [[UInt8]]) {
+        answer { writer, out in
+            writer.beginArray(words.count, to: &out)
+            for word in words { writer.bulk(word, to: &out) }
+        }
+    }
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import RESP
+internal import Raft
+
+/// Asks the node about the cluster, or to change it, and writes the replies. It owns nothing.
+struct ClusterRequests {
+    let member: MemberState
+
+    /// Longer than an election takes, if a majority is reachable.
+    private static var leaderTimeout: Interval { .seconds(1) }
+    /// A member that has a leader hears from it sooner.
+    private static var contactTimeout: Interval { .milliseconds(100) }
+
+    /// Answers a Sentinel or Cluster command.
+    ///
+    /// Many clients give up if they are sent to a dead address, and the leader that this member knows may have just died. So
+    /// the reply names only a leader that has confirmed a read after the request arrived.
+    func findLeader(_ question: LeaderQuestion, for view: ClientView, _ ticket: Ticket) {
+        let answer: (MemberID?) -> Void = { [member] leader in
+            ticket.answer {
+                member.topology(ledBy: leader).answer(question, for: view, $0, to: &$1)
+            }
+        }
+        probe(timeout: Self.leaderTimeout) { [member] isConfirmed in
+            guard isConfirmed else { return answer(nil) }
+            member.node.status { status in
+                member.learn(status)
+                answer(status.leader)
+            }
+        }
+    }
+
+    /// `KV.AGE`: a member in contact with a leader is up to date after a read. Any other reports when it last was.
+    func findStateAge(_ ticket: Ticket) {
+        probe(timeout: Self.contactTimeout) { [member] _ in
+            member.node.status { status in
+                let age = status.stateAge.map { Int64($0.nanoseconds / 1_000_000) }
+                ticket.answer { if let age { $0.integer(age, to: &$1) } else { $0.null(to: &$1) } }
+            }
+        }
+    }
+
+    /// `CLUSTER INFO`
+    func describeCluster(_ ticket: Ticket) {
+        let text = """
+            cluster_enabled:1\r\ncluster_state:\(member.status?.leader == nil ? "fail" : "ok")\r\n\
+            cluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n\
+            cluster_known_nodes:\(member.locate?().count ?? 0)\r\n\
+            cluster_size:1\r\ncluster_current_epoch:\(member.status?.term ?? .zero)\r\n
+            """
+        ticket.answer { $0.verbatim(text, to: &$1) }
+    }
+
+    /// `CLUSTER MYID`, `SENTINEL MYID`
+    func identify(_ ticket: Ticket) {
+        let name = member.status.map { member.topology(ledBy: nil).name(of: $0.member) }
+        ticket.answer { $0.bulk(name ?? member.options.process.runID, to: &$1) }
+    }
+
+    /// `KV.MEMBER LIST`
+    func listMembers(_ ticket: Ticket) {
+        member.node.status { [member] status in
+            let addresses = member.locate?() ?? []
+            let peers = status.configuration?.members ?? []
+            ticket.answer { writer, out in
+                writer.beginArray(peers.count, to: &out)
+                for peer in peers {
+                    let client = addresses.first { $0.id == peer.id }.map {
+                        ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)"
+                    }
+                    let role = status.configuration?.standing(of: peer.id).rawValue ?? ""
+                    let words = [
+                        "id", "\(peer.id)", "role", role, "leads",
+                        peer.id == status.leader ? "1" : "0", "peer", peer.address, "client",
+                        client ?? "",
+                    ]
+                    writer.beginMap(words.count / 2, to: &out)
+                    for word in words { writer.bulk(word, to: &out) }
+                }
+            }
+        }
+    }
+
+    /// Replies with the index of the entry that starts the change, and the id and invitation of each new member.
+    func changeMembers(_ changes: [MembershipChange], _ ticket: Ticket) {
+        member.node.changeMembers(changes) { result in
+            switch result {
+            case .failure(let error): ticket.refuse("\(error.code) \(error)")
+            case .success(let outcome):
+                ticket.answer { writer, out in
+                    writer.beginArray(1 + 2 * outcome.invitations.count, to: &out)
+                    writer.integer(Int64(outcome.index.rawValue), to: &out)
+                    for invitation in outcome.invitations {
+                        var bytes = ByteWriter()
+                        invitation.write(to: &bytes)
+                        writer.integer(Int64(invitation.member.rawValue), to: &out)
+                        writer.bulk(bytes.bytes, to: &out)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Replies with the id of the new leader.
+    func transferLeadership(to successor: MemberID?, _ ticket: Ticket) {
+        member.node.transferLeadership(to: successor) { result in
+            switch result {
+            case .success(let leader): ticket.answer { $0.integer(Int64(leader.rawValue), to: &$1) }
+            case .failure(let error): ticket.refuse("\(error.code) \(error)")
+            }
+        }
+    }
+
+    /// Calls back with whether a leader has confirmed a read in time.
+    private func probe(timeout: Interval, _ done: @escaping (Bool) -> Void) {
+        member.node.read(NodeRead(consistency: .linearizable, timeout: timeout)) { _, _ in
+            done(true)
+            return true
+        } failure: { _ in
+            done(false)
+        }
+    }
+}
+
+extension MembershipError {
+    fileprivate var code: String {
+        switch self {
+        case .outcomeUnknown: "INDOUBT"
+        case .noLeader, .stopped: "CLUSTERDOWN"
+        case .overloaded: "BUSY"
+        case .unknownMember, .votesAlready, .learnsAlready, .unusableAddress, .addressInUse,
+            .noVoterLeft, .tooMany, .outdated, .noMajority:
+            "ERR"
+        }
+    }
+}
+
+extension TransferError {
+    fileprivate var code: String {
+        switch self {
+        // The successor may still take over.
+        case .notTakenOver: "INDOUBT"
+        case .stopped: "CLUSTERDOWN"
+        case .overloaded: "BUSY"
+        case .unknownMember, .learner: "ERR"
+        }
+    }
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Writes the text of `INFO` from the state of the back end's parts. It owns nothing.
+struct InfoReport {
+    private let member: MemberState
+    private let memory: ClientMemory
+    private let inFlight: InFlightLimit
+    private let dataLimit: DataLimit
+    private let pubSub: PubSub
+    private let blocked: BlockedClients
+
+    init(
+        _ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit,
+        _ dataLimit: DataLimit, _ pubSub: PubSub, _ blocked: BlockedClients
+    ) {
+        self.member = member
+        self.memory = memory
+        self.inFlight = inFlight
+        self.dataLimit = dataLimit
+        self.pubSub = pubSub
+        self.blocked = blocked
+    }
+
+    func text(_ sections: InfoSections, of store: borrowing KVStore, for view: ClientView) -> String
+    {
+        var parts: [String] = []
+        for section in sections.all {
+            let lines = lines(of: section, store, view).map { "\($0):\($1)\r\n" }
+            parts.append("# \(section.title)\r\n" + lines.joined())
+        }
+        return parts.joined(separator: "\r\n")
+    }
+
+    private func lines(
+        of section: InfoSection, _ store: borrowing KVStore, _ view: ClientView
+    ) -> [(name: String, value: String)] {
+        switch section {
+        case .server: serverLines(view)
+        case .clients: clientLines
+        case .memory:
+            memoryLines(store.statistics)
+                + [("number_of_cached_scripts", String(store.scriptCount))]
+        // Clients wait until `loading` is 0. A member serves only when its state is complete.
+        case .persistence:
+            [
+                ("loading", member.view.isServing || member.view.diversion != nil ? "0" : "1"),
+                ("async_loading", "0"),
+                ("aof_enabled", "1"),
+            ]
+        case .stats: statisticsLines(store.statistics)
+        case .replication: member.replicationRole(for: view).infoLines
+        case .cluster: [("cluster_enabled", "0")]
+        case .keyspace: keyspaceLines(store)
+        case .raft: raftLines(clusterTime: store.clusterTime)
+        }
+    }
+
+    private func serverLines(_ view: ClientView) -> [(name: String, value: String)] {
+        let uptime = (member.now - member.startedAt) / 1000
+        let process = member.options.process
+        return [
+            ("redis_version", ProcessDescription.redisVersion),
+            ("redis_mode", view.expectsSentinel ? "sentinel" : "standalone"),
+            ("kvd_version", process.version), ("arch_bits", "64"),
+            ("process_id", String(process.id)), ("run_id", process.runID),
+            ("tcp_port", String(process.port)), ("kvd_sentinel_port", String(process.sentinelPort)),
+            ("server_time_usec", String(member.clusterTime * 1000)),
+            ("uptime_in_seconds", String(uptime)),
+            ("uptime_in_days", String(uptime / 86_400)),
+            ("io_threads_active", process.ioThreads > 0 ? "1" : "0"),
+            ("kvd_io_threads", String(process.ioThreads)),
+        ]
+    }
+
+    private var clientLines: [(name: String, value: String)] {
+        [
+            ("connected_clients", String(member.connectionCount)), ("cluster_connections", "0"),
+            ("maxclients", String(member.view.maximumClients)),
+            ("blocked_clients", String(blocked.count)),
+        ]
+    }
+
+    private func memoryLines(
+        _ store: KVStore.Statistics
+    ) -> [(name: String, value: String)] {
+        let resident = String(member.options.process.residentBytes?() ?? store.allocatedBytes)
+        return [
+            ("used_memory", resident), ("used_memory_rss", resident),
+            ("used_memory_store", String(store.allocatedBytes)),
+            // What counts against the limit. It is the same on all members.
+            ("used_memory_dataset", String(store.datasetBytes)),
+            ("maxmemory", String(dataLimit.effective ?? 0)),
+            ("maxmemory_member", String(dataLimit.own ?? 0)),
+            ("maxmemory_policy", "noeviction"),
+            ("mem_clients_normal", String(memory.heldBytes)),
+            ("gateway_in_flight_bytes", String(inFlight.bytes)),
+            ("gateway_collected_bytes", String(memory.collectedBytes)),
+        ]
+    }
+
+    private func statisticsLines(
+        _ store: KVStore.Statistics
+    ) -> [(name: String, value: String)] {
+        let statistics = member.statistics
+        return [
+            ("total_connections_received", String(statistics.connectionsReceived)),
+            ("total_commands_processed", String(statistics.commandsProcessed)),
+            ("total_net_input_bytes", String(statistics.inputBytes)),
+            ("total_net_output_bytes", String(statistics.outputBytes)),
+            ("rejected_connections", String(statistics.connectionsRejected)),
+            ("expired_keys", String(store.expired)), ("evicted_keys", "0"),
+            ("evicted_clients", String(statistics.connectionsEvicted)),
+            ("keyspace_hits", String(statistics.keyspaceHits)),
+            ("keyspace_misses", String(statistics.keyspaceMisses)),
+            ("pubsub_channels", String(pubSub.subscribers.channels.count)),
+            ("pubsub_patterns", String(pubSub.subscribers.patterns.count)),
+            ("total_error_replies", String(statistics.errorReplies)),
+            ("gateway_write_rounds", String(statistics.writeRounds)),
+            ("gateway_read_rounds", String(statistics.readRounds)),
+            ("gateway_writes_in_doubt", String(statistics.writesInDoubt)),
+        ]
+    }
+
+    private func keyspaceLines(
+        _ store: borrowing KVStore
+    ) -> [(name: String, value: String)] {
+        store.keyspace.map {
+            ("db\($0.database)", "keys=\($0.keys),expires=\($0.keysWithDeadline),avg_ttl=0")
+        }
+    }
+
+    private func raftLines(clusterTime: ClusterTime) -> [(name: String, value: String)] {
+        guard let status = member.status else { return [] }
+        return [
+            ("raft_id", status.member.description),
+            ("raft_role", status.isLearner ? "learner" : status.role.description),
+            ("raft_term", status.term.description),
+            // As in etcd, 0 means no member.
+            ("raft_leader_id", status.leader?.description ?? "0"),
+            ("raft_commit_index", status.commitIndex.description),
+            ("raft_applied_index", status.appliedIndex.description),
+            ("raft_last_index", status.lastIndex.description),
+            ("raft_snapshot_index", status.snapshotIndex.description),
+            ("raft_snapshot_in_progress", status.isTakingSnapshot ? "1" : "0"),
+            ("raft_log_bytes", String(status.logBytes)),
+            ("raft_disk_silent_ms", String((status.diskSilence?.nanoseconds ?? 0) / 1_000_000)),
+            ("raft_disk_full", status.isDiskFull ? "1" : "0"),
+            ("raft_voters", Self.list(status.voters)),
+            ("raft_learners", Self.list(status.learners)),
+            ("raft_cluster_id", status.cluster?.description ?? ""),
+            ("raft_cluster_time", clusterTime.description),
+            ("raft_wall_clock_offset_ms", status.wallClockOffset?.description ?? ""),
+            ("raft_clock_alarm", status.clockAlarm?.name ?? "none"),
+            ("raft_machine_version", status.machineVersion?.description ?? ""),
+            (
+                "raft_machine_versions",
+                "\(status.machineVersions.lowerBound)-\(status.machineVersions.upperBound)"
+            ),
+        ]
+    }
+
+    private static func list(_ members: [MemberID]) -> String {
+        members.map(\.description).joined(separator: ",")
+    }
+}
+
+/// A section of `INFO`.
+enum InfoSection: String, CaseIterable {
+    case server, clients, memory, persistence, stats, replication, cluster, keyspace, raft
+
+    fileprivate var title: String {
+        let name = rawValue
+        return name.prefix(1).uppercased() + name.dropFirst()
+    }
+}
+
+/// The sections of `INFO` that a client asks for.
+struct InfoSections {
+    private var bits: UInt16 = 0
+
+    /// Reads the arguments of `INFO`; none means all sections.
+    init(_ arguments: RequestArguments) {
+        let names = (1..<arguments.count).map { arguments.string(at: $0).lowercased() }
+        let isAll =
+            names.isEmpty || names.contains { ["all", "default", "everything"].contains($0) }
+        for (bit, section) in InfoSection.allCases.enumerated()
+        where isAll || names.contains(section.rawValue) { bits |= 1 << bit }
+    }
+
+    /// The sections, in their order.
+    fileprivate var all: [InfoSection] {
+        InfoSection.allCases.enumerated().filter { bits >> $0.offset & 1 == 1 }.map(\.element)
+    }
+}

@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVStateMachine
+package import Raft
+
+/// Owns everything that serves clients from one Raft group, and connects it to the node and the front ends.
+///
+/// It runs on the thread that applies the log, and is the only part of the gateway that touches the store. All commands of
+/// one iteration, from all connections, become one proposal and one read. It does no I/O and reads no clock.
+package final class BackEnd {
+    private let member: MemberState
+    private let clients: ClientTable
+    private let memory: ClientMemory
+    private let reads: ReadBatcher
+    private let writes: WriteBatcher
+    private let dataLimit: DataLimit
+    private let pubSub: PubSub
+    private let watchers: Watchers
+    private let blocked: BlockedClients
+    private let admin: AdminRequests
+    private let runner: RequestRunner
+    /// When the status is next refreshed, in milliseconds; never before the member serves.
+    private var nextStatusAt = UInt64.max
+
+    /// The interval at which changes of other members' health are noticed. Heartbeats wake the loop for it.
+    private static var statusMilliseconds: UInt64 { 500 }
+
+    init(
+        _ options: GatewayOptions, node: any GroupNode, frontEnds: Int, counter: ConnectionCounter,
+        now: MonotonicTime
+    ) {
+        clients = ClientTable(frontEnds: frontEnds)
+        member = MemberState(options, node: node, clients: clients, counter: counter, now: now)
+        memory = ClientMemory(member, clients)
+        let inFlight = InFlightLimit(options.maximumInFlightBytes)
+        reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory))
+        pubSub = PubSub(member, memory, reads)
+        writes = WriteBatcher(member, memory, inFlight, pubSub)
+        dataLimit = DataLimit(member, writes)
+        let admission = WriteAdmission(member, memory, inFlight, dataLimit, writes)
+        watchers = Watchers(member, reads)
+        blocked = BlockedClients(member, reads, admission, writes)
+        let info = InfoReport(member, memory, inFlight, dataLimit, pubSub, blocked)
+        admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info)
+        runner = RequestRunner(
+            member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin)
+    }
+
+    deinit {
+        // Pending work refers back to the objects that hold it.
+        reads.discard()
+        clients.discard()
+    }
+
+    // MARK: Control
+
+    /// Lists the members' client addresses, for Sentinel and Cluster clients.
+    package var locate: (() -> [MemberPlace])? {
+        get { member.locate }
+        set { member.locate = newValue }
+    }
+
+    /// Receives a line for each administrative command.
+    package var audit: ((String) -> Void)?
+
+    /// Starts to accept data commands. Call it when the node is ready.
+    package func startServing() {
+        member.node.status { [self] status in
+            observe(status)
+            member.learn(member.node.inspect { $0.users })
+            member.changeView { $0.isServing = $0.diversion == nil }
+            nextStatusAt = member.now
+        }
+    }
+
+    /// Gets the node's status. Call it when the leader, the membership or the machine version changes.
+    package func refreshStatus() { member.node.status { [self] in observe($0) } }
+
+    /// Takes over the settings that can change while the member runs.
+    package func change(from old: GatewayOptions, to new: GatewayOptions) {
+        // A limit from CONFIG SET stays unless the setting has changed.
+        if new.maximumDatasetBytes != old.maximumDatasetBytes {
+            dataLimit.own = new.maximumDatasetBytes
+        }
+        member.changeView {
+            $0.maximumClients = new.maximumClients
+            $0.password = new.password
+            $0.passwordAlias = new.passwordAlias
+        }
+    }
+
+    /// Sends clients to other members, because this member's disk keeps it from following the log.
+    ///
+    /// Open connections are closed once they have their replies, so that subscribers, blocked clients and connection pools
+    /// reconnect. Until ``endDiversion()``, data commands are refused at once.
+    package func divertClients() {
+        member.changeView {
+            $0.diversion = ErrorText.diskStalled
+            $0.isServing = false
+        }
+        clients.broadcast(.closeAll)
+    }
+
+    package func endDiversion() {
+        member.changeView {
+            $0.diversion = nil
+            $0.isServing = true
+        }
+    }
+
+    /// Refuses new connections, and closes each open one together with its next reply after which it is owed nothing.
+    ///
+    /// The client learns both at once, so it does not send its next command into a closed connection.
+    package func retire() { member.changeView { $0.isRetiring = true } }
+
+    /// Closes all connections once they have their replies. Commands that were not parsed are not executed.
+    package func drain() {
+        retire()
+        clients.broadcast(.closeAll)
+    }
+
+    /// Observes the state after every applied entry, before its outcomes are reported, and after a snapshot is installed.
+    ///
+    /// So a client that gets a message can read what was written before it from this member.
+    package func applied(_ store: borrowing KVStore, at index: LogIndex) {
+        member.learn(store.users)
+        dataLimit.learn(store.memberLimits)
+        for (user, refusal) in store.news.takeRefusals() {
+            admin.logRefusal(refusal, .script, user: user, client: "")
+        }
+        // Nothing is applied during a read, so the state of a long read has been replaced.
+        reads.answerer.abandonLongRead()
+        // A snapshot may be just one entry ahead, but it has no news.
+        let isNext = index == member.appliedIndex.next && store.news.isWatched
+        member.appliedIndex = index
+        let messages = store.news.takeMessages()
+        guard isNext else { return restartEvents(from: store) }
+        var isInParts = false
+        while let changes = store.news.takeChanges() {
+            isInParts = changes.numbers.lowerBound > 0
+            if !isInParts { blocked.checkKeys(in: changes.bytes, of: store) }
+            watchers.record(changes, at: index)
+            pubSub.publishKeyEvents(changes.bytes)
+        }
+        // Fewer keys are waited for than have changed.
+        if isInParts { blocked.checkAllKeys(of: store) }
+        pubSub.publish(messages)
+    }
+
+    private func restartEvents(from store: borrowing KVStore) {
+        while store.news.takeChanges() != nil {}
+        store.news.isWatched = true
+        pubSub.publish([])
+        watchers.restartHistory()
+        blocked.checkAllKeys(of: store)
+        clients.broadcast(.messagesLost)
+    }
+
+    private func observe(_ status: NodeStatus) {
+        member.learn(status)
+        for event in member.takeSentinelEvents() { pubSub.publish(event) }
+        dataLimit.reconcile(status)
+    }
+
+    // MARK: Figures
+
+    package var statistics: GatewayStatistics { member.statistics }
+    /// The number of connections of all front ends.
+    package var connectionCount: Int { member.connectionCount }
+    /// The approximate memory that is held for clients.
+    package var heldBytes: Int { memory.heldBytes }
+    /// The cluster's limit on data in bytes; nil if there is none.
+    package var datasetLimit: Int? { dataLimit.effective }
+    /// True if no request is waiting or in flight.
+    package var isIdle: Bool { clients.all.allSatisfy(\.isIdle) && blocked.count == 0 }
+
+    var view: MemberView { member.view }
+
+    // MARK: One iteration
+
+    func beginIteration(now: MonotonicTime) {
+        member.beginIteration(now: now)
+        memory.beginIteration()
+    }
+
+    func receive(_ batch: RequestBatch) {
+        clients.receive(headerOf: batch)
+        member.statistics.add(frontEnd: batch.statistics)
+        let frontEnd = batch.frontEnd
+        unsafe batch.payload.bytes.withUnsafeBytes { payload in
+            for message in batch.messages {
+                switch message {
+                case .request(let slot, let request):
+                    unsafe runner.receive(request, payload, from: clients[frontEnd, slot])
+                case .notice(let slot, let notice): receive(notice, frontEnd, slot)
+                case .clientLines(let listing, let text):
+                    admin.addClientLines(text, from: frontEnd, to: listing)
+                }
+            }
+        }
+    }
+
+    private func receive(_ notice: Notice, _ frontEnd: Int, _ slot: UInt32) {
+        var client: Client { clients[frontEnd, slot] }
+        switch notice {
+        case .connected(let generation, let clientID):
+            clients.add(ConnectionID(index: slot, generation: generation), clientID, at: frontEnd)
+        case .closing:
+            client.stopEvents()
+            blocked.cancel(client)
+        case .disconnected:
+            client.stopEvents()
+            blocked.cancel(client)
+            memory.forget(client)
+            clients.remove(client)
+        case .backlog(let backlog): client.learn(backlog)
+        case .wantsMemory(let bytes): memory.reserveInput(bytes, for: client)
+        case .loanReturned(let loan): memory.loans.end(loan, of: client)
+        case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
+        case .stoppedWatching: watchers.remove(client)
+        case .denied(let refusal, let context, let user, let description):
+            admin.logRefusal(refusal, context, user: user, client: description)
+        case .audit(let line): audit?(line)
+        }
+    }
+
+    /// Starts one read in a way that lets the node answer it at once.
+    /// - Returns: True if it was answered.
+    func readInline() -> Bool {
+        if reads.takeWantsStatus() { refreshStatus() }
+        return reads.submitInline()
+    }
+
+    var hasLongWrites: Bool { writes.hasLongBatch }
+
+    /// Hands the gathered commands to the node.
+    func submit(includingWrites: Bool) {
+        if includingWrites { writes.submitIfDue() }
+        if reads.takeWantsStatus() { refreshStatus() }
+        reads.submitAll()
+    }
+
+    /// Continues the work of clients whose wait may be over.
+    func resumeClients() {
+        if member.now >= nextStatusAt {
+            nextStatusAt = member.now + Self.statusMilliseconds
+            refreshStatus()
+        }
+        repeat {
+            blocked.wakeClients()
+            while let client = clients.nextScheduled() {
+                reads.retryHeldReads(of: client)
+                blocked.resume(client)
+                runner.resume(client)
+                watchers.resume(client)
+                memory.settle(client)
+            }
+            memory.grantWaiting()
+        } while clients.hasScheduled || blocked.hasClientsToWake
+        watchers.sendNewChanges()
+    }
+
+    func takeReplies(for frontEnd: Int) -> ReplyBatch? {
+        let outbox = clients.outboxes[frontEnd]
+        let load = MemberLoad(
+            isOverDataLimit: dataLimit.isExceeded, isShortOfMemory: memory.isShort,
+            collectedElsewhere: clients.collectedBytes - outbox.usage.collectedBytes)
+        return outbox.takeBatch(
+            load, tolerance: member.options.collectedLimit / 16, at: member.clusterTime)
+    }
+
+    func reuse(_ batch: ReplyBatch) { clients.outboxes[batch.frontEnd].reuse(batch) }
+
+    /// True if the next iteration must follow without sleeping.
+    var hasWork: Bool { clients.hasWork || blocked.hasClientsToWake }
+
+    var nextDeadline: MonotonicTime? {
+        let next = min(memory.nextCheck, blocked.nextTimeout)
+        // Later times would overflow, and never come.
+        guard next < .max / 1_000_000 else { return writes.deadline }
+        let time = MonotonicTime(nanoseconds: next * 1_000_000)
+        return min(time, writes.deadline ?? time)
+    }
+}

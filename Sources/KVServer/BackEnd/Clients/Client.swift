@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Owns what the back end knows about one connection, and is how replies and events reach its front end.
+final class Client {
+    let connection: ConnectionID
+    /// The number that `CLIENT ID` shows.
+    let id: UInt64
+    let outbox: ReplyOutbox
+
+    var reads = ClientReads()
+    var writes = ClientWrites()
+    var reserved = ReservedMemory()
+    /// The bytes of lent values that the front end has not returned.
+    var lentBytes = 0
+    private(set) var deferred = DeferredRequests()
+    private(set) var backlog = Backlog()
+    /// False once the connection has ended. Its pending work then sends nothing.
+    private(set) var isOpen = true
+    /// False once the connection is closing.
+    private(set) var wantsEvents = true
+
+    private let scheduler: ClientScheduler
+    private var inTransit = UnacknowledgedBytes()
+    private var isScheduled = false
+    private var awaitsAcknowledgement = false
+    private var isPaused = false
+
+    init(
+        _ connection: ConnectionID, id: UInt64, _ outbox: ReplyOutbox, _ scheduler: ClientScheduler
+    ) {
+        self.connection = connection
+        self.id = id
+        self.outbox = outbox
+        self.scheduler = scheduler
+    }
+
+    var isIdle: Bool { reads.count == 0 && writes.count == 0 && deferred.isEmpty }
+
+    // MARK: Output
+
+    /// The bytes of replies and events that the front end has not acknowledged.
+    @inline(__always)
+    var transitBytes: Int { inTransit.count(in: outbox.sequence) }
+
+    /// An upper bound of the bytes that wait for the client to read them.
+    ///
+    /// Replies that wait for earlier ones do not count: those may be the ones that wait for room.
+    @inline(__always)
+    var outputBytes: Int { backlog.unsentBytes + transitBytes + lentBytes }
+
+    /// The memory of its replies, including what is reserved for future ones.
+    var replyBytes: Int { backlog.replyBytes + transitBytes + reserved.expected + reserved.granted }
+
+    /// - Parameter byteCount: The memory that the message takes until the front end reports it in a ``Backlog``.
+    @inline(__always)
+    func send(_ message: consuming ReplyBatch.Message, byteCount: Int = 0) {
+        guard isOpen else { return }
+        if byteCount > 0 { inTransit.add(byteCount, to: outbox.sequence) }
+        outbox.send(message, byteCount: byteCount)
+    }
+
+    func send(_ event: ConnectionEvent, byteCount: Int = 0) {
+        send(.event(connection, event), byteCount: byteCount)
+    }
+
+    func learn(_ backlog: Backlog) {
+        self.backlog = backlog
+        schedule()
+    }
+
+    /// Has the client resumed when its ``outputBytes`` may have fallen.
+    func awaitOutput() {
+        // Otherwise a new backlog or a returned loan will resume it.
+        guard transitBytes > 0, !awaitsAcknowledgement else { return }
+        awaitsAcknowledgement = true
+        outbox.awaitAcknowledgement(for: self)
+    }
+
+    func acknowledged() {
+        awaitsAcknowledgement = false
+        schedule()
+    }
+
+    // MARK: Waiting
+
+    /// Has ``BackEnd/resumeClients()`` look at the client.
+    func schedule() {
+        guard isOpen, !isScheduled else { return }
+        isScheduled = true
+        scheduler.add(self)
+    }
+
+    /// Call this when one of the client's commands has finished.
+    @inline(__always)
+    func scheduleIfWaiting() {
+        if !deferred.isEmpty || !reads.held.isEmpty || reserved.granted > 0 { schedule() }
+    }
+
+    func beginResuming() { isScheduled = false }
+
+    /// Keeps a request for later, and pauses the front end once the deferred requests have `limit` bytes.
+    func deferRequest(_ request: Request, _ bytes: UnsafeRawBufferPointer, limit: Int) {
+        unsafe deferred.append(request, bytes)
+        outbox.charge(self)
+        guard !isPaused, deferred.byteCount >= limit else { return }
+        isPaused = true
+        send(.pause(true))
+    }
+
+    /// Offers the deferred requests to `start` in order, until one has to wait.
+    func resumeDeferred(_ start: (Request, UnsafeRawBufferPointer) -> Step) {
+        guard !deferred.isEmpty else { return }
+        var requests = DeferredRequests()
+        swap(&requests, &deferred)
+        unsafe requests.drain(start)
+        deferred = requests
+        guard deferred.isEmpty, isPaused else { return }
+        isPaused = false
+        send(.pause(false))
+    }
+
+    // MARK: Ending
+
+    func stopEvents() { wantsEvents = false }
+
+    /// Has the front end close the connection at once.
+    func evict() {
+        stopEvents()
+        send(.evict)
+    }
+
+    /// The connection has ended. Its deferred requests are dropped.
+    func close() {
+        isOpen = false
+        deferred = DeferredRequests()
+        reads.held = []
+        outbox.charge(self)
+    }
+
+    /// The memory that the back end holds or has reserved for the client.
+    var heldBytes: Int {
+        guard isOpen else { return 0 }
+        return deferred.byteCount + reads.held.count * HeldRead.typicalBytes + reserved.expected
+            + reserved.granted
+    }
+}
+
+/// The part of the ``ClientMemory`` budget that is promised to one client.
+struct ReservedMemory {
+    /// Bytes for its commands in the log and their replies.
+    var expected = 0
+    /// Bytes that it has waited for, and may use now.
+    var granted = 0
+    /// True while it waits for memory for a reply.
+    var isWaiting = false
+    /// What was last counted for it; see ``ReplyOutbox/charge(_:)``.
+    var charged = 0
+}
+
+/// The right to answer one request.
+struct Ticket {
+    let client: Client
+    let reply: UInt32
+    let version: ProtocolVersion
+
+    /// The size from which a reply gets a buffer of its own.
+    private static var longReplyBytes: Int { 16 << 10 }
+
+    @inline(__always)
+    func send(_ reply: consuming Reply, byteCount: Int = 0) {
+        client.send(.reply(client.connection, number: self.reply, reply), byteCount: byteCount)
+    }
+
+    /// Answers with the RESP that `write` appends.
+    /// - Parameter byteCount: Its approximate size, if it may be long.
+    @inline(__always)
+    func answer(byteCount: Int = 0, _ write: (ReplyWriter, inout [UInt8]) -> Void) {
+        guard client.isOpen else { return }
+        let writer = ReplyWriter(version: version)
+        guard byteCount >= Self.longReplyBytes else {
+            let range = client.outbox.encode { write(writer, &$0) }
+            return send(.encoded(range), byteCount: range.count)
+        }
+        var buffer: [UInt8] = []
+        buffer.reserveCapacity(byteCount)
+        write(writer, &buffer)
+        answer(buffer)
+    }
+
+    func answer(_ buffer: [UInt8]) { send(.buffer(buffer), byteCount: buffer.count) }
+
+    /// Completes the request without a reply from the back end.
+    func confirm() { send(.encoded(0..<0)) }
+
+    func refuse(_ text: [UInt8]) { send(.refused(text)) }
+
+    func refuse(_ text: String) { refuse(Array(text.utf8)) }
+}

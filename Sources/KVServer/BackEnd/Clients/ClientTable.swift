@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Owns the back end's ``Client`` for every connection, and a ``ReplyOutbox`` for every front end.
+final class ClientTable {
+    let outboxes: [ReplyOutbox]
+    /// By front end and slot.
+    private var slots: [[Client?]]
+    private let scheduler = ClientScheduler()
+
+    init(frontEnds: Int) {
+        outboxes = (0..<frontEnds).map { ReplyOutbox(frontEnd: $0) }
+        slots = Array(repeating: [], count: frontEnds)
+    }
+
+    var all: [Client] { slots.flatMap { $0.compactMap { $0 } } }
+
+    subscript(frontEnd: Int, slot: UInt32) -> Client {
+        @inline(__always) get {
+            guard let client = slots[frontEnd][Int(slot)] else {
+                preconditionFailure("front end \(frontEnd) has no connection in slot \(slot)")
+            }
+            return client
+        }
+    }
+
+    /// The memory that is held for all clients, without values that the store has dropped.
+    var heldBytes: Int { outboxes.reduce(0) { $0 + $1.heldBytes } }
+
+    var collectedBytes: Int { outboxes.reduce(0) { $0 + $1.usage.collectedBytes } }
+
+    var hasScheduled: Bool { !scheduler.isEmpty }
+
+    var hasWork: Bool { hasScheduled || outboxes.contains { $0.hasWork } }
+
+    func add(_ connection: ConnectionID, _ clientID: UInt64, at frontEnd: Int) {
+        let slot = Int(connection.index)
+        if slot == slots[frontEnd].count { slots[frontEnd].append(nil) }
+        slots[frontEnd][slot] = Client(connection, id: clientID, outboxes[frontEnd], scheduler)
+    }
+
+    func remove(_ client: Client) {
+        client.close()
+        slots[client.outbox.frontEnd][Int(client.connection.index)] = nil
+    }
+
+    func receive(headerOf batch: RequestBatch) {
+        outboxes[batch.frontEnd].receive(batch.header, batch.usage)
+    }
+
+    func broadcast(_ message: Broadcast) {
+        for outbox in outboxes { outbox.send(.broadcast(message), byteCount: 0) }
+    }
+
+    /// Returns the next open client that was scheduled.
+    func nextScheduled() -> Client? {
+        while let client = scheduler.next() {
+            client.beginResuming()
+            if client.isOpen { return client }
+        }
+        return nil
+    }
+
+    /// Breaks the reference cycles through waiting clients.
+    func discard() {
+        while scheduler.next() != nil {}
+        for outbox in outboxes { outbox.discard() }
+    }
+}
+
+/// Owns the list of clients whose wait may be over, in the order in which that happened.
+final class ClientScheduler {
+    private var clients: [Client] = []
+    private var position = 0
+
+    var isEmpty: Bool { position == clients.count }
+
+    func add(_ client: Client) { clients.append(client) }
+
+    func next() -> Client? {
+        guard position < clients.count else {
+            if position > 0 { clients.removeAll(keepingCapacity: true) }
+            position = 0
+            return nil
+        }
+        position += 1
+        return clients[position - 1]
+    }
+}
+
+/// Owns a list of clients that wait for one condition, each listed once.
+struct WaitList {
+    private var clients: [Client] = []
+    private var ids: Set<UInt64> = []
+
+    var isEmpty: Bool { clients.isEmpty }
+
+    mutating func add(_ client: Client) {
+        if ids.insert(client.id).inserted { clients.append(client) }
+    }
+
+    /// Schedules the clients, the longest waiting first, and empties the list.
+    mutating func scheduleAll() {
+        for client in clients { client.schedule() }
+        self = WaitList()
+    }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Owns the requests of one connection that wait in the back end, in order.
+struct DeferredRequests {
+    private var requests: [Request] = []
+    /// The index of the first request that has not started.
+    private var next = 0
+    private var payload: [UInt8] = []
+
+    var isEmpty: Bool { requests.isEmpty }
+
+    /// The memory in use. It falls only when the last request has started.
+    var byteCount: Int { payload.count + requests.count * MemoryLayout<Request>.stride }
+
+    mutating func append(_ request: Request, _ bytes: UnsafeRawBufferPointer) {
+        var request = request
+        request.bytes = payload.count..<payload.count + bytes.count
+        unsafe payload.append(contentsOf: bytes)
+        requests.append(request)
+    }
+
+    /// Offers the requests to `start` in order, and removes them until one has to wait.
+    mutating func drain(_ start: (Request, UnsafeRawBufferPointer) -> Step) {
+        let (requests, first) = (requests, next)
+        next = unsafe payload.withUnsafeBytes { payload in
+            requests[first...].firstIndex { request in
+                let bytes = unsafe UnsafeRawBufferPointer(rebasing: payload[request.bytes])
+                return unsafe start(request, bytes) == .wait
+            } ?? requests.count
+        }
+        if next == requests.count { self = DeferredRequests() }
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Owns the count of bytes in proposed commands and pending reads, and the clients that wait for it to fall.
+final class InFlightLimit {
+    private(set) var bytes = 0
+    private let limit: Int
+    private var waiting = WaitList()
+
+    init(_ limit: Int) { self.limit = limit }
+
+    /// True if the client may start a command. Otherwise it is scheduled when there is room.
+    @inline(__always)
+    func admits(_ client: Client) -> Bool {
+        if bytes < limit { return true }
+        awaitRelease(client)
+        return false
+    }
+
+    /// Schedules the client when some commands have finished.
+    func awaitRelease(_ client: Client) { waiting.add(client) }
+
+    @inline(__always)
+    func add(_ count: Int) { bytes += count }
+
+    func release(_ count: Int) {
+        bytes -= count
+        assert(bytes >= 0, "\(bytes) bytes are in flight")
+        if !waiting.isEmpty, bytes < limit { waiting.scheduleAll() }
+    }
+}

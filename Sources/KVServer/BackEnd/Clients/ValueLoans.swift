@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+
+/// Owns the store's values that front ends are sending in place, and limits those that only slow clients keep alive.
+final class ValueLoans {
+    /// The bytes of lent values that the store has since replaced or deleted, as of the last check.
+    private(set) var orphanedBytes = 0
+
+    private let limit: Int
+    private var loans: [UInt64: Loan] = [:]
+    private var lastID: UInt64 = 0
+    /// In milliseconds.
+    private var lastCheck: UInt64 = 0
+
+    private struct Loan {
+        let value: LentValue
+        let client: Client
+    }
+
+    private static var checkInterval: UInt64 { 250 }
+
+    init(limit: Int) { self.limit = limit }
+
+    /// Keeps a value alive until the client's front end returns it.
+    func lend(_ value: LentValue, to client: Client) -> LentBytes {
+        lastID += 1
+        loans[lastID] = Loan(value: value, client: client)
+        client.lentBytes += value.count
+        return unsafe LentBytes(id: lastID, bytes: value.bytes)
+    }
+
+    func end(_ id: UInt64, of client: Client) {
+        guard let loan = loans.removeValue(forKey: id) else {
+            preconditionFailure("loan \(id) was returned twice")
+        }
+        client.lentBytes -= loan.value.count
+        client.schedule()
+    }
+
+    func endAll(of client: Client) {
+        guard client.lentBytes > 0 else { return }
+        loans = loans.filter { $0.value.client !== client }
+    }
+
+    /// Counts the orphaned values now and then. Above the limit, it evicts the clients that have had them longest.
+    ///
+    /// Otherwise clients that slowly read what others keep changing could keep any number of old values in memory.
+    @inline(__always)
+    func check(at now: UInt64) {
+        guard !loans.isEmpty || orphanedBytes > 0, now - lastCheck >= Self.checkInterval else {
+            return
+        }
+        lastCheck = now
+        evictOldest()
+    }
+
+    private func evictOldest() {
+        var counted: Set<ObjectIdentifier> = []
+        orphanedBytes = 0
+        // The newest first, so that those over the limit are the oldest.
+        for (_, loan) in loans.filter(\.value.value.isGivenUp).sorted(by: { $0.key > $1.key }) {
+            let value = ObjectIdentifier(loan.value)
+            if counted.contains(value) { continue }
+            if orphanedBytes + loan.value.count <= limit {
+                counted.insert(value)
+                orphanedBytes += loan.value.count
+            } else {
+                loan.client.evict()
+            }
+        }
+    }
+}

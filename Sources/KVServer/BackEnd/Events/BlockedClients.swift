@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Owns the clients that wait in a blocking pop or stream read, and wakes them when their keys have elements.
+///
+/// The store knows nothing about waiting. A woken command is proposed like any write, and never blocks in the log. If
+/// another client was faster, the command keeps its position and waits again.
+final class BlockedClients {
+    private let member: MemberState
+    private let reads: ReadBatcher
+    private let admission: WriteAdmission
+    /// By client id.
+    private var commands: [UInt64: BlockedCommand] = [:]
+    private var queues = KeyQueues()
+    /// The commands in the stage `waiting`, by deadline.
+    private var timeouts: [BlockedCommand] = []
+    private var nextNumber: UInt64 = 0
+
+    init(
+        _ member: MemberState, _ reads: ReadBatcher, _ admission: WriteAdmission,
+        _ writes: WriteBatcher
+    ) {
+        self.member = member
+        self.reads = reads
+        self.admission = admission
+        writes.popOutcome = { [weak self] in self?.keepsWaiting($0, after: $1) ?? false }
+    }
+
+    var count: Int { commands.count }
+
+    var hasClientsToWake: Bool { queues.hasChanges }
+
+    /// The next deadline in milliseconds.
+    var nextTimeout: UInt64 { timeouts.first?.deadline ?? .max }
+
+    /// Starts a blocking command. Its client has no other request until it is answered.
+    /// - Parameter isStale: True if the client accepts stale reads.
+    func begin(
+        _ command: LogCommand, _ bytes: [UInt8], _ request: BlockingRequest, isStale: Bool,
+        _ ticket: Ticket
+    ) {
+        guard ticket.client.wantsEvents else { return ticket.confirm() }
+        let blocked = BlockedCommand(
+            command, bytes, request, ticket, number: nextNumber, now: member.now)
+        nextNumber += 1
+        commands[ticket.client.id] = blocked
+        queues.add(blocked)
+        if blocked.isRead { return check(blocked, isStale ? .stale : .linearizable) }
+        // The local state may be stale. If it has an element, the log will tell whether that is still true.
+        member.node.withStore { store in
+            for key in blocked.keys { queues.check(key, in: store) }
+        }
+        // That there is nothing has to be confirmed.
+        guard queues.hasSomething(for: blocked) else { return check(blocked, .linearizable) }
+        blocked.stage = .woken
+        resume(ticket.client)
+    }
+
+    /// Runs the client's command if it has been woken.
+    func resume(_ client: Client) {
+        guard !commands.isEmpty, let blocked = commands[client.id], blocked.stage == .woken else {
+            return
+        }
+        if blocked.isRead {
+            blocked.stage = .running
+            // The local state has an entry, so it is newer than the command.
+            return check(blocked, .stale)
+        }
+        let step = unsafe blocked.bytes.withUnsafeBytes {
+            unsafe admission.propose(blocked.command, $0, blocked.ticket, isBlockingPop: true)
+        }
+        guard case .done = step else { return }
+        let isRefused = client.writes.count == 0
+        if isRefused { end(blocked) } else { blocked.stage = .running }
+    }
+
+    /// Ends a client's wait without a reply. A command that is in the log is still answered.
+    func cancel(_ client: Client) {
+        guard let blocked = commands[client.id] else { return }
+        end(blocked)
+        if client.writes.count == 0 { blocked.ticket.confirm() }
+    }
+
+    /// Makes a client's command time out as soon as it is known that there is nothing for it.
+    /// - Returns: False if the client is not waiting.
+    func unblock(clientID: UInt64, withError: Bool) -> Bool {
+        guard let blocked = commands[clientID], blocked.deadline > member.now,
+            blocked.stage == .checking || blocked.stage == .waiting
+        else { return false }
+        let isWaiting = blocked.stage == .waiting
+        if isWaiting { timeouts.remove(at: timeoutIndex(of: blocked)) }
+        blocked.deadline = member.now
+        blocked.endsWithError = withError
+        if isWaiting { wait(blocked) }
+        return true
+    }
+
+    /// Looks up those of an entry's changed keys that clients wait for.
+    @inline(__always)
+    func checkKeys(in changes: [UInt8], of store: borrowing KVStore) {
+        guard !commands.isEmpty else { return }
+        // One script may replace databases thousands of times.
+        var isReplaced = false
+        Change.visitCollections(in: changes, withStrings: queues.awaitsGroups) { database, bytes in
+            guard let bytes else { return isReplaced = true }
+            queues.check(DatabaseKey(database: database, bytes: bytes), in: store)
+        }
+        if isReplaced { checkAllKeys(of: store) }
+    }
+
+    /// Looks up all keys that clients wait for, because any of them may have changed.
+    func checkAllKeys(of store: borrowing KVStore) {
+        for blocked in commands.values.sorted(by: { $0.number < $1.number }) {
+            for key in blocked.keys { queues.check(key, in: store) }
+        }
+    }
+
+    /// Wakes as many clients as there are elements, and ends the waits that have timed out.
+    func wakeClients() {
+        while queues.hasChanges {
+            for queue in queues.takeChanged() { wake(queue) }
+        }
+        while let blocked = timeouts.first, blocked.deadline <= member.now || member.view.isRetiring
+        {
+            end(blocked)
+            if blocked.deadline == .max {
+                // Such a client expects no empty reply. It reconnects elsewhere when its connection closes.
+                blocked.ticket.client.send(.close)
+                blocked.ticket.confirm()
+            } else if blocked.endsWithError {
+                blocked.ticket.refuse("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+            } else {
+                blocked.ticket.answer { $0.nullArray(to: &$1) }
+            }
+        }
+    }
+
+    private func wake(_ queue: KeyQueues.KeyQueue) {
+        var left = queue.count
+        for blocked in queue.commands where blocked.type == queue.type {
+            guard left > 0 else { return }
+            left -= min(left, blocked.share)
+            guard blocked.stage == .waiting else { continue }
+            timeouts.remove(at: timeoutIndex(of: blocked))
+            blocked.stage = .woken
+            blocked.ticket.client.schedule()
+        }
+    }
+
+    /// Reads the command's keys, and then runs it or lets it wait.
+    private func check(_ blocked: BlockedCommand, _ consistency: ReadConsistency) {
+        let client = blocked.ticket.client
+        reads.add(for: blocked.ticket, consistency) { [self] store in
+            guard commands[client.id] === blocked else { return }
+            if blocked.isRead, blocked.stage == .checking { resolveLastIDs(of: blocked, in: store) }
+            for key in blocked.keys { queues.check(key, in: store) }
+            guard queues.hasSomething(for: blocked) else { return wait(blocked) }
+            if blocked.isRead { return answer(blocked, from: store) }
+            blocked.stage = .woken
+            client.schedule()
+        } fail: { [self] error in
+            guard commands[client.id] === blocked else { return }
+            end(blocked)
+            blocked.ticket.refuse(error.replyText)
+        }
+    }
+
+    /// Replaces each `$` of an `XREAD` by the id of the stream's last entry.
+    private func resolveLastIDs(of blocked: BlockedCommand, in store: borrowing KVStore) {
+        let id = blocked.command.id
+        let arguments = store.settle(id, Array(blocked.bytes[LogCommand.headerBytes...]))
+        guard let request = try? BlockingRequest(id, arguments) else { return }
+        queues.remove(blocked)
+        blocked.bytes = blocked.bytes[..<LogCommand.headerBytes] + arguments
+        blocked.keys = request.awaitedKeys(in: id.database)
+        queues.add(blocked)
+    }
+
+    private func answer(_ blocked: BlockedCommand, from store: borrowing KVStore) {
+        end(blocked)
+        blocked.ticket.client.reads.count += 1
+        unsafe blocked.bytes[LogCommand.headerBytes...].withUnsafeBytes {
+            unsafe reads.answerer.answerOrHold(blocked.command.id, $0, blocked.ticket, from: store)
+        }
+    }
+
+    /// Takes the outcome of a proposed command. It is true if the result was empty because other clients were faster.
+    private func keepsWaiting(
+        _ client: Client, after result: Result<Applied<KVReply>, ProposalError>
+    ) -> Bool {
+        guard let blocked = commands[client.id] else { return false }
+        if case .success(let applied) = result, !blocked.isStamped,
+            applied.output == .noArray || applied.output == .null
+        {
+            wait(blocked)
+            return true
+        }
+        end(blocked)
+        return false
+    }
+
+    private func wait(_ blocked: BlockedCommand) {
+        blocked.stage = .waiting
+        timeouts.insert(blocked, at: timeoutIndex(of: blocked))
+        queues.markChanged(blocked)
+    }
+
+    private func end(_ blocked: BlockedCommand) {
+        if blocked.stage == .waiting { timeouts.remove(at: timeoutIndex(of: blocked)) }
+        commands[blocked.ticket.client.id] = nil
+        queues.remove(blocked)
+    }
+
+    private func timeoutIndex(of blocked: BlockedCommand) -> Int {
+        timeouts.partitionPoint { ($0.deadline, $0.number) < (blocked.deadline, blocked.number) }
+    }
+}

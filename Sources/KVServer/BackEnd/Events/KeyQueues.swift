@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// A key of one of the databases.
+struct DatabaseKey: Hashable {
+    let database: UInt8
+    let bytes: [UInt8]
+}
+
+/// What a blocked client waits for under a key.
+struct AwaitedKey: Hashable {
+    let key: DatabaseKey
+    let subject: BlockingRequest.Subject
+}
+
+/// Owns one blocking command, from its arrival until its reply.
+final class BlockedCommand {
+    enum Stage {
+        /// A read has yet to show whether there is an element.
+        case checking
+        /// There is nothing for the client.
+        case waiting
+        /// There may be something. The command is to be proposed, or answered if it only reads.
+        case woken
+        /// That is in progress.
+        case running
+    }
+
+    let ticket: Ticket
+    let command: LogCommand
+    /// The command in its log format.
+    var bytes: [UInt8]
+    var keys: [AwaitedKey]
+    /// The type that the keys must have.
+    let type: KVType
+    /// How many of a key's elements the command may take.
+    let share: Int
+    /// Its position in the order of arrival.
+    let number: UInt64
+    /// When it times out, in milliseconds on the monotonic clock; the maximum for never.
+    var deadline: UInt64
+    var stage = Stage.checking
+    /// True if `CLIENT UNBLOCK … ERROR` has ended it.
+    var endsWithError = false
+
+    init(
+        _ command: LogCommand, _ bytes: [UInt8], _ request: BlockingRequest, _ ticket: Ticket,
+        number: UInt64, now: UInt64
+    ) {
+        self.ticket = ticket
+        self.command = command
+        self.bytes = bytes
+        self.number = number
+        keys = request.awaitedKeys(in: command.id.database)
+        type = request.type
+        share = request.share
+        deadline = request.timeout == 0 ? .max : now + UInt64(request.timeout)
+    }
+
+    /// True for `XREAD`, which takes nothing.
+    var isRead: Bool { command.id.kind == .read }
+
+    /// True if it has a session stamp, and so can be proposed only once.
+    var isStamped: Bool { command.details != nil }
+}
+
+extension BlockingRequest {
+    func awaitedKeys(in database: UInt8) -> [AwaitedKey] {
+        keys.map {
+            AwaitedKey(key: DatabaseKey(database: database, bytes: $0.name), subject: $0.subject)
+        }
+    }
+}
+
+/// Owns a first-come, first-served queue of blocked commands for each key, and what each key has to offer.
+struct KeyQueues {
+    /// The commands that wait for one key, and its contents as of the last applied entry.
+    struct KeyQueue {
+        fileprivate(set) var type = KVType.none
+        fileprivate(set) var count = 0
+        /// In order of arrival.
+        fileprivate(set) var commands: [BlockedCommand] = []
+        fileprivate var isChanged = false
+    }
+
+    private var queues: [AwaitedKey: KeyQueue] = [:]
+    private var subjects: [DatabaseKey: [BlockingRequest.Subject]] = [:]
+    /// The number of queues for consumer groups.
+    private var groupQueues = 0
+    private var changed: [AwaitedKey] = []
+
+    /// True if a client has to learn when a key becomes a string.
+    var awaitsGroups: Bool { groupQueues > 0 }
+
+    /// True if a command may have become able to run.
+    var hasChanges: Bool { !changed.isEmpty }
+
+    mutating func add(_ command: BlockedCommand) {
+        for key in command.keys {
+            if queues[key] == nil {
+                subjects[key.key, default: []].append(key.subject)
+                if case .delivery = key.subject { groupQueues += 1 }
+            }
+            let index = position(of: command, in: key)
+            queues[key, default: KeyQueue()].commands.insert(command, at: index)
+        }
+    }
+
+    mutating func remove(_ command: BlockedCommand) {
+        for key in command.keys {
+            let index = position(of: command, in: key)
+            queues[key]?.commands.remove(at: index)
+            guard queues[key]?.commands.isEmpty == true else { continue }
+            queues[key] = nil
+            if case .delivery = key.subject { groupQueues -= 1 }
+            subjects[key.key]?.removeAll { $0 == key.subject }
+            if subjects[key.key]?.isEmpty == true { subjects[key.key] = nil }
+        }
+        markChanged(command)
+    }
+
+    /// Looks up what a key has.
+    mutating func check(_ key: AwaitedKey, in store: borrowing KVStore) {
+        guard queues[key] != nil else { return }
+        let found = store.lookOut(for: key.subject, under: key.key.bytes, in: key.key.database)
+        queues[key]?.type = found.type
+        queues[key]?.count = found.count
+        markChanged(key)
+    }
+
+    /// Looks up a key for all commands that wait for it.
+    mutating func check(_ key: DatabaseKey, in store: borrowing KVStore) {
+        for subject in subjects[key] ?? [] {
+            check(AwaitedKey(key: key, subject: subject), in: store)
+        }
+    }
+
+    /// Has the queues of a command's keys examined again: those behind it may be able to run.
+    mutating func markChanged(_ command: BlockedCommand) {
+        for key in command.keys { markChanged(key) }
+    }
+
+    /// Returns the queues that have changed since the last call.
+    mutating func takeChanged() -> [KeyQueue] {
+        defer { changed.removeAll(keepingCapacity: true) }
+        return changed.compactMap { key in
+            queues[key]?.isChanged = false
+            return queues[key]
+        }
+    }
+
+    /// True if a new command need not wait: a key has enough for it and all before it, or has the wrong type.
+    func hasSomething(for command: BlockedCommand) -> Bool {
+        command.keys.contains { key in
+            guard let queue = queues[key], queue.type != .none else { return false }
+            return queue.type != command.type || queue.count >= queue.commands.count
+        }
+    }
+
+    private func position(of command: BlockedCommand, in key: AwaitedKey) -> Int {
+        queues[key]?.commands.partitionPoint { $0.number < command.number } ?? 0
+    }
+
+    private mutating func markChanged(_ key: AwaitedKey) {
+        guard queues[key]?.isChanged == false else { return }
+        queues[key]?.isChanged = true
+        changed.append(key)
+    }
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Owns the subscriptions of this member's clients, and sends them messages, keyspace events and Sentinel events.
+///
+/// `PUBLISH` is a log command. Every member sends the message to its own subscribers when it applies the command.
+final class PubSub {
+    /// The value of `notify-keyspace-events`; nil until a client sets it.
+    var keyEvents: KeyEvents?
+    private(set) var subscribers = Topics(
+        channels: SubscriberIndex(of: .channel), patterns: SubscriberIndex(of: .pattern))
+
+    private let member: MemberState
+    private let memory: ClientMemory
+    private let reads: ReadBatcher
+    /// The number of receivers of each message of the last applied entry.
+    private var receivers: [Int64] = []
+
+    init(_ member: MemberState, _ memory: ClientMemory, _ reads: ReadBatcher) {
+        self.member = member
+        self.memory = memory
+        self.reads = reads
+    }
+
+    /// Subscribes a client after a linearizable read, so that it gets no earlier message, however far behind this member is.
+    func subscribe(to topic: Topic, _ names: [[UInt8]], _ ticket: Ticket) {
+        let begin = { [self] in
+            if ticket.client.wantsEvents {
+                for name in names { subscribers[topic].add(ticket.client, to: name) }
+            }
+            ticket.confirm()
+        }
+        // Without a leader nothing is published, so a client that subscribes then misses nothing.
+        reads.add(for: ticket, .linearizable, run: { _ in begin() }, fail: { _ in begin() })
+    }
+
+    func remove(_ client: Client, from topic: Topic, _ names: [[UInt8]]) {
+        for name in names { subscribers[topic].remove(client, from: name) }
+    }
+
+    /// Sends the messages of the entry that has just been applied.
+    @inline(__always)
+    func publish(_ messages: [News.Message]) {
+        if !receivers.isEmpty { receivers.removeAll(keepingCapacity: true) }
+        for message in messages { receivers.append(send(message.text, to: message.channel)) }
+    }
+
+    /// The output of a log command, in which each `PUBLISH` has the number of its receivers on this member.
+    @inline(__always)
+    func countingReceivers(in applied: Applied<KVReply>) -> KVReply {
+        guard !receivers.isEmpty, applied.index == member.appliedIndex else {
+            return applied.output
+        }
+        return countingReceivers(in: applied.output)
+    }
+
+    /// Sends a Sentinel event.
+    func publish(_ event: SentinelEvents.Event) {
+        let (channel, text) = (Array(event.channel.utf8), Array(event.message.utf8))
+        _ = push([Array("message".utf8), channel, text], to: subscribers.channels[channel])
+        for pattern in subscribers.patterns.patterns(matching: channel) {
+            // The names of all events start with + or -.
+            _ = push(
+                [Array("pmessage".utf8), pattern, channel, text], to: subscribers.patterns[pattern],
+                isOnlyForSentinelClients: pattern.first != channel.first)
+        }
+    }
+
+    /// Sends keyspace events as Redis does.
+    ///
+    /// Until `notify-keyspace-events` is set, all events are sent, but only to clients that have named such channels. So a
+    /// client that has set it on another member misses nothing here, and one that listens to `*` gets nothing unexpected.
+    func publishKeyEvents(_ changes: [UInt8]) {
+        let names = subscribers.channels.keyEventNames + subscribers.patterns.keyEventNames
+        guard names > 0 || keyEvents != nil && subscribers.patterns.count > 0 else { return }
+        let wanted = keyEvents ?? .all
+        let isForAll = keyEvents != nil
+        let includes: ([UInt8]) -> Bool = { isForAll || KeyEvents.areMeant(by: $0) }
+        Change.visit(changes) { change in
+            for (name, type) in change.events where wanted.contains(type) {
+                let (event, database) = (Array(name.utf8), "@\(change.database)__:")
+                if wanted.contains(.byKey) {
+                    send(event, to: Array("__keyspace\(database)".utf8) + change.key, includes)
+                }
+                if wanted.contains(.byEvent) {
+                    send(change.key, to: Array("__keyevent\(database)".utf8) + event, includes)
+                }
+            }
+        }
+    }
+
+    private func countingReceivers(in reply: KVReply) -> KVReply {
+        if case .published(let index) = reply, index < receivers.count {
+            return .integer(receivers[Int(index)])
+        }
+        if case .array(let replies) = reply {
+            return .array(replies.map { countingReceivers(in: $0) })
+        }
+        return reply
+    }
+
+    /// - Parameter includes: Whether a pattern that matches the channel gets the message.
+    /// - Returns: The number of receivers, counting a client once for each of its patterns.
+    @discardableResult
+    private func send(
+        _ text: [UInt8], to channel: [UInt8], _ includes: ([UInt8]) -> Bool = { _ in true }
+    ) -> Int64 {
+        var count = push([Array("message".utf8), channel, text], to: subscribers.channels[channel])
+        for pattern in subscribers.patterns.patterns(matching: channel) where includes(pattern) {
+            count += push(
+                [Array("pmessage".utf8), pattern, channel, text], to: subscribers.patterns[pattern])
+        }
+        return count
+    }
+
+    /// Sends a message to clients, and evicts those that have too much unread output.
+    /// - Returns: The number of receivers.
+    private func push(
+        _ words: [[UInt8]], to clients: [Client], isOnlyForSentinelClients: Bool = false
+    ) -> Int64 {
+        guard !clients.isEmpty else { return 0 }
+        var text: [UInt8] = []
+        for word in words { ReplyWriter().bulk(word, to: &text) }
+        let event = ConnectionEvent.message(
+            count: words.count, text, isOnlyForSentinelClients: isOnlyForSentinelClients)
+        // The room for clients that have read everything so far.
+        var room =
+            text.count > member.options.assuredBytes ? memory.limit - memory.unreadBytes : .max
+        var count: Int64 = 0
+        for client in clients where client.wantsEvents {
+            let waiting = client.outputBytes
+            let fits =
+                waiting == 0
+                ? text.count <= room
+                : waiting + text.count <= member.options.maximumPushedBytes
+                    && memory.hasRoom(for: text.count, client)
+            guard fits else {
+                client.evict()
+                continue
+            }
+            room -= text.count
+            client.send(event, byteCount: text.count)
+            count += 1
+        }
+        return count
+    }
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+
+/// Owns the subscribers of each channel, or of each pattern.
+struct SubscriberIndex {
+    /// The number of names that refer only to keyspace events.
+    private(set) var keyEventNames = 0
+
+    /// Each list is sorted by client id, and is not empty.
+    private var subscribers: [[UInt8]: [Client]] = [:]
+    /// The names, if they are patterns.
+    private var patternIndex: PatternIndex?
+
+    init(of topic: Topic) { patternIndex = topic == .pattern ? PatternIndex() : nil }
+
+    /// The number of names with subscribers.
+    var count: Int { subscribers.count }
+
+    subscript(name: [UInt8]) -> [Client] { subscribers[name] ?? [] }
+
+    /// Adds a client that is not subscribed to the name.
+    mutating func add(_ client: Client, to name: [UInt8]) {
+        guard let known = subscribers.index(forKey: name) else {
+            subscribers[name] = [client]
+            if KeyEvents.areMeant(by: name) { keyEventNames += 1 }
+            patternIndex?.insert(name)
+            return
+        }
+        let index = subscribers.values[known].partitionPoint { $0.id < client.id }
+        subscribers.values[known].insert(client, at: index)
+    }
+
+    /// Removes a client if it is subscribed to the name.
+    mutating func remove(_ client: Client, from name: [UInt8]) {
+        guard let known = subscribers.index(forKey: name) else { return }
+        let index = subscribers.values[known].partitionPoint { $0.id < client.id }
+        guard subscribers.values[known].dropFirst(index).first === client else { return }
+        subscribers.values[known].remove(at: index)
+        guard subscribers.values[known].isEmpty else { return }
+        subscribers.remove(at: known)
+        if KeyEvents.areMeant(by: name) { keyEventNames -= 1 }
+        patternIndex?.remove(name)
+    }
+
+    /// The names that match a pattern, sorted.
+    func names(matching pattern: [UInt8]) -> [[UInt8]] {
+        subscribers.keys.filter { GlobPattern.matches($0, pattern) }.sorted(by: Self.isBefore)
+    }
+
+    /// The patterns that match a channel, sorted.
+    func patterns(matching channel: [UInt8]) -> [[UInt8]] {
+        if subscribers.isEmpty { return [] }
+        return patternIndex?.patterns(matching: channel).sorted(by: Self.isBefore) ?? []
+    }
+
+    static func isBefore(_ one: [UInt8], _ other: [UInt8]) -> Bool {
+        one.lexicographicallyPrecedes(other)
+    }
+}
+
+/// Owns a set of patterns, indexed by their literal prefixes. There may be very many, of which few match one channel.
+struct PatternIndex {
+    private var patterns: [ArraySlice<UInt8>: Set<[UInt8]>] = [:]
+    /// The number of different prefixes of each length.
+    private var lengths: [Int: Int] = [:]
+
+    private static let wildcards = Array("*?[\\".utf8)
+
+    mutating func insert(_ pattern: [UInt8]) {
+        let prefix = Self.prefix(of: pattern)
+        if patterns[prefix] == nil { lengths[prefix.count, default: 0] += 1 }
+        patterns[prefix, default: []].insert(pattern)
+    }
+
+    mutating func remove(_ pattern: [UInt8]) {
+        let prefix = Self.prefix(of: pattern)
+        patterns[prefix]?.remove(pattern)
+        guard patterns[prefix]?.isEmpty == true else { return }
+        patterns[prefix] = nil
+        let left = (lengths[prefix.count] ?? 1) - 1
+        lengths[prefix.count] = left == 0 ? nil : left
+    }
+
+    /// - Complexity: O(n) for the n patterns whose literal prefix the name starts with.
+    func patterns(matching name: [UInt8]) -> [[UInt8]] {
+        lengths.keys.filter { $0 <= name.count }.flatMap { length in
+            (patterns[name[..<length]] ?? []).filter { GlobPattern.matches(name, $0) }
+        }
+    }
+
+    private static func prefix(of pattern: [UInt8]) -> ArraySlice<UInt8> {
+        pattern.prefix { !wildcards.contains($0) }
+    }
+}
+
+extension RandomAccessCollection where Index == Int {
+    /// The index of the first element for which `isBefore` is false. All those for which it is true must come first.
+    func partitionPoint(_ isBefore: (Element) -> Bool) -> Int {
+        var range = startIndex..<endIndex
+        while !range.isEmpty {
+            let middle = (range.lowerBound + range.upperBound) / 2
+            range =
+                isBefore(self[middle]) ? middle + 1..<range.upperBound : range.lowerBound..<middle
+        }
+        return range.lowerBound
+    }
+}

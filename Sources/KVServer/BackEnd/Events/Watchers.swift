@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Owns the recent changes of keys, and the position of every `KV.WATCH` client in them.
+///
+/// A watcher is sent the history as fast as it reads. One that falls behind the history, or comes back too late, gets
+/// `begin` and a full resync.
+final class Watchers {
+    private let member: MemberState
+    private let reads: ReadBatcher
+    private var history: ChangeHistory
+    /// Sorted by client id.
+    private var watchers: [Watcher] = []
+    private var hasNewChanges = false
+
+    private final class Watcher {
+        let client: Client
+        let database: UInt8
+        let prefix: [UInt8]
+        /// The last change that was sent or skipped.
+        var position: ChangePosition
+        /// True if there are unsent changes after that.
+        var isBehind = false
+        /// The next key of the initial sync; nil if that is complete.
+        var sync: KeyCursor?
+        /// True while a read for the initial sync is pending.
+        var isReading = false
+
+        init(_ client: Client, _ request: WatchRequest, at position: ChangePosition) {
+            self.client = client
+            database = request.database
+            prefix = request.prefix
+            self.position = position
+        }
+    }
+
+    private static var keysPerIteration: Int { 1000 }
+
+    init(_ member: MemberState, _ reads: ReadBatcher) {
+        self.member = member
+        self.reads = reads
+        history = ChangeHistory(limit: member.options.historyBytes)
+    }
+
+    /// Starts a watch after a linearizable read. It replaces the client's previous watch.
+    func begin(_ request: WatchRequest, _ ticket: Ticket) {
+        remove(ticket.client)
+        reads.add(for: ticket, .linearizable) { [self] _ in
+            ticket.answer { $0.ok(to: &$1) }
+            if ticket.client.wantsEvents { start(request, for: ticket.client) }
+        }
+    }
+
+    func remove(_ client: Client) {
+        if let index = index(of: client) { watchers.remove(at: index) }
+    }
+
+    @inline(__always)
+    func record(_ changes: News.Changes, at index: LogIndex) {
+        history.append(changes, of: index)
+        hasNewChanges = true
+    }
+
+    /// Forgets the history after the member has skipped entries.
+    func restartHistory() {
+        history.begin(after: member.appliedIndex)
+        hasNewChanges = true
+    }
+
+    /// Sends what has been recorded since the last call.
+    func sendNewChanges() {
+        guard hasNewChanges else { return }
+        hasNewChanges = false
+        for watcher in watchers { advance(watcher) }
+    }
+
+    /// Sends more to a client that may have read its output.
+    func resume(_ client: Client) {
+        if let index = index(of: client) { advance(watchers[index]) }
+    }
+
+    private func index(of client: Client) -> Int? {
+        let index = watchers.partitionPoint { $0.client.id < client.id }
+        return index < watchers.count && watchers[index].client === client ? index : nil
+    }
+
+    private var latest: ChangePosition { ChangePosition(index: member.appliedIndex) }
+
+    private func start(_ request: WatchRequest, for client: Client) {
+        let watcher = Watcher(client, request, at: latest)
+        switch request.start {
+        case .beginning: beginSync(watcher)
+        // The client needs a revision to resume from, even if it loses its connection before the first change.
+        case .now: send("ready", at: watcher.position, to: watcher)
+        case .after(let position, let text):
+            let isKnown =
+                text == position.text(in: member.status?.cluster)
+                && position.index <= member.appliedIndex && history.reaches(back: position)
+            if isKnown { watcher.position = position } else { beginSync(watcher) }
+        }
+        watchers.insert(watcher, at: watchers.partitionPoint { $0.client.id < client.id })
+        client.schedule()
+    }
+
+    /// Tells the client to forget its keys, because it will be sent all of them.
+    private func beginSync(_ watcher: Watcher) {
+        watcher.sync = KeyCursor()
+        send("begin", to: watcher)
+    }
+
+    private func advance(_ watcher: Watcher) {
+        guard watcher.client.wantsEvents else { return }
+        sendChanges(to: watcher)
+        guard watcher.isBehind || watcher.sync != nil else { return }
+        guard hasRoom(watcher) else { return watcher.client.awaitOutput() }
+        guard !watcher.isReading else { return }
+        watcher.isReading = true
+        reads.addLocal(for: watcher.client) { [self] store in
+            watcher.isReading = false
+            guard index(of: watcher.client).map({ watchers[$0] }) === watcher else { return }
+            continueSync(watcher, from: store)
+            watcher.client.schedule()
+        } fail: { _ in
+            watcher.client.send(.close)
+        }
+    }
+
+    private func sendChanges(to watcher: Watcher) {
+        if !history.reaches(back: watcher.position) {
+            watcher.position = latest
+            beginSync(watcher)
+        }
+        var seen = watcher.position
+        watcher.isBehind =
+            !hasRoom(watcher)
+            || !history.show(after: &seen, in: watcher.database, prefix: watcher.prefix) {
+                position, change in
+                if change.kind == .replaced {
+                    beginSync(watcher)
+                } else if let sync = watcher.sync {
+                    // The sync will send the other keys as they are then.
+                    if sync.hasPassed(change.key) { send(change.kind.name, change, to: watcher) }
+                } else {
+                    send(change.kind.name, at: position, change, to: watcher)
+                }
+                return hasRoom(watcher)
+            }
+        watcher.position = watcher.isBehind ? seen : max(seen, latest)
+    }
+
+    private func continueSync(_ watcher: Watcher, from store: borrowing KVStore) {
+        // The keys that the client has must be up to date with those that it gets next.
+        sendChanges(to: watcher)
+        guard !watcher.isBehind, let start = watcher.sync else { return }
+        var left = Self.keysPerIteration
+        watcher.sync = store.showKeys(from: start, in: watcher.database) { change in
+            left -= 1
+            if change.key.starts(with: watcher.prefix) { send("key", change, to: watcher) }
+            return left > 0 && hasRoom(watcher)
+        }
+        if watcher.sync == nil { send("ready", at: watcher.position, to: watcher) }
+    }
+
+    private func hasRoom(_ watcher: Watcher) -> Bool {
+        watcher.client.outputBytes < member.options.assuredBytes
+    }
+
+    private func send(
+        _ name: StaticString, at position: ChangePosition? = nil, _ change: Change? = nil,
+        to watcher: Watcher
+    ) {
+        let event = ChangeEvent(
+            name: name, revision: position?.text(in: member.status?.cluster), change: change)
+        watcher.client.send(.change(event), byteCount: event.byteCount)
+    }
+}
+
+extension Change.Kind {
+    /// The name of its event.
+    fileprivate var name: StaticString {
+        switch self {
+        case .set: "set"
+        case .deleted: "deleted"
+        case .expired: "expired"
+        case .replaced: "begin"
+        }
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns what the back end knows about its member, and sends the front ends their ``MemberView`` of it.
+final class MemberState {
+    let options: GatewayOptions
+    unowned let node: any GroupNode
+    var statistics = GatewayStatistics()
+    /// The last entry whose changes and messages have been processed.
+    var appliedIndex = LogIndex.zero
+    var locate: (() -> [MemberPlace])?
+
+    /// The latest status of the node; nil before the first.
+    private(set) var status: NodeStatus?
+    private(set) var view: MemberView
+    /// The start of the current iteration.
+    private(set) var time: MonotonicTime
+    /// Cluster time at that moment, in milliseconds.
+    private(set) var clusterTime: Int64 = 0
+    /// True while the disks have no room for more data.
+    private(set) var refusesGrowth = false
+    /// Milliseconds on the monotonic clock.
+    let startedAt: UInt64
+
+    private var sentinelEvents = SentinelEvents()
+    private let clients: ClientTable
+    private let counter: ConnectionCounter
+
+    init(
+        _ options: GatewayOptions, node: any GroupNode, clients: ClientTable,
+        counter: ConnectionCounter, now: MonotonicTime
+    ) {
+        self.options = options
+        self.node = node
+        self.clients = clients
+        self.counter = counter
+        time = now
+        startedAt = now.nanoseconds / 1_000_000
+        view = MemberView(
+            password: options.password, passwordAlias: options.passwordAlias,
+            maximumClients: options.maximumClients, machineVersion: options.machineVersion)
+    }
+
+    /// ``time`` in milliseconds.
+    var now: UInt64 { time.nanoseconds / 1_000_000 }
+
+    var connectionCount: Int { counter.count }
+
+    func beginIteration(now: MonotonicTime) {
+        time = now
+        clusterTime = node.clusterTime.milliseconds
+        refusesGrowth = node.refusesGrowth
+    }
+
+    func changeView(_ change: (inout MemberView) -> Void) {
+        change(&view)
+        clients.broadcast(.view(view))
+    }
+
+    @inline(__always)
+    func learn(_ users: UserTable) {
+        if users !== view.users { changeView { $0.users = users } }
+    }
+
+    func learn(_ status: NodeStatus) {
+        self.status = status
+        let version = max(status.machineVersion ?? .first, options.machineVersion)
+        let isLeader = status.role == .leader
+        // Once the member serves, this no longer matters, and would change all the time.
+        let hasReplayed =
+            view.isServing
+            || status.machineVersion != nil && status.appliedIndex >= status.commitIndex
+        let changed = (version, isLeader, hasReplayed)
+        guard changed != (view.machineVersion, view.isLeader, view.hasReplayedLog) else { return }
+        changeView { ($0.machineVersion, $0.isLeader, $0.hasReplayedLog) = changed }
+    }
+
+    /// The events that lead from the previous status to the latest.
+    func takeSentinelEvents() -> [SentinelEvents.Event] {
+        sentinelEvents.update(to: topology(ledBy: status?.leader))
+    }
+
+    /// The members with their addresses and health.
+    /// - Parameter leader: The member to name as master; nil if there is no leader.
+    func topology(ledBy leader: MemberID?) -> Topology {
+        Topology(
+            known: locate?() ?? [], leader: leader, status: status,
+            downAfter: options.process.downAfter)
+    }
+
+    /// The role that a connection sees.
+    func replicationRole(for client: ClientView) -> ReplicationRole {
+        let offset = appliedIndex.rawValue
+        if let status, status.role == .leader {
+            let others = topology(ledBy: status.member).members.filter { $0.id != status.member }
+            let replicas = others.filter { !$0.isDown }.map { replica in
+                let match = status.followers.first { $0.member == replica.id }?.matchIndex
+                return ReplicationRole.Replica(
+                    address: replica.replicaAddress, offset: min(offset, match?.rawValue ?? 0))
+            }
+            return .master(offset: offset, replicas: replicas)
+        }
+        if client.seesMaster(onLeader: false) { return .master(offset: offset, replicas: []) }
+        let leader = topology(ledBy: status?.leader).leader
+        return .replica(
+            offset: offset, master: (leader ?? sentinelEvents.master)?.clientAddress,
+            isConnected: leader?.isDown == false)
+    }
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// A read whose reply waits for room.
+struct HeldRead {
+    let command: CommandID
+    let arguments: [UInt8]
+    let reply: UInt32
+    let version: ProtocolVersion
+
+    /// The approximate memory of one.
+    static var typicalBytes: Int { 96 }
+}
+
+/// Turns reads into replies within the memory limits, and owns the one long read that may be in progress.
+final class ReadAnswerer {
+    private let member: MemberState
+    private let memory: ClientMemory
+    private let assuredBytes: Int
+    private let maximumOutputBytes: Int
+    private var longRead: LongRead?
+
+    init(_ member: MemberState, _ memory: ClientMemory) {
+        self.member = member
+        self.memory = memory
+        assuredBytes = member.options.assuredBytes
+        maximumOutputBytes = member.options.maximumOutputBytes
+    }
+
+    var hasLongRead: Bool { longRead != nil }
+
+    /// Answers a read that is counted in ``ClientReads/count``, or holds it behind the client's other held reads.
+    @inline(__always)
+    func answerOrHold(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
+        from store: borrowing KVStore
+    ) {
+        let client = ticket.client
+        guard client.isOpen else { return }
+        if client.reads.held.isEmpty, unsafe answer(command, arguments, ticket, from: store) {
+            return
+        }
+        client.reads.held.append(
+            HeldRead(
+                command: command, arguments: unsafe Array(arguments), reply: ticket.reply,
+                version: ticket.version))
+        client.schedule()
+    }
+
+    /// Answers the held reads for which there is room, in order.
+    func answerHeldReads(of client: Client, from store: borrowing KVStore) {
+        client.reads.isRetrying = false
+        let first = client.reads.held.firstIndex { read in
+            let ticket = Ticket(client: client, reply: read.reply, version: read.version)
+            return unsafe !read.arguments.withUnsafeBytes {
+                unsafe answer(read.command, $0, ticket, from: store)
+            }
+        }
+        client.reads.held.removeFirst(first ?? client.reads.held.count)
+        client.schedule()
+    }
+
+    func failHeldReads(of client: Client, _ error: ReadError) {
+        client.reads.isRetrying = false
+        for read in client.reads.held {
+            fail(Ticket(client: client, reply: read.reply, version: read.version), error)
+        }
+        client.reads.held = []
+    }
+
+    func fail(_ ticket: Ticket, _ error: ReadError) {
+        ticket.refuse(error.replyText)
+        finish(ticket)
+    }
+
+    /// Does one slice of the long read.
+    /// - Returns: True if no long read is left.
+    func continueLongRead(from store: borrowing KVStore) -> Bool {
+        guard let read = longRead else { return true }
+        if read.ticket.client.isOpen {
+            let lookups = store.lookups.count
+            let result = read.proceed(in: store, at: member.clusterTime) {
+                memory.mayHold($0, read.ticket.client)
+            }
+            if read.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
+            switch result {
+            case nil: return false
+            case .success(let bytes): read.ticket.answer(bytes)
+            case .failure(let error): read.ticket.refuse(error.text)
+            }
+        }
+        longRead = nil
+        finish(read.ticket)
+        return true
+    }
+
+    /// Fails the long read, because the member has replaced the state that it was reading.
+    @inline(__always)
+    func abandonLongRead() {
+        if let read = longRead.take() { fail(read.ticket, .unavailable) }
+    }
+
+    /// Answers a read or begins to.
+    /// - Returns: False if there is no room for the reply.
+    private func answer(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
+        from store: borrowing KVStore
+    ) -> Bool {
+        let output = ticket.client.outputBytes
+        guard output < maximumOutputBytes else { return false }
+        if command.isLong(arguments.count, steps: LongRead.keysPerSlice) {
+            // The size of its reply is checked when it has been computed.
+            return begin(reserving: assuredBytes, ticket) {
+                .keys(command, unsafe Array(arguments))
+            }
+        }
+        let lookups = store.lookups.count
+        let answer = unsafe store.answer(command, arguments, at: member.clusterTime)
+        let byteCount = answer.byteCount
+        if byteCount + output - ticket.client.lentBytes <= assuredBytes {
+            send(answer, byteCount: byteCount, ticket)
+            return true
+        }
+        if case .value(let value) = answer, 8 * value.count > assuredBytes,
+            let value = unsafe store.lend(command, arguments, count: value.count)
+        {
+            ticket.send(.lent(memory.loans.lend(value, to: ticket.client)))
+            finish(ticket)
+            return true
+        }
+        if sendIfThereIsRoom(answer, byteCount: byteCount, ticket) { return true }
+        // The read will be repeated.
+        store.lookups.forget(since: lookups)
+        return false
+    }
+
+    @inline(never)
+    private func sendIfThereIsRoom(_ answer: KVAnswer, byteCount: Int, _ ticket: Ticket) -> Bool {
+        if case .later(let rest) = answer {
+            return begin(reserving: assuredBytes, ticket) { .computing(rest) }
+        }
+        if AnswerWriting.isLong(answer) {
+            return begin(reserving: byteCount, ticket) {
+                .writing(AnswerWriting(answer, ReplyWriter(version: ticket.version)))
+            }
+        }
+        guard memory.reserveReply(byteCount, for: ticket.client) else { return false }
+        send(answer, byteCount: byteCount, ticket)
+        return true
+    }
+
+    @inline(__always)
+    private func send(_ answer: KVAnswer, byteCount: Int, _ ticket: Ticket) {
+        if case .reply(.error) = answer { member.statistics.errorReplies += 1 }
+        ticket.answer(byteCount: byteCount) { $0.append(answer, to: &$1) }
+        finish(ticket)
+    }
+
+    /// Begins a long read, unless another is in progress or there is no room.
+    private func begin(reserving bytes: Int, _ ticket: Ticket, _ stage: () -> LongRead.Stage)
+        -> Bool
+    {
+        guard longRead == nil, memory.reserveReply(bytes, for: ticket.client) else { return false }
+        longRead = LongRead(stage(), ticket)
+        return true
+    }
+
+    @inline(__always)
+    private func finish(_ ticket: Ticket) {
+        ticket.client.reads.count -= 1
+        ticket.client.scheduleIfWaiting()
+    }
+}
+
+extension GatewayStatistics {
+    /// Adds the keyspace hits and misses that the store has counted since an earlier reading.
+    mutating func addLookups(
+        in store: borrowing KVStore, since before: (hits: UInt64, misses: UInt64)
+    ) {
+        keyspaceHits += store.lookups.count.hits - before.hits
+        keyspaceMisses += store.lookups.count.misses - before.misses
+    }
+}

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// What the back end tracks about one client's reads that bypass the log.
+struct ClientReads {
+    /// The number of unanswered reads. The client's writes wait for them.
+    var count = 0
+    /// Reads whose replies wait for room in the output, in order. They are answered from a later state.
+    var held: [HeldRead] = []
+    /// True while a read for ``held`` is pending.
+    var isRetrying = false
+    /// True if the first held reply fits only into an empty output.
+    var awaitsEmptyOutput = false
+    /// The consistency of the latest read.
+    fileprivate(set) var consistency = ReadConsistency.linearizable
+    /// The number of batches that had been submitted before it.
+    private var round: UInt64 = 0
+
+    /// Counts a read, and returns a consistency for it that keeps it from seeing an older state than the previous read.
+    @inline(__always)
+    fileprivate mutating func add(wanting wanted: ReadConsistency, in round: UInt64)
+        -> ReadConsistency
+    {
+        defer {
+            count += 1
+            self.round = round
+        }
+        if count == 0 {
+            consistency = wanted
+            return wanted
+        }
+        switch consistency {
+        case .linearizable: break
+        case .stale: consistency = wanted
+        case .recent:
+            // The reads of one batch are answered from one state.
+            if round != self.round || wanted != consistency { consistency = .linearizable }
+        }
+        return consistency
+    }
+}
+
+/// Owns the reads that bypass the log, and gathers those of one iteration into one read of the node per consistency level.
+final class ReadBatcher {
+    let answerer: ReadAnswerer
+
+    private let member: MemberState
+    private let inFlight: InFlightLimit
+    private var gathering: [Batch] = []
+    private var pending = RoundQueue<Batch>()
+    private var spare: [Batch] = []
+    private var wantsStatus = false
+    private var hasAnswered = false
+
+    private final class Batch {
+        var consistency = ReadConsistency.linearizable
+        var queries: [Query] = []
+        /// The arguments of all commands, in their log format.
+        var arguments: [UInt8] = []
+        var inFlightBytes = 0
+    }
+
+    private enum Query {
+        case command(CommandID, arguments: Range<Int>, Ticket)
+        case task(ReadTask)
+    }
+
+    /// A read that is not a command of the store.
+    private final class ReadTask {
+        let client: Client
+        /// True if it is counted in ``ClientReads/count``.
+        let isOrdered: Bool
+        let run: (borrowing KVStore) -> Void
+        let fail: (ReadError) -> Void
+
+        init(
+            _ client: Client, isOrdered: Bool, _ run: @escaping (borrowing KVStore) -> Void,
+            _ fail: @escaping (ReadError) -> Void
+        ) {
+            self.client = client
+            self.isOrdered = isOrdered
+            self.run = run
+            self.fail = fail
+        }
+
+        /// Returns false if the client has gone.
+        func begin() -> Bool {
+            if isOrdered { client.reads.count -= 1 }
+            client.scheduleIfWaiting()
+            return client.isOpen
+        }
+    }
+
+    init(_ member: MemberState, _ inFlight: InFlightLimit, _ answerer: ReadAnswerer) {
+        self.member = member
+        self.inFlight = inFlight
+        self.answerer = answerer
+    }
+
+    // MARK: Adding
+
+    @inline(__always)
+    func add(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ consistency: ReadConsistency,
+        _ ticket: Ticket
+    ) {
+        let batch = batch(ticket.client.reads.add(wanting: consistency, in: pending.nextNumber))
+        let start = batch.arguments.count
+        unsafe batch.arguments.append(contentsOf: arguments)
+        batch.queries.append(.command(command, arguments: start..<start + arguments.count, ticket))
+        batch.inFlightBytes += arguments.count
+        inFlight.add(arguments.count)
+    }
+
+    /// Runs a closure on the store, in order with the client's other commands.
+    /// - Parameter fail: Called instead of `run` if the read fails. By default the request is refused.
+    func add(
+        for ticket: Ticket, _ consistency: ReadConsistency, byteCount: Int = 0,
+        run: @escaping (borrowing KVStore) -> Void, fail: ((ReadError) -> Void)? = nil
+    ) {
+        let batch = batch(ticket.client.reads.add(wanting: consistency, in: pending.nextNumber))
+        let fail = fail ?? { ticket.refuse($0.replyText) }
+        batch.queries.append(.task(ReadTask(ticket.client, isOrdered: true, run, fail)))
+        batch.inFlightBytes += byteCount
+        inFlight.add(byteCount)
+    }
+
+    /// Runs a closure on the local state. The client's other commands do not wait for it.
+    /// - Parameter needsStatus: True to refresh ``MemberState/status`` first.
+    func addLocal(
+        for client: Client, needsStatus: Bool = false, run: @escaping (borrowing KVStore) -> Void,
+        fail: @escaping (ReadError) -> Void
+    ) {
+        if needsStatus { wantsStatus = true }
+        batch(.stale).queries.append(.task(ReadTask(client, isOrdered: false, run, fail)))
+    }
+
+    /// Reads again for a client's held reads, if there is room for a reply and no later read is pending.
+    func retryHeldReads(of client: Client) {
+        guard !client.reads.held.isEmpty, !client.reads.isRetrying, !client.reserved.isWaiting,
+            client.reads.held.count == client.reads.count
+        else { return }
+        let limit = client.reads.awaitsEmptyOutput ? 1 : member.options.maximumOutputBytes
+        guard client.outputBytes < limit else { return client.awaitOutput() }
+        client.reads.awaitsEmptyOutput = false
+        client.reads.isRetrying = true
+        let task = ReadTask(client, isOrdered: false) { [answerer] store in
+            answerer.answerHeldReads(of: client, from: store)
+        } _: { [answerer] error in
+            answerer.failHeldReads(of: client, error)
+        }
+        batch(client.reads.consistency).queries.append(.task(task))
+    }
+
+    @inline(__always)
+    private func batch(_ consistency: ReadConsistency) -> Batch {
+        for batch in gathering where batch.consistency == consistency { return batch }
+        let batch = spare.popLast() ?? Batch()
+        batch.consistency = consistency
+        gathering.append(batch)
+        return batch
+    }
+
+    // MARK: Submitting
+
+    /// True once after a read that needs a fresh status was added.
+    func takeWantsStatus() -> Bool {
+        defer { wantsStatus = false }
+        return wantsStatus
+    }
+
+    /// Submits one batch, and returns true if the node has answered it at once.
+    func submitInline() -> Bool {
+        guard !gathering.isEmpty else { return false }
+        hasAnswered = false
+        submitNext(mayRunInline: true)
+        return hasAnswered
+    }
+
+    func submitAll() {
+        while !gathering.isEmpty { submitNext(mayRunInline: false) }
+    }
+
+    private func submitNext(mayRunInline: Bool) {
+        // Stale reads first: a connection that has changed from them to linearizable reads must not go back in time.
+        let batch = gathering.remove(
+            at: gathering.firstIndex { $0.consistency != .linearizable } ?? 0)
+        let number = pending.nextNumber
+        pending.append(batch)
+        member.statistics.readRounds += 1
+        let read = NodeRead(
+            consistency: batch.consistency, count: batch.queries.count, mayRunInline: mayRunInline)
+        member.node.read(read) { [self] store, _ in
+            answer(number, from: store)
+        } failure: { [self] error in
+            if let batch = pending.take(number) { fail(batch, error) }
+        }
+    }
+
+    /// Answers a batch, or continues its long read.
+    ///
+    /// A linearizable batch also answers all earlier ones, whose moment has passed. So no connection sees an older state
+    /// after a newer one, in whatever order the node answers.
+    /// - Returns: False if it has to be called again with the same state.
+    private func answer(_ number: UInt64, from store: borrowing KVStore) -> Bool {
+        hasAnswered = true
+        guard let batch = pending[number] else { return answerer.continueLongRead(from: store) }
+        if batch.consistency == .linearizable {
+            while let earlier = pending.takeFirst(through: number) { answer(earlier, from: store) }
+        } else if let batch = pending.take(number) {
+            answer(batch, from: store)
+        }
+        return !answerer.hasLongRead
+    }
+
+    private func answer(_ batch: Batch, from store: borrowing KVStore) {
+        let lookups = store.lookups.count
+        unsafe batch.arguments.withUnsafeBytes { all in
+            for query in batch.queries {
+                switch query {
+                case .command(let command, let range, let ticket):
+                    let arguments = unsafe UnsafeRawBufferPointer(rebasing: all[range])
+                    unsafe answerer.answerOrHold(command, arguments, ticket, from: store)
+                case .task(let task): if task.begin() { task.run(store) }
+                }
+            }
+        }
+        member.statistics.addLookups(in: store, since: lookups)
+        finish(batch)
+    }
+
+    private func fail(_ batch: Batch, _ error: ReadError) {
+        for query in batch.queries {
+            switch query {
+            case .command(_, _, let ticket): answerer.fail(ticket, error)
+            case .task(let task): if task.begin() { task.fail(error) }
+            }
+        }
+        finish(batch)
+    }
+
+    private func finish(_ batch: Batch) {
+        inFlight.release(batch.inFlightBytes)
+        guard spare.count < 4, batch.arguments.count <= 1 << 20 else { return }
+        batch.queries.removeAll(keepingCapacity: true)
+        batch.arguments.removeAll(keepingCapacity: true)
+        batch.inFlightBytes = 0
+        spare.append(batch)
+    }
+
+    /// Drops all reads, whose closures refer to the objects that added them.
+    func discard() {
+        gathering = []
+        pending = RoundQueue()
+    }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Starts the requests of each connection in order, and defers those that have to wait. It owns no state of its own.
+///
+/// The commands of one connection take effect in the order in which they were sent. A write waits for the connection's
+/// earlier reads. A read behind unfinished writes follows them through the log, unless its reply is long: then it waits for them.
+final class RequestRunner {
+    private let member: MemberState
+    private let inFlight: InFlightLimit
+    private let reads: ReadBatcher
+    private let writes: WriteBatcher
+    private let admission: WriteAdmission
+    private let pubSub: PubSub
+    private let watchers: Watchers
+    private let blocked: BlockedClients
+    private let admin: AdminRequests
+
+    init(
+        _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
+        _ writes: WriteBatcher, _ admission: WriteAdmission, _ pubSub: PubSub, _ watchers: Watchers,
+        _ blocked: BlockedClients, _ admin: AdminRequests
+    ) {
+        self.member = member
+        self.inFlight = inFlight
+        self.reads = reads
+        self.writes = writes
+        self.admission = admission
+        self.pubSub = pubSub
+        self.watchers = watchers
+        self.blocked = blocked
+        self.admin = admin
+    }
+
+    @inline(__always)
+    func receive(_ request: Request, _ payload: UnsafeRawBufferPointer, from client: Client) {
+        let bytes = unsafe UnsafeRawBufferPointer(rebasing: payload[request.bytes])
+        if client.deferred.isEmpty, case .done = unsafe start(request, bytes, of: client) { return }
+        unsafe client.deferRequest(request, bytes, limit: member.options.maximumUnreadBytes)
+    }
+
+    /// Starts the client's deferred requests, until one has to wait again.
+    func resume(_ client: Client) {
+        unsafe client.resumeDeferred { unsafe start($0, $1, of: client) }
+    }
+
+    private func start(_ request: Request, _ bytes: UnsafeRawBufferPointer, of client: Client)
+        -> Step
+    {
+        let ticket = Ticket(client: client, reply: request.reply, version: request.version)
+        switch request.body {
+        case .read(let command, let consistency):
+            return unsafe read(command, bytes, consistency, ticket)
+        case .log(let command):
+            if let consistency = command.readConsistency, client.writes.count == 0 {
+                let arguments = unsafe UnsafeRawBufferPointer(
+                    rebasing: bytes[LogCommand.headerBytes...])
+                return unsafe read(command.id, arguments, consistency, ticket)
+            }
+            return unsafe admission.propose(command, bytes, ticket)
+        case .other(let other): return unsafe start(other, bytes, ticket)
+        }
+    }
+
+    @inline(__always)
+    private func read(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ consistency: ReadConsistency,
+        _ ticket: Ticket
+    ) -> Step {
+        guard mayRead(ticket.client) else { return .wait }
+        unsafe reads.add(command, arguments, consistency, ticket)
+        return .done
+    }
+
+    @inline(__always)
+    private func mayRead(_ client: Client) -> Bool {
+        client.writes.count == 0 && client.reads.held.isEmpty && inFlight.admits(client)
+    }
+
+    @inline(never)
+    private func start(_ request: OtherRequest, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket)
+        -> Step
+    {
+        let client = ticket.client
+        switch request {
+        case .session(let operation):
+            // It is proposed on its own, ahead of the iteration's batch.
+            guard client.reads.count == 0, client.writes.count == 0 else { return .wait }
+            writes.submit(operation, ticket)
+        case .blocking(let command, let request, let isStale):
+            guard inFlight.admits(client) else { return .wait }
+            blocked.begin(command, unsafe Array(bytes), request, isStale: isStale, ticket)
+        case .revisions(let database, let keys, let consistency):
+            guard mayRead(client) else { return .wait }
+            let byteCount = keys.reduce(0) { $0 + $1.count }
+            reads.add(for: ticket, consistency, byteCount: byteCount) { store in
+                let revisions = keys.map { key in
+                    unsafe key.withUnsafeBytes { unsafe store.revision(of: $0, in: database) }
+                }
+                ticket.send(.revisions(revisions))
+            }
+        case .subscribe(let topic, let names): pubSub.subscribe(to: topic, names, ticket)
+        case .unsubscribe(let topic, let names):
+            pubSub.remove(client, from: topic, names)
+            ticket.confirm()
+        case .watchChanges(let request): watchers.begin(request, ticket)
+        case .users(let question):
+            reads.add(for: ticket, .linearizable) { [member] store in
+                let reply = question.answer(from: store.users, password: member.view.password)
+                ticket.answer { $0.append(reply, to: &$1) }
+            }
+        case .admin(let request): admin.start(request, ticket)
+        }
+        return .done
+    }
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns this member's `--max-memory`, keeps it recorded in the log, and tracks the limits of the other members.
+///
+/// The smallest limit applies to the whole cluster, because every member holds all data.
+final class DataLimit {
+    /// This member's limit in bytes; nil for none.
+    var own: Int?
+
+    private let member: MemberState
+    private let writes: WriteBatcher
+    /// The smallest limit of the other members.
+    private var others: Int?
+    /// What `others` was computed from.
+    private var source = (limits: MemberLimits(), member: MemberID?.none)
+    /// The limit that was last added to a batch, and the number of batches before that one.
+    private var lastProposal: (limit: Int, batch: UInt64)?
+    /// The limit of the latest background proposal, and its time in milliseconds.
+    private var lastAttempt: (limit: Int, at: UInt64)?
+
+    /// A proposal has usually been applied, or has failed, within this time.
+    private static var retryMilliseconds: UInt64 { 1000 }
+
+    init(_ member: MemberState, _ writes: WriteBatcher) {
+        self.member = member
+        self.writes = writes
+        own = member.options.maximumDatasetBytes
+    }
+
+    /// The cluster's limit in bytes; nil if there is none.
+    @inline(__always)
+    var effective: Int? {
+        guard let others else { return own }
+        return min(others, own ?? others)
+    }
+
+    var isExceeded: Bool {
+        guard let limit = effective else { return false }
+        return member.node.inspect { $0.datasetBytes } > limit
+    }
+
+    /// Takes the limits from the replicated state.
+    @inline(__always)
+    func learn(_ limits: MemberLimits) {
+        if limits.isEmpty, source.limits.isEmpty { return }
+        let id = member.status?.member
+        guard limits != source.limits || id != source.member else { return }
+        source = (limits, id)
+        others = limits.smallest(excluding: id)
+    }
+
+    /// Proposes this member's limit unless the store has it. Call it before a command whose growth only the store can check.
+    func proposeOwnLimit() {
+        let limit = own ?? 0
+        let inBatch = lastProposal?.batch == writes.submittedCount ? lastProposal?.limit : nil
+        guard inBatch != limit, member.view.supports(KVStore.dataLimitVersion),
+            inBatch != nil || !isRecorded(limit)
+        else { return }
+        propose(limit, of: recordingMember)
+        lastProposal = (limit, writes.submittedCount)
+    }
+
+    /// Keeps the limits in the log current, also while no client writes.
+    func reconcile(_ status: NodeStatus) {
+        let limits = member.node.inspect { $0.memberLimits }
+        learn(limits)
+        guard member.view.isServing, !member.view.isRetiring, status.leader != nil,
+            recordingMember != nil
+        else { return }
+        // A member that was removed cannot withdraw its limit, so the leader does.
+        var removed: [MemberID] = []
+        if status.role == .leader, let members = status.configuration?.members {
+            removed = limits.members.filter { id in !members.contains { $0.id == id } }
+        }
+        let limit = own ?? 0
+        guard !removed.isEmpty || !isRecorded(limit) else { return }
+        if let lastAttempt, lastAttempt.limit == limit,
+            member.now < lastAttempt.at + Self.retryMilliseconds
+        {
+            return
+        }
+        lastAttempt = (limit, member.now)
+        for id in removed { propose(0, of: id) }
+        proposeOwnLimit()
+    }
+
+    /// The member under which this limit is recorded; nil while the machine version has a single limit for all members.
+    private var recordingMember: MemberID? {
+        member.view.supports(KVStore.memberLimitsVersion) ? member.status?.member : nil
+    }
+
+    private func isRecorded(_ limit: Int) -> Bool {
+        let id = recordingMember
+        return member.node.inspect { store in
+            guard let id else { return store.dataLimit == limit }
+            // A limit from an earlier machine version belongs to no member, and is replaced.
+            let isDerived = store.dataLimit == store.memberLimits.smallest() ?? 0
+            return isDerived && store.memberLimits[id] == limit
+        }
+    }
+
+    private func propose(_ limit: Int, of id: MemberID?) {
+        let words = ["kv.datalimit", String(limit)] + (id.map { ["\($0.rawValue)"] } ?? [])
+        guard let command = try? KVCommand(words.map { Array($0.utf8) }) else {
+            preconditionFailure("there is no 'kv.datalimit'")
+        }
+        writes.append(own: command)
+    }
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Decides whether a command for the log is proposed now, waits or is refused. It owns no state of its own.
+///
+/// A command's reply is created when the log is applied, whether or not its client reads it. So the memory for the reply is
+/// estimated and reserved before the command is proposed.
+final class WriteAdmission {
+    private let member: MemberState
+    private let memory: ClientMemory
+    private let inFlight: InFlightLimit
+    private let dataLimit: DataLimit
+    private let writes: WriteBatcher
+
+    /// How many writes of a connection may be in flight that reply with a string of unknown length.
+    private static var unmeasuredReplies: Int { 4 }
+    /// Inserted replies up to this size need no reservation.
+    private static var freeInsertedBytes: Int { 1024 }
+
+    init(
+        _ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit,
+        _ dataLimit: DataLimit, _ writes: WriteBatcher
+    ) {
+        self.member = member
+        self.memory = memory
+        self.inFlight = inFlight
+        self.dataLimit = dataLimit
+        self.writes = writes
+    }
+
+    /// Proposes or refuses a command. If it has to wait, its client is scheduled when it is worth trying again.
+    @inline(__always)
+    func propose(
+        _ command: LogCommand, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
+        isBlockingPop: Bool = false
+    ) -> Step {
+        let client = ticket.client
+        // A write must not overtake the connection's reads, which see a state that is still to come.
+        guard client.reads.count == 0 else { return .wait }
+        guard !client.reserved.isWaiting, inFlight.admits(client) else { return .wait }
+        if writes.longCommands > 0, mustWaitForLongCommands(bytes.count, client) { return .wait }
+        var reservation = WriteBatcher.Reservation(isBlockingPop: isBlockingPop)
+        if command.answerElements != nil || command.details != nil,
+            let step = unsafe estimate(&reservation, for: command, bytes, ticket)
+        {
+            return step
+        }
+        var header: CommandID?
+        if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
+            let step = checkDataLimits(command, byteCount: bytes.count, ticket, header: &header)
+        {
+            return step
+        }
+        if reservation.answerBytes > 0, !memory.reserve(reservation.answerBytes, for: client) {
+            return .wait
+        }
+        if command.expands { dataLimit.proposeOwnLimit() }
+        unsafe writes.append(command, bytes, header: header, reservation, ticket)
+        return .done
+    }
+
+    /// While memory is short, long commands go through the log one at a time.
+    private func mustWaitForLongCommands(_ byteCount: Int, _ client: Client) -> Bool {
+        guard byteCount > member.options.assuredBytes,
+            !memory.hasRoom(for: ClientMemory.copiesInFlight * byteCount, client)
+        else { return false }
+        inFlight.awaitRelease(client)
+        return true
+    }
+
+    /// Estimates the command's reply and running time.
+    /// - Returns: nil if both are within the limits.
+    @inline(never)
+    private func estimate(
+        _ reservation: inout WriteBatcher.Reservation, for command: LogCommand,
+        _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket
+    ) -> Step? {
+        let client = ticket.client
+        if command.hasScripts {
+            reservation.scriptTime = member.node.inspect { $0.expectedScriptTime }
+            guard writes.scripts.admits(reservation.scriptTime, of: client) else { return .wait }
+        }
+        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
+        var estimate = ReplyEstimate(minimumValueBytes: client.writes.longest)
+        if let elements = command.answerElements {
+            member.node.withStore { unsafe estimate.add(command.id, arguments, elements, in: $0) }
+        } else if let reads = command.details?.reads, !reads.isEmpty {
+            member.node.withStore { unsafe estimate.add(reads, of: arguments, in: $0) }
+            guard estimate.measuredBytes <= KVStore.maximumReplyBytes else {
+                ticket.refuse(ErrorText.transactionDiscarded(because: KVError.replyTooLarge.text))
+                return .done
+            }
+        }
+        let inserted = command.details?.insertedBytes ?? 0
+        reservation.answerBytes =
+            estimate.bytes + (inserted > Self.freeInsertedBytes ? inserted : 0)
+        guard reservation.answerBytes > 0 else { return nil }
+        return mayReply(with: reservation.answerBytes, to: command, of: client) ? nil : .wait
+    }
+
+    /// False if the command has to wait for the outcome of one of the client's earlier commands.
+    private func mayReply(with bytes: Int, to command: LogCommand, of client: Client) -> Bool {
+        let options = member.options
+        guard client.writes.valueReplies < options.maximumLogReads else { return false }
+        // A long reply is better created when it can be sent: by a read, after the writes before it.
+        if command.readConsistency != nil, bytes > options.assuredBytes { return false }
+        // A client may exceed the budget with one long reply, but not with a pipeline of them.
+        if client.writes.valueReplies > 0,
+            client.reserved.expected + bytes > options.maximumOutputBytes,
+            memory.heldBytes + bytes > memory.limit
+        {
+            return false
+        }
+        // The length of a string is unknown until the commands that expand it have been applied.
+        let isUnmeasured =
+            client.writes.isExpanding && command.id.kind == .write && !command.expands
+            && command.id.spec.group == .string
+        return !isUnmeasured || client.writes.valueReplies < Self.unmeasuredReplies
+    }
+
+    /// - Parameter header: Set if the command is proposed with another id.
+    /// - Returns: nil if the command may be proposed.
+    @inline(never)
+    private func checkDataLimits(
+        _ command: LogCommand, byteCount: Int, _ ticket: Ticket, header: inout CommandID?
+    ) -> Step? {
+        var text = ErrorText.diskFull
+        if !member.refusesGrowth, let limit = dataLimit.effective {
+            let size = member.node.inspect { $0.datasetBytes } + byteCount
+            if size + inFlight.bytes <= limit { return nil }
+            // Whether the commands in flight need the room is known once they have been applied.
+            guard size > limit else {
+                inFlight.awaitRelease(ticket.client)
+                return .wait
+            }
+            text = ErrorText.outOfMemory
+        }
+        // A script may be about to free memory, and the store keeps it from adding any. With an identity it is refused all
+        // the same, because its retry would be a different command.
+        if command.id.isWritingScript, command.details == nil {
+            header = command.id
+            header?.lacksRoom = true
+            return nil
+        }
+        let error = Array(text.utf8)
+        let isTransaction = command.id.kind == .transaction
+        ticket.refuse(isTransaction ? ErrorText.transactionDiscarded(because: error) : error)
+        return .done
+    }
+}

@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// What the back end tracks about one client's commands in the log.
+struct ClientWrites {
+    /// The number of commands whose outcome is not known yet, including reads that follow writes.
+    var count = 0
+    /// The number of those that reply with values.
+    var valueReplies = 0
+    /// The bytes of the longest command since the count was last zero.
+    var longest = 0
+    /// True if one of them may make a value far longer than that.
+    var isExpanding = false
+    var habit = GroupCommit.Habit()
+}
+
+/// Owns the commands on their way through the log: it gathers those of one iteration into a proposal, and reports their outcomes.
+final class WriteBatcher {
+    /// What is reserved for a command until its outcome is known.
+    struct Reservation {
+        /// The expected size of its reply; 0 if the reply is always short.
+        var answerBytes = 0
+        /// The microseconds that its scripts may take.
+        var scriptTime = 0
+        /// True if ``popOutcome`` gets its outcome first.
+        var isBlockingPop = false
+    }
+
+    /// Takes the outcome of a blocked client's command, and returns true if the client keeps waiting.
+    var popOutcome: ((Client, Result<Applied<KVReply>, ProposalError>) -> Bool)?
+    var scripts = ScriptLimit()
+    /// The number of commands longer than ``GatewayOptions/assuredBytes`` that have no outcome yet.
+    private(set) var longCommands = 0
+    /// The number of batches that have been submitted.
+    private(set) var submittedCount: UInt64 = 0
+
+    private let member: MemberState
+    private let memory: ClientMemory
+    private let inFlight: InFlightLimit
+    private let pubSub: PubSub
+    private var batch: ProposalBatch
+    private var round = Round()
+    private var groupCommit = GroupCommit()
+    /// The sum of ``Reservation/answerBytes`` of all commands without an outcome.
+    private var answerBytes = 0
+
+    private struct Command {
+        /// nil for a command of the member itself.
+        let ticket: Ticket?
+        var expectedBytes = 0
+        var answerBytes = 0
+        var isBlockingPop = false
+    }
+
+    /// The commands of one batch, and what they have reserved together.
+    private final class Round {
+        var commands: [Command] = []
+        var finishedCount = 0
+        var byteCount = 0
+        var answerBytes = 0
+        var longCommands = 0
+        var scriptTime = 0
+    }
+
+    init(_ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit, _ pubSub: PubSub)
+    {
+        self.member = member
+        self.memory = memory
+        self.inFlight = inFlight
+        self.pubSub = pubSub
+        batch = ProposalBatch(chunkBytes: member.options.chunkBytes)
+    }
+
+    /// True if copying the gathered commands has taken a noticeable time.
+    var hasLongBatch: Bool { round.byteCount > 1 << 20 }
+
+    /// When the batch is due, if it waits for more commands.
+    var deadline: MonotonicTime? { groupCommit.deadline }
+
+    /// Adds a command that has been admitted.
+    /// - Parameter header: The command's id, if it differs from that in the bytes.
+    @inline(__always)
+    func append(
+        _ command: LogCommand, _ bytes: UnsafeRawBufferPointer, header: CommandID?,
+        _ reservation: Reservation, _ ticket: Ticket
+    ) {
+        // The log adds a header, and a session stamp or a token.
+        var overhead = 96
+        switch command.details?.identity {
+        case nil, .none?:
+            batch.begin()
+            overhead = 24
+        case .numbered(let stamp), .blocking(let stamp): batch.begin(as: stamp)
+        case .named(let token): batch.begin(as: token)
+        }
+        let start = batch.writer.bytes.count
+        unsafe batch.writer.bytes.append(contentsOf: bytes)
+        if let header { batch.writer.overwrite(header.logged, at: start) }
+        batch.end()
+        round.byteCount += bytes.count + overhead
+        inFlight.add(bytes.count + overhead)
+
+        let client = ticket.client
+        var entry = Command(ticket: ticket, isBlockingPop: reservation.isBlockingPop)
+        if reservation.answerBytes > 0 || bytes.count > member.options.assuredBytes {
+            reserve(reservation, byteCount: bytes.count, for: &entry, of: client)
+        }
+        if reservation.scriptTime > 0 {
+            scripts.add(reservation.scriptTime)
+            round.scriptTime += reservation.scriptTime
+        }
+        round.commands.append(entry)
+        groupCommit.add(&client.writes.habit, reply: ticket.reply, at: member.time)
+        client.writes.count += 1
+        client.writes.longest = max(client.writes.longest, bytes.count)
+        if command.expands { client.writes.isExpanding = true }
+    }
+
+    private func reserve(
+        _ reservation: Reservation, byteCount: Int, for command: inout Command, of client: Client
+    ) {
+        command.answerBytes = reservation.answerBytes
+        command.expectedBytes = reservation.answerBytes
+        if byteCount > member.options.assuredBytes {
+            command.expectedBytes += ClientMemory.copiesInFlight * byteCount
+            round.longCommands += 1
+            longCommands += 1
+        }
+        if reservation.answerBytes > 0 { client.writes.valueReplies += 1 }
+        round.answerBytes += reservation.answerBytes
+        answerBytes += reservation.answerBytes
+        client.reserved.expected += command.expectedBytes
+        client.outbox.charge(client)
+    }
+
+    /// Adds a command of the member itself, whose outcome nobody needs.
+    func append(own command: KVCommand) {
+        batch.append(command)
+        round.commands.append(Command(ticket: nil))
+    }
+
+    /// Proposes an operation on a session, ahead of the current batch.
+    func submit(_ operation: SessionOperation, _ ticket: Ticket) {
+        ticket.client.writes.count += 1
+        member.node.submit(operation) { result in
+            ticket.client.writes.count -= 1
+            ticket.client.scheduleIfWaiting()
+            switch result {
+            case .success(let session):
+                let opens = if case .open = operation { true } else { false }
+                ticket.send(.output(opens ? .integer(Int64(bitPattern: session.rawValue)) : .ok))
+            case .failure(let error): ticket.send(.failed(error))
+            }
+        }
+    }
+
+    /// Proposes the batch, unless ``GroupCommit`` has it wait for more commands.
+    @inline(__always)
+    func submitIfDue() {
+        guard !batch.isEmpty else { return }
+        let isDue = groupCommit.isDue(
+            count: round.commands.count, byteCount: round.byteCount, at: member.time)
+        if isDue || member.view.isRetiring || !member.options.usesGroupCommit { submit() }
+    }
+
+    private func submit() {
+        let (full, commands) = (batch, round)
+        if commands.answerBytes > 0 {
+            // Values may grow until the batch is applied. Its replies get what is reserved and what is free.
+            let room = max(0, memory.limit - memory.heldBytes) + answerBytes
+            member.node.withStore { $0.answerRoom.bytes = room }
+        }
+        submittedCount += 1
+        member.statistics.writeRounds += 1
+        groupCommit.take(commands.commands.count)
+        // The next batch will be about as large.
+        batch = ProposalBatch(chunkBytes: full.chunkBytes)
+        batch.writer.bytes.reserveCapacity(min(commands.byteCount, full.chunkBytes / 4))
+        round = Round()
+        round.commands.reserveCapacity(min(commands.commands.count, 1024))
+        member.node.submit(full) { [self] results in finish(commands, results) }
+    }
+
+    private func finish(_ round: Round, _ results: [ProposalResult<KVReply>]) {
+        groupCommit.finish(results.count)
+        round.finishedCount += results.count
+        // Before the outcomes, so that clients that have waited are resumed first.
+        if round.finishedCount == round.commands.count {
+            answerBytes -= round.answerBytes
+            longCommands -= round.longCommands
+            inFlight.release(round.byteCount)
+            if round.scriptTime > 0 { scripts.release(round.scriptTime) }
+        }
+        for result in results {
+            let command = round.commands[result.ordinal]
+            if let ticket = command.ticket { finish(command, ticket, result.result) }
+        }
+    }
+
+    @inline(__always)
+    private func finish(
+        _ command: Command, _ ticket: Ticket, _ result: Result<Applied<KVReply>, ProposalError>
+    ) {
+        let client = ticket.client
+        guard client.isOpen else { return }
+        client.writes.count -= 1
+        if client.writes.count == 0 {
+            client.writes.longest = 0
+            client.writes.isExpanding = false
+            groupCommit.answer(&client.writes.habit, at: member.time)
+        }
+        if command.expectedBytes > 0 {
+            if command.answerBytes > 0 { client.writes.valueReplies -= 1 }
+            client.reserved.expected -= command.expectedBytes
+            client.outbox.charge(client)
+        }
+        client.scheduleIfWaiting()
+        if command.isBlockingPop, popOutcome?(client, result) == true { return }
+        switch result {
+        case .success(let applied):
+            ticket.send(
+                .output(pubSub.countingReceivers(in: applied)), byteCount: command.answerBytes)
+        case .failure(let error): ticket.send(.failed(error))
+        }
+    }
+}
+
+/// Owns the estimated running time of this member's scripts in the log, and the clients that wait to add one.
+///
+/// All members run scripts one after the other, and what is in the log cannot be withdrawn. So each member has only half a
+/// second's worth there. Further scripts wait, and are dropped if their client disconnects.
+struct ScriptLimit {
+    private var microseconds = 0
+    private var waiting = WaitList()
+
+    private static var limit: Int { 500_000 }
+
+    /// True if the client may add scripts that take so long. Otherwise it is scheduled when some have finished.
+    mutating func admits(_ time: Int, of client: Client) -> Bool {
+        if microseconds == 0 || microseconds + time <= Self.limit { return true }
+        waiting.add(client)
+        return false
+    }
+
+    mutating func add(_ time: Int) { microseconds += time }
+
+    mutating func release(_ time: Int) {
+        microseconds -= time
+        if !waiting.isEmpty { waiting.scheduleAll() }
+    }
+}

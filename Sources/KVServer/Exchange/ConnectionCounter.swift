@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Synchronization
+
+/// Counts and numbers the connections of all front ends. It is the only mutable state that they share.
+final class ConnectionCounter: Sendable {
+    private let open = Atomic<Int>(0)
+    private let lastID = Atomic<UInt64>(0)
+
+    var count: Int { open.load(ordering: .acquiring) }
+
+    /// Counts a new connection and returns its client id, or nil if there are `limit` connections already.
+    func add(limit: Int) -> UInt64? {
+        guard open.add(1, ordering: .relaxed).newValue <= limit else {
+            remove()
+            return nil
+        }
+        return lastID.add(1, ordering: .relaxed).newValue
+    }
+
+    func remove() { open.subtract(1, ordering: .releasing) }
+}

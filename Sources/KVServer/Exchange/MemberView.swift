@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// What a front end knows about the member. The back end sends a new copy whenever it changes.
+struct MemberView {
+    /// The users as of the last applied entry.
+    var users = UserTable.empty
+    /// The default user's password from the member's settings.
+    var password: PasswordHash?
+    /// See ``GatewayOptions/passwordAlias``.
+    var passwordAlias: PasswordHash?
+    var maximumClients: Int
+    /// False while data commands are refused: during startup, and during a ``diversion``.
+    var isServing = false
+    /// The error that sends clients to another member, while this one cannot serve them.
+    var diversion: String?
+    /// True once the member is shutting down.
+    var isRetiring = false
+    var machineVersion: MachineVersion
+    var isLeader = false
+    /// True once the member has applied all of its own log that it knows to be committed.
+    var hasReplayedLog = false
+
+    /// The user of connections that have not authenticated; nil if they have to.
+    var anonymousUser: User? {
+        let user = users.defaultUser
+        return user.rules.isOn && user.rules.acceptsAnything(password) ? user : nil
+    }
+
+    /// The error for data commands while the member is not serving.
+    var unavailableError: String { diversion ?? ErrorText.loading }
+
+    /// True if all members support a machine version. Until then, a member without it would stop at its commands.
+    func supports(_ version: MachineVersion) -> Bool { machineVersion >= version }
+}

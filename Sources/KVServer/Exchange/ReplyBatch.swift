@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Everything that the back end sends to one front end at once.
+package final class ReplyBatch: @unchecked Sendable {
+    /// The index of the receiver in ``Gateway/frontEnds``.
+    package let frontEnd: Int
+
+    var header = BatchSequence.Header()
+    var messages: [Message] = []
+    /// The encoded replies that ``Reply/encoded(_:)`` refers to.
+    var payload: [UInt8] = []
+    var load = MemberLoad()
+    /// Cluster time in milliseconds when the batch was sent.
+    var clusterTime: Int64 = 0
+
+    enum Message {
+        case reply(ConnectionID, number: UInt32, Reply)
+        indirect case event(ConnectionID, ConnectionEvent)
+        indirect case broadcast(Broadcast)
+    }
+
+    init(frontEnd: Int) { self.frontEnd = frontEnd }
+}
+
+/// The state of the member's limits, which every reply batch repeats.
+struct MemberLoad: Equatable {
+    var isOverDataLimit = false
+    /// True while clients wait for memory.
+    var isShortOfMemory = false
+    /// The sum of ``FrontEndUsage/collectedBytes`` of the other front ends.
+    var collectedElsewhere = 0
+}
+
+/// The answer to a ``Request``.
+enum Reply {
+    /// RESP in the batch's payload. It is empty if the front end writes the reply, or if there is none.
+    case encoded(Range<Int>)
+    /// RESP in a buffer of its own, which the front end can adopt without copying.
+    case buffer([UInt8])
+    indirect case lent(LentBytes)
+    /// The output of a log command.
+    case output(KVReply)
+    indirect case failed(ProposalError)
+    /// The text of an error.
+    case refused([UInt8])
+    case revisions([UInt64])
+}
+
+/// A string value that is sent straight from the store.
+///
+/// The back end keeps the bytes valid and unchanged until it gets ``Notice/loanReturned(_:)`` or ``Notice/disconnected``.
+@safe struct LentBytes {
+    let id: UInt64
+    @unsafe let bytes: UnsafeRawBufferPointer
+
+    var count: Int { unsafe bytes.count }
+}
+
+/// A message for one connection that answers no request.
+enum ConnectionEvent {
+    /// A Pub/Sub message: so many bulk strings, which are the same in RESP2 and RESP3.
+    case message(count: Int, [UInt8], isOnlyForSentinelClients: Bool)
+    case change(ChangeEvent)
+    /// Whether the front end has to stop sending requests, because too many wait in the back end.
+    case pause(Bool)
+    /// The answer to ``Notice/wantsMemory(_:)``.
+    case memoryGranted
+    /// Close the connection after its replies.
+    case close
+    /// Close the connection at once.
+    case evict
+}
+
+/// An event of `KV.WATCH`.
+struct ChangeEvent {
+    let name: StaticString
+    /// The revision from which the watcher can resume.
+    var revision: String?
+    var change: Change?
+
+    /// An upper bound of its encoded size.
+    var byteCount: Int { 128 + (change?.key.count ?? 0) + (change?.value?.count ?? 0) }
+}
+
+/// A message for all front ends.
+enum Broadcast {
+    case view(MemberView)
+    /// The member has installed a snapshot, so its subscribers have missed messages.
+    case messagesLost
+    /// Close every connection after its replies.
+    case closeAll
+    /// Asks for ``RequestBatch/Message/clientLines(listing:_:)``.
+    case listClients(listing: UInt64)
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// A validated command that gets exactly one reply. The back end starts the requests of a connection in order.
+struct Request {
+    /// The number of the reply in the connection's ``ReplyQueue``.
+    let reply: UInt32
+    let version: ProtocolVersion
+    /// The range of the request's bytes in the payload.
+    var bytes: Range<Int>
+    let body: Body
+
+    enum Body {
+        /// A read behind no unanswered log command. The bytes are its arguments.
+        case read(CommandID, ReadConsistency)
+        /// A write, or a read that may have to follow one through the log. The bytes are the whole command.
+        case log(LogCommand)
+        indirect case other(OtherRequest)
+    }
+}
+
+/// A command as it will stand in the log, with what admission has to know about it.
+struct LogCommand {
+    let id: CommandID
+    /// For a read: its consistency if it can bypass the log after all. nil for a command that must go through the log.
+    var readConsistency: ReadConsistency?
+    var makesDataGrow: Bool
+    /// True if it may add far more bytes than it has.
+    var expands: Bool
+    var hasScripts: Bool
+    /// How many elements the reply may have; nil if the reply is always short.
+    var answerElements: Int?
+    var details: Details?
+
+    /// What only few commands have.
+    final class Details {
+        let identity: CommandIdentity
+        /// For a transaction: its commands that reply with values.
+        let reads: [TransactionRead]?
+        /// For a transaction: bytes of replies that the front end will insert.
+        let insertedBytes: Int
+
+        init(_ identity: CommandIdentity, reads: [TransactionRead]? = nil, insertedBytes: Int = 0) {
+            self.identity = identity
+            self.reads = reads
+            self.insertedBytes = insertedBytes
+        }
+    }
+
+    /// The bytes before a command's arguments in the log.
+    static var headerBytes: Int { 2 }
+}
+
+/// A command inside a transaction whose reply may be as long as a value.
+struct TransactionRead {
+    let command: CommandID
+    /// The range of its arguments in the transaction's arguments.
+    let arguments: Range<Int>
+    let elements: Int
+    /// The length of the longest earlier command of the transaction, which may have written the value.
+    let minimumBytes: Int
+}
+
+/// How a retry of a command is recognized.
+enum CommandIdentity {
+    /// It is not: only the member itself retries the command.
+    case none
+    case numbered(SessionStamp)
+    /// Numbered, and allowed to wait for an element before it is proposed.
+    case blocking(SessionStamp)
+    case named(CommandToken)
+
+    /// Whether a blocking command waits. With an identity a command has one outcome, and nil is an outcome.
+    var mayWait: Bool {
+        switch self {
+        case .none, .blocking: true
+        case .numbered, .named: false
+        }
+    }
+}
+
+/// The requests that are not plain reads or writes.
+enum OtherRequest {
+    case session(SessionOperation)
+    /// The bytes are the whole command.
+    case blocking(LogCommand, BlockingRequest, isStale: Bool)
+    /// Replies with ``Reply/revisions(_:)``.
+    case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
+    case subscribe(Topic, [[UInt8]])
+    case unsubscribe(Topic, [[UInt8]])
+    case watchChanges(WatchRequest)
+    case users(UserQuestion)
+    case admin(AdminRequest)
+}
+
+/// What a blocking command waits for.
+typealias BlockingRequest = Wish
+
+/// The arguments of `KV.WATCH`.
+struct WatchRequest {
+    enum Start {
+        /// With an initial sync of all keys.
+        case beginning
+        case now
+        case after(ChangePosition, text: String)
+    }
+
+    let database: UInt8
+    var prefix: [UInt8] = []
+    var start = Start.beginning
+}
+
+/// The subcommands of `ACL` that read the replicated users.
+enum UserQuestion {
+    case names, rules
+    case user([UInt8])
+}
+
+/// A request about the member or the cluster rather than the data. It waits for no read or write.
+enum AdminRequest {
+    case time
+    case info(InfoSections, ClientView)
+    case stateHash, stateAge
+    case role(ClientView)
+    case leader(LeaderQuestion, ClientView)
+    case clusterInfo, nodeID
+    case listMembers
+    case changeMembers([MembershipChange])
+    case transferLeadership(to: MemberID?)
+    case takeSnapshot
+    case readSnapshot(LogIndex, offset: Int, count: Int)
+    case getConfig(patterns: [[UInt8]])
+    case setConfig(ConfigChange)
+    case channels(pattern: [UInt8])
+    case subscriberCounts([[UInt8]])
+    case patternCount
+    case refusals(count: Int)
+    case resetRefusals
+    case listClients
+    case unblock(clientID: UInt64, withError: Bool)
+}
+
+/// A change by `CONFIG SET` or `CONFIG RESETSTAT`.
+enum ConfigChange {
+    case maximumMemory(Int?)
+    case keyEvents(KeyEvents)
+    case refusalLogLength(Int)
+    case resetStatistics
+}
+
+/// The parameters that `CONFIG GET` shows, under the names of Redis.
+enum ConfigParameter: String, CaseIterable {
+    case aclLogLength = "acllog-max-len"
+    case appendOnly = "appendonly"
+    case appendSync = "appendfsync"
+    case save, databases
+    case maximumClients = "maxclients"
+    case maximumMemory = "maxmemory"
+    case clientMemory = "maxmemory-clients"
+    case evictionPolicy = "maxmemory-policy"
+    case keyEvents = "notify-keyspace-events"
+    case port
+    case maximumValue = "proto-max-bulk-len"
+    case timeout
+    case clusterEnabled = "cluster-enabled"
+
+    func matches(_ pattern: [UInt8]) -> Bool { GlobPattern.matches(rawValue, pattern) }
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Everything that a front end sends to the back end at once.
+package final class RequestBatch: @unchecked Sendable {
+    /// False if the batch has only statistics and acknowledgements, which can wait until the back end wakes up anyway.
+    package internal(set) var isUrgent = false
+
+    let frontEnd: Int
+    var header = BatchSequence.Header()
+    var messages: [Message] = []
+    /// The encoded commands that the requests refer to.
+    var payload = ByteWriter()
+    /// What the front end has counted since its previous batch.
+    var statistics = GatewayStatistics()
+    var usage = FrontEndUsage()
+
+    enum Message {
+        case request(slot: UInt32, Request)
+        indirect case notice(slot: UInt32, Notice)
+        /// A front end's lines for `CLIENT LIST`.
+        indirect case clientLines(listing: UInt64, String)
+    }
+
+    init(frontEnd: Int) { self.frontEnd = frontEnd }
+}
+
+/// The memory that one front end holds for its clients.
+struct FrontEndUsage: Equatable {
+    var heldBytes = 0
+    /// The part that is in queued transactions, watched keys, keys of blocked clients, and subscriptions.
+    var collectedBytes = 0
+}
+
+/// A message about a connection that gets no reply, and does not wait behind the connection's requests.
+enum Notice {
+    case connected(generation: UInt32, clientID: UInt64)
+    /// The connection accepts no more commands. It wants no more events, and stops waiting for keys.
+    case closing
+    case disconnected
+    case backlog(Backlog)
+    /// The front end needs so many bytes for the rest of a long command.
+    case wantsMemory(Int)
+    /// The front end has finished sending a ``LentBytes``.
+    case loanReturned(UInt64)
+    case unsubscribed(Topic, [[UInt8]])
+    case stoppedWatching
+    /// An entry for `ACL LOG`. The refusal is nil for a failed authentication.
+    case denied(Refusal?, RefusalLog.Context, user: [UInt8], client: String)
+    /// A line for the audit log.
+    case audit(String)
+}
+
+/// What a front end still holds for a connection after it has written to the socket. Usually that is nothing.
+struct Backlog: Equatable {
+    /// Bytes of replies that are ready to be sent, without lent values.
+    var unsentBytes = 0
+    /// The same, plus replies that wait for earlier ones.
+    var replyBytes = 0
+    /// True while the front end buffers more input than every connection is assured of.
+    var hasLongRequest = false
+    /// True once the client has received a long reply completely.
+    var hasTakenLongReply = false
+}

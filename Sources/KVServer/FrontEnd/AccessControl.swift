@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+
+/// Authenticates connections and checks their permissions against the ``MemberView``. It owns nothing.
+enum AccessControl {
+    /// Refuses a command that the connection's user may not run.
+    /// - Returns: nil if the command is allowed.
+    static func check(
+        _ command: CommandID, _ arguments: RequestArguments, on connection: Connection
+    )
+        -> Step?
+    {
+        guard let user = connection.login.user else {
+            return command.spec.flags.contains(.noAuth)
+                ? nil : connection.refuse(ErrorText.authenticationRequired)
+        }
+        guard
+            let refusal = unsafe user.refusal(
+                of: command, count: arguments.count, argument: { unsafe arguments[$0] })
+        else { return nil }
+        // A denied CLIENT or CONFIG shows the kind of client just as well as one that runs.
+        connection.info.view.noteDataCommand()
+        let context: RefusalLog.Context = connection.transaction.isQueuing ? .transaction : .command
+        let step = TransactionCommands.reject(command, ErrorText.refusal(refusal), on: connection)
+        connection.notify(
+            .denied(
+                refusal, context, user: user.name,
+                client: ClientCommands.description(of: connection)))
+        return step
+    }
+
+    /// `AUTH [user] password`
+    static func authenticate(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let view = connection.context.view
+        guard arguments.count <= 3 else { return connection.refuse(ErrorText.syntax) }
+        if arguments.count == 2, view.users.defaultUser.rules.acceptsAnything(view.password) {
+            return connection.refuse(ErrorText.noPassword)
+        }
+        let name = arguments.count == 3 ? arguments.bytes(at: 1) : User.defaultName
+        guard let found = verify(name, arguments.bytes(at: arguments.count - 1), in: view) else {
+            return refuseLogin(as: name, on: connection)
+        }
+        connection.login.change(to: found.user, password: found.password)
+        return connection.answerOK()
+    }
+
+    /// Returns the user with this name, if the password is one of its own.
+    static func verify(
+        _ name: [UInt8], _ password: [UInt8], in view: MemberView
+    ) -> (user: User, password: PasswordHash)? {
+        let hash = PasswordHash(of: password)
+        guard let user = view.users.user(named: name) else { return nil }
+        if user.rules.accept(hash, view.password) { return (user, hash) }
+        guard name == User.defaultName, hash == view.passwordAlias, let own = view.password,
+            user.rules.accept(own, own)
+        else { return nil }
+        return (user, own)
+    }
+
+    static func refuseLogin(as name: [UInt8], on connection: Connection) -> Step {
+        // The password may be right: this member does not know the latest users yet.
+        guard connection.context.view.isServing else { return connection.refuse(ErrorText.loading) }
+        connection.notify(
+            .denied(nil, .command, user: name, client: ClientCommands.description(of: connection)))
+        return connection.refuse(ErrorText.wrongPassword)
+    }
+
+    /// Applies changes of users and passwords to the open connections.
+    static func review(_ connections: ConnectionTable, from old: MemberView, to view: MemberView) {
+        let hasOtherUsers = view.users !== old.users
+        // Clients that came earlier were admitted by what the member knew then.
+        let beginsServing = view.isServing && !old.isServing
+        guard hasOtherUsers || beginsServing || view.password != old.password else { return }
+        for connection in connections.all {
+            if hasOtherUsers { updateUser(of: connection, in: view) }
+            guard connection.login.isAuthenticated,
+                beginsServing || connection.login.endsWithPassword,
+                !connection.login.isStillValid(in: view)
+            else { continue }
+            if connection.login.password == nil, !connection.login.endsWithPassword {
+                connection.login.change(to: nil)
+            } else {
+                connection.beginClosing()
+            }
+        }
+    }
+
+    private static func updateUser(of connection: Connection, in view: MemberView) {
+        guard let user = connection.login.user else {
+            return connection.login.change(to: view.anonymousUser)
+        }
+        guard let changed = view.users.user(named: user.name), changed.origin == user.origin else {
+            return connection.beginClosing()
+        }
+        guard changed !== user else { return }
+        connection.login.change(to: changed, password: connection.login.password)
+        // The queued commands were checked against other rules.
+        connection.transaction.abort()
+        if !connection.subscriptions.arePermitted(for: changed) { connection.beginClosing() }
+    }
+}

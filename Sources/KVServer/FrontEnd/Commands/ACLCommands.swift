@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Handles `ACL`. It owns nothing.
+///
+/// Changes of users go through the log, and questions about them are linearizable reads. So all members give the same replies.
+enum ACLCommands {
+    /// `ACL SETUSER | DELUSER | GETUSER | LIST | USERS | DRYRUN | WHOAMI | CAT | GENPASS | LOG | HELP`
+    static func acl(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let count = arguments.count
+        let word = arguments.string(at: 1).lowercased()
+        switch word {
+        case "setuser" where count >= 3: return setUser(arguments, on: connection)
+        case "deluser" where count >= 3:
+            let names = arguments.all(from: 2)
+            guard !names.contains(User.defaultName) else {
+                return connection.refuse("ERR The 'default' user cannot be removed")
+            }
+            return propose("kv.deluser", names, on: connection)
+        case "getuser" where count == 3: return ask(.user(arguments.bytes(at: 2)), on: connection)
+        case "list" where count == 2: return ask(.rules, on: connection)
+        case "users" where count == 2: return ask(.names, on: connection)
+        case "dryrun" where count >= 4: return dryRun(arguments, on: connection)
+        case "whoami" where count == 2:
+            let name = connection.login.user?.name ?? User.defaultName
+            return connection.answer { $0.bulk(name, to: &$1) }
+        case "cat" where count <= 3: return listCategories(arguments, on: connection)
+        case "genpass" where count <= 3: return generatePassword(arguments, on: connection)
+        case "log" where count == 2: return connection.ask(.refusals(count: 10))
+        case "log" where count == 3:
+            if arguments.matches(2, "RESET") { return connection.ask(.resetRefusals) }
+            guard let number = arguments.integer(at: 2) else {
+                return connection.refuse(.notAnInteger)
+            }
+            return connection.ask(.refusals(count: Int(max(0, number))))
+        case "load", "save":
+            return connection.refuse(
+                "ERR This Redis instance is not configured to use an ACL file. kvd needs none: it replicates users and stores them with the data"
+            )
+        case "help" where count == 2: return connection.answer(lines: help)
+        case "setuser", "deluser", "getuser", "list", "users", "dryrun", "whoami", "help":
+            return connection.refuse(ErrorText.wrongArity("acl|\(word)"))
+        case _:
+            return connection.refuse(
+                "ERR unknown subcommand or wrong number of arguments for '\(arguments.string(at: 1).prefix(128))'."
+                    + " Try ACL HELP.")
+        }
+    }
+
+    /// No memory is reserved for the reply, so a connection has one such question at a time.
+    private static func ask(_ question: UserQuestion, on connection: Connection) -> Step {
+        connection.replies.isSettled ? connection.send(.users(question)) : .wait
+    }
+
+    private static func setUser(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let name = arguments.bytes(at: 2)
+        do throws(KVError) {
+            let rules = try UserRules.words(
+                from: arguments.all(from: 3), for: name, connection.context.view.password)
+            return propose("kv.setuser", [name] + rules, on: connection)
+        } catch {
+            return connection.refuse(error)
+        }
+    }
+
+    /// Sends an internal command to the log.
+    private static func propose(_ name: String, _ words: [[UInt8]], on connection: Connection)
+        -> Step
+    {
+        guard let id = CommandID(named: Array(name.utf8)) else {
+            preconditionFailure("there is no '\(name)'")
+        }
+        let context = connection.context
+        guard context.view.supports(KVStore.userVersion) else {
+            return connection.refuse(ErrorText.notInForce("acl", KVStore.userVersion))
+        }
+        var encoded = ByteWriter()
+        do throws(KVError) {
+            _ = try KVCommand.encode(id, words, at: context.clusterTime, to: &encoded)
+        } catch {
+            return connection.refuse(error)
+        }
+        let start = context.outbox.payload.bytes.count
+        context.outbox.payload.write(raw: encoded.bytes)
+        let command = LogCommand(id: id, makesDataGrow: false, expands: false, hasScripts: false)
+        connection.send(.log(command), from: start, .write)
+        return .done
+    }
+
+    /// `ACL DRYRUN user command [argument …]`
+    private static func dryRun(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        guard let user = connection.context.view.users.user(named: arguments.bytes(at: 2)) else {
+            return connection.refuse("ERR User '\(arguments.string(at: 2))' not found")
+        }
+        let words = arguments.suffix(from: 3)
+        guard let command = unsafe connection.context.commands.find(words[0]) else {
+            return connection.refuse("ERR Command '\(words.string(at: 0))' not found")
+        }
+        guard command.wordCounts.contains(words.count) else {
+            return connection.refuse(.wrongArity(command.id))
+        }
+        let prefix = "This user has no permissions to"
+        let refusal = unsafe user.refusal(
+            of: command.id, count: words.count, argument: { unsafe words[$0] })
+        let text: String
+        switch refusal {
+        case nil: return connection.answerOK()
+        case .command(let name): text = "\(prefix) run the '\(name)' command"
+        case .key(let key):
+            text = "\(prefix) access the '\(String(decoding: key, as: UTF8.self))' key"
+        case .channel(let channel):
+            text = "\(prefix) access the '\(String(decoding: channel, as: UTF8.self))' channel"
+        case .option(let name): text = "\(prefix) use the \(name) option, which reads any key"
+        }
+        return connection.answer { $0.bulk(text, to: &$1) }
+    }
+
+    /// `ACL CAT [category]`
+    private static func listCategories(_ arguments: RequestArguments, on connection: Connection)
+        -> Step
+    {
+        var names = CommandCategories.names
+        if arguments.count == 3 {
+            let name = arguments.string(at: 2)
+            guard let category = CommandCategories(named: name.lowercased()) else {
+                return connection.refuse("ERR Unknown category '\(name.prefix(128))'")
+            }
+            names = category.commandNames
+        }
+        return connection.answer { writer, out in
+            writer.beginArray(names.count, to: &out)
+            for name in names { writer.bulk(name, to: &out) }
+        }
+    }
+
+    /// `ACL GENPASS [bits]`
+    private static func generatePassword(_ arguments: RequestArguments, on connection: Connection)
+        -> Step
+    {
+        guard let bits = arguments.count == 3 ? arguments.integer(at: 2) : 256 else {
+            return connection.refuse(.notAnInteger)
+        }
+        guard 1...4096 ~= bits else {
+            return connection.refuse(
+                "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096"
+            )
+        }
+        guard let draw = connection.context.options.process.randomHexadecimal else {
+            return connection.refuse(
+                "ERR ACL GENPASS is unavailable because this server has no random number source: generate the password on the client"
+            )
+        }
+        let count = (Int(bits) + 3) / 4
+        return connection.answer { $0.bulk(String(draw((count + 1) / 2).prefix(count)), to: &$1) }
+    }
+
+    private static let help = [
+        "ACL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+        "CAT [<category>]", "    List all command categories, or the commands in one category.",
+        "DELUSER <username> [<username> ...]", "    Delete users and close their connections.",
+        "DRYRUN <username> <command> [<arg> ...]",
+        "    Check whether the user is allowed to run the command.",
+        "GETUSER <username>", "    Show a user's rules.",
+        "GENPASS [<bits>]", "    Generate a random password.",
+        "LIST", "    Show all users with their rules.",
+        "LOG [<count> | RESET]", "    Show the requests that this member has denied.",
+        "SETUSER <username> <rule> [<rule> ...]", "    Create a user, or add rules to one.",
+        "USERS", "    List the names of all users.",
+        "WHOAMI", "    Return the username of the current connection.",
+        "HELP", "    Prints this help.",
+    ]
+}

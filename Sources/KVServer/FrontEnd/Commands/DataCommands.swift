@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Validates and encodes the commands that read or write the store. It owns nothing.
+enum DataCommands {
+    /// Sends a command to the back end, or refuses it.
+    @inline(__always)
+    static func send(
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
+        as identity: CommandIdentity
+    ) -> Step {
+        let context = connection.context
+        let start = context.outbox.payload.bytes.count
+        if id.kind == .read, connection.replies.logCommandCount == 0 {
+            encode(arguments, to: &context.outbox.payload)
+            connection.send(.read(id, connection.consistency), from: start, .read)
+            return .done
+        }
+        do throws(KVError) {
+            let command = try encode(
+                id, arguments, on: connection, as: identity, to: &context.outbox.payload)
+            connection.send(.log(command), from: start, id.kind == .read ? .logRead : .write)
+            return .done
+        } catch {
+            context.outbox.payload.bytes.removeSubrange(start...)
+            return connection.refuse(error)
+        }
+    }
+
+    /// Appends a command in its log format.
+    /// - Throws: The error for the client. The writer then ends in bytes that the caller has to remove.
+    @inline(__always)
+    static func encode(
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
+        as identity: CommandIdentity, to writer: inout ByteWriter
+    ) throws(KVError) -> LogCommand {
+        let start = writer.bytes.count
+        let answer = try unsafe KVCommand.encode(
+            id, count: arguments.count, extent: arguments.extent,
+            at: connection.context.clusterTime, to: &writer
+        ) { unsafe arguments[$0] }
+        var id = id
+        // A script runs with the permissions of its caller, whose name becomes its last argument.
+        if id.isScript, connection.login.isRestricted, let caller = connection.login.user {
+            id.hasCaller = true
+            writer.overwrite(id.logged, at: start)
+            writer.write(counted: caller.name)
+        }
+        var command = LogCommand(
+            id: id, readConsistency: id.kind == .read ? connection.consistency : nil,
+            makesDataGrow: id.makesDataGrow, expands: id.expands,
+            hasScripts: id.isScripting && answer.elementCount != nil,
+            answerElements: answer.elementCount)
+        if case .none = identity {} else { command.details = LogCommand.Details(identity) }
+        return command
+    }
+
+    /// Appends the arguments of a read, each after its length. The store validates them when it answers.
+    @inline(__always)
+    private static func encode(_ arguments: RequestArguments, to writer: inout ByteWriter) {
+        unsafe writer.write(upTo: arguments.extent) { free in
+            var end = 0
+            for index in 1..<arguments.count {
+                end = unsafe CommandCall.write(arguments[index], to: free, at: end)
+            }
+            return end
+        }
+    }
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Validates the commands with which operators manage members, leadership and snapshots. It owns nothing.
+enum MemberCommands {
+    /// `KV.MEMBER LIST | ADD address [LEARNER] | REMOVE id | PROMOTE id | DEMOTE id | MOVE id address`
+    static func member(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let count = arguments.count
+        let word = arguments.string(at: 1).lowercased()
+        switch word {
+        case "list" where count == 2: return connection.ask(.listMembers)
+        case "add" where count == 3, "add" where count == 4 && arguments.matches(3, "LEARNER"):
+            let address = arguments.string(at: 2)
+            guard isAddress(address) else {
+                return connection.refuse(ErrorText.memberAddress(arguments, 2))
+            }
+            return connection.ask(.changeMembers([.add(address: address, isLearner: count == 4)]))
+        case "move" where count == 4, "remove" where count == 3, "promote" where count == 3,
+            "demote" where count == 3:
+            guard let id = arguments.unsigned(at: 2).flatMap({ MemberID($0) }) else {
+                return connection.refuse(ErrorText.memberID(arguments, 2))
+            }
+            if word == "move", !isAddress(arguments.string(at: 3)) {
+                return connection.refuse(ErrorText.memberAddress(arguments, 3))
+            }
+            let change: MembershipChange =
+                switch word {
+                case "move": .move(id, to: arguments.string(at: 3))
+                case "remove": .remove(id)
+                case "promote": .promote(id)
+                case _: .demote(id)
+                }
+            return connection.ask(.changeMembers([change]))
+        case "list", "add", "move", "remove", "promote", "demote":
+            return connection.refuse(ErrorText.wrongArity("kv.member"))
+        case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.MEMBER"))
+        }
+    }
+
+    /// `KV.MOVELEADER [id]`
+    static func moveLeader(
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        guard arguments.count <= 2 else { return connection.refuse(.wrongArity(id)) }
+        guard arguments.count == 2 else { return connection.ask(.transferLeadership(to: nil)) }
+        guard let successor = arguments.unsigned(at: 1).flatMap({ MemberID($0) }) else {
+            return connection.refuse(ErrorText.memberID(arguments, 1))
+        }
+        return connection.ask(.transferLeadership(to: successor))
+    }
+
+    /// `KV.SNAPSHOT [READ index offset count]`
+    static func snapshot(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let view = connection.context.view
+        // A member without a majority gives backups. The client may have logged in before the member had read its users.
+        let mayBackUp =
+            view.diversion == nil && view.hasReplayedLog && connection.login.isStillValid(in: view)
+        guard view.isServing || mayBackUp else { return connection.refuse(view.unavailableError) }
+        guard arguments.count > 1 else { return connection.ask(.takeSnapshot) }
+        guard arguments.matches(1, "READ") else {
+            return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.SNAPSHOT"))
+        }
+        guard arguments.count == 5 else {
+            return connection.refuse(ErrorText.wrongArity("kv.snapshot|read"))
+        }
+        guard let index = arguments.unsigned(at: 2), let offset = arguments.integer(at: 3),
+            let count = arguments.integer(at: 4), offset >= 0
+        else { return connection.refuse(.notAnInteger) }
+        // A part fits into the memory that every connection is assured of.
+        let limit = connection.context.options.assuredBytes
+        guard 1...Int64(limit) ~= count else {
+            return connection.refuse(ErrorText.snapshotPartLength(count, limit: limit))
+        }
+        return connection.ask(
+            .readSnapshot(LogIndex(index), offset: Int(offset), count: Int(count)))
+    }
+
+    /// True for `HOST:PORT` with a plausible host.
+    private static func isAddress(_ text: String) -> Bool {
+        guard text.utf8.count <= 255, let colon = text.lastIndex(of: ":"), colon > text.startIndex
+        else { return false }
+        var host = text[..<colon]
+        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
+        // Addresses are compared as text, so a port has only one spelling.
+        let port = text[colon...].dropFirst()
+        return !host.isEmpty && UInt16(port).map { $0 > 0 && "\($0)" == port } ?? false
+            && host.allSatisfy {
+                $0.isASCII && ($0.isLetter || $0.isNumber || ".-_:%".contains($0))
+            }
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+
+/// Handles the commands that change or list subscriptions, including `KV.WATCH`. It owns nothing.
+///
+/// A change waits for all earlier replies, so that no message overtakes them, and later commands wait for the change.
+enum PubSubCommands {
+    /// `SUBSCRIBE channel [channel …]`, `PSUBSCRIBE pattern [pattern …]`
+    static func subscribe(to topic: Topic, _ arguments: RequestArguments, on connection: Connection)
+        -> Step
+    {
+        guard connection.replies.isSettled else { return .wait }
+        guard connection.canCollect(arguments.extent + arguments.count * Subscriptions.overhead)
+        else { return connection.refuse(ErrorText.tooManySubscriptions) }
+        let (added, reply) = connection.subscriptions.add(
+            arguments.all(from: 1), to: topic, ReplyWriter(version: connection.version))
+        connection.updateUsage()
+        return connection.send(.subscribe(topic, added), then: .confirmSubscriptions(reply))
+    }
+
+    /// `UNSUBSCRIBE [channel …]`, `PUNSUBSCRIBE [pattern …]`
+    static func unsubscribe(
+        from topic: Topic, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        guard connection.replies.isSettled else { return .wait }
+        let names =
+            arguments.count > 1 ? arguments.all(from: 1) : connection.subscriptions.all(topic)
+        let (removed, reply) = connection.subscriptions.remove(
+            names, from: topic, ReplyWriter(version: connection.version))
+        if removed.isEmpty { return connection.answer { $1 += reply } }
+        return connection.send(.unsubscribe(topic, removed), then: .confirmSubscriptions(reply))
+    }
+
+    /// `KV.WATCH [PREFIX prefix] [SINCE revision | SINCE NOW]`
+    static func watchChanges(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        guard connection.replies.isSettled else { return .wait }
+        var request = WatchRequest(database: connection.database)
+        for index in stride(from: 1, to: arguments.count, by: 2) {
+            let isPrefix = arguments.matches(index, "PREFIX")
+            guard isPrefix || arguments.matches(index, "SINCE"), index + 1 < arguments.count else {
+                return connection.refuse(.syntax)
+            }
+            if isPrefix {
+                request.prefix = arguments.bytes(at: index + 1)
+            } else if arguments.matches(index + 1, "NOW") {
+                request.start = .now
+            } else {
+                let text = arguments.string(at: index + 1)
+                guard let position = ChangePosition(text) else {
+                    return connection.refuse(ErrorText.revision(arguments, index + 1))
+                }
+                request.start = .after(position, text: text)
+            }
+            guard unsafe arguments[index + 1].count <= KVStore.maximumKeyBytes else {
+                return connection.refuse(.tooLarge(limit: KVStore.maximumKeyBytes))
+            }
+        }
+        connection.subscriptions.beginWatching(request.prefix)
+        return connection.send(.watchChanges(request), then: .watchChanges)
+    }
+
+    /// `PUBSUB CHANNELS [pattern] | NUMSUB [channel …] | NUMPAT | HELP`
+    static func pubsub(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let count = arguments.count
+        let word = arguments.string(at: 1).lowercased()
+        switch word {
+        case "channels" where count <= 3:
+            let pattern = count == 3 ? arguments.bytes(at: 2) : [UInt8(ascii: "*")]
+            return connection.ask(.channels(pattern: pattern))
+        case "numsub": return connection.ask(.subscriberCounts(arguments.all(from: 2)))
+        case "numpat" where count == 2: return connection.ask(.patternCount)
+        case "help" where count == 2: return connection.answer(lines: help)
+        case "channels", "numpat", "help":
+            return connection.refuse(ErrorText.wrongArity("pubsub|" + word))
+        case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "PUBSUB"))
+        }
+    }
+
+    private static let help = [
+        "PUBSUB <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+        "CHANNELS [<pattern>]",
+        "    Return the channels that clients of this member have subscribed to.",
+        "NUMPAT", "    Return how many patterns they have subscribed to.",
+        "NUMSUB [<channel> ...]",
+        "    Return how many of them have subscribed to each channel.",
+        "HELP", "    Prints this help.",
+    ]
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Handles `MULTI`, `EXEC`, `WATCH` and `KV.REVISION` on a connection's ``ConnectionTransaction``. It owns nothing.
+///
+/// The commands wait in the front end from `MULTI` on, and go into the log as one.
+enum TransactionCommands {
+    static func multi(on connection: Connection) -> Step {
+        if connection.transaction.isQueuing { return connection.refuse(ErrorText.multiInMulti) }
+        // The watched keys come first.
+        guard connection.awaited == nil else { return .wait }
+        connection.transaction.begin()
+        return connection.answerOK()
+    }
+
+    @inline(never)
+    static func exec(on connection: Connection, as identity: CommandIdentity) -> Step {
+        guard connection.transaction.isQueuing else {
+            return connection.refuse(ErrorText.withoutMulti("EXEC"))
+        }
+        if connection.transaction.isAborted {
+            end(on: connection)
+            return connection.refuse(ErrorText.transactionDiscarded)
+        }
+        let transaction = connection.transaction
+        let start = connection.context.outbox.payload.bytes.count
+        transaction.commands.write(to: &connection.context.outbox.payload)
+        let number = connection.send(
+            .log(transaction.logCommand(as: identity, reading: connection.consistency)),
+            from: start, transaction.commands.onlyReads ? .logRead : .write)
+        if let database = transaction.database { connection.expect(number, .select(database)) }
+        connection.transaction.sent(as: number)
+        connection.updateUsage()
+        return .done
+    }
+
+    static func discard(on connection: Connection) -> Step {
+        guard connection.transaction.isQueuing else {
+            return connection.refuse(ErrorText.withoutMulti("DISCARD"))
+        }
+        end(on: connection)
+        return connection.answerOK()
+    }
+
+    static func unwatch(on connection: Connection) -> Step {
+        guard connection.awaited == nil else { return .wait }
+        end(on: connection)
+        return connection.answerOK()
+    }
+
+    /// `WATCH key [key …]` reads the keys' revisions, which the store compares when it applies `EXEC`.
+    static func watch(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        if connection.transaction.isQueuing { return connection.refuse(ErrorText.watchInMulti) }
+        guard connection.awaited == nil else { return .wait }
+        let keys = arguments.all(from: 1)
+        guard keys.allSatisfy({ $0.count <= KVStore.maximumKeyBytes }) else {
+            return connection.refuse(.tooLarge(limit: KVStore.maximumKeyBytes))
+        }
+        let byteCount = keys.reduce(0) { $0 + $1.count + 4 }
+        guard connection.canCollect(byteCount) else {
+            return connection.refuse(ErrorText.tooMuchCollected)
+        }
+        let database = connection.database
+        return connection.send(
+            .revisions(database: database, keys: keys, .linearizable), byteCount: byteCount,
+            then: .watchKeys(keys, database: database))
+    }
+
+    /// `KV.REVISION key`, for clients that keep no connection between reading a key and changing it.
+    static func revision(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        guard arguments.count == 2 else { return connection.refuse(ErrorText.revisionWithoutMulti) }
+        let key = arguments.bytes(at: 1)
+        return connection.send(
+            .revisions(database: connection.database, keys: [key], connection.consistency),
+            byteCount: key.count)
+    }
+
+    /// Refuses a command before it has started. That aborts the transaction which it belongs to or would end.
+    static func reject(_ id: CommandID?, _ text: [UInt8], on connection: Connection) -> Step {
+        if id?.kind == .transaction {
+            end(on: connection)
+            return connection.refuse(ErrorText.transactionDiscarded(because: text))
+        }
+        connection.transaction.abort()
+        return connection.refuse(text)
+    }
+
+    static func reject(_ id: CommandID, _ text: String, on connection: Connection) -> Step {
+        reject(id, Array(text.utf8), on: connection)
+    }
+
+    /// Queues a command after `MULTI`.
+    /// - Returns: nil if it is one of those that run at once.
+    @inline(never)
+    static func queue(_ id: CommandID, _ arguments: RequestArguments, on connection: Connection)
+        -> Step?
+    {
+        guard id.kind != .transaction else { return nil }
+        var id = id
+        id.database = connection.transaction.database ?? id.database
+        // This includes the overhead of an inserted reply.
+        let byteCount = (0..<arguments.count).reduce(48) { unsafe $0 + 4 + arguments[$1].count }
+        guard connection.canCollect(byteCount) else {
+            return reject(id, ErrorText.tooMuchCollected, on: connection)
+        }
+        if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit {
+            return reject(id, ErrorText.outOfMemory, on: connection)
+        }
+        if case .gateway(let own) = id.spec.action {
+            switch own {
+            case .multi, .discard, .watch, .reset, .quit, .browser: return nil
+            case .once, .idem:
+                // They may carry EXEC, and nothing else.
+                let step = Dispatcher.runOwn(id, arguments, on: connection)
+                if case .done = step { connection.transaction.abort() }
+                return step
+            case .ping, .echo, .time, .client, .command, .config, .pubsub:
+                let step = capture(on: connection) {
+                    Dispatcher.runOwn(id, arguments, on: connection)
+                }
+                guard case .done = step else { return .wait }
+            case .unwatch:
+                // It has no effect: EXEC compares the revisions first.
+                _ = capture(on: connection) { connection.answerOK() }
+            case .select: queueSelect(arguments, from: id.database, on: connection)
+            case .revision:
+                if let error = expectRevision(id, arguments, on: connection) {
+                    return reject(id, error, on: connection)
+                }
+            case .session, .hello, .auth, .readonly, .readwrite, .info, .hash, .age, .snapshot,
+                .moveLeader, .member, .acl, .sentinel, .cluster, .role, .subscribe, .unsubscribe,
+                .psubscribe, .punsubscribe, .follow:
+                return reject(id, ErrorText.notInTransaction, on: connection)
+            }
+        } else {
+            queueForStore(id, arguments, on: connection)
+        }
+        connection.transaction.charge(byteCount)
+        connection.updateUsage()
+        // An admin command gets its QUEUED when the back end has answered.
+        guard connection.awaited == nil else { return .done }
+        return connection.answer { $0.simpleString("QUEUED", to: &$1) }
+    }
+
+    private static func queueForStore(
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection
+    ) {
+        var encoded = ByteWriter()
+        do throws(KVError) {
+            let command = try DataCommands.encode(
+                id, arguments, on: connection, as: .none, to: &encoded)
+            connection.transaction.append(
+                command.id, encoded.bytes, answerElements: command.answerElements)
+        } catch {
+            // As in Redis, where a command checks its arguments only when it runs.
+            _ = capture(on: connection) { connection.refuse(error) }
+        }
+    }
+
+    /// `SELECT` applies to the following commands of the transaction, and to the connection if the transaction runs.
+    private static func queueSelect(
+        _ arguments: RequestArguments, from current: UInt8, on connection: Connection
+    ) {
+        let database = connection.database
+        connection.database = current
+        _ = capture(on: connection) { ConnectionCommands.select(arguments, on: connection) }
+        connection.transaction.database = connection.database
+        connection.database = database
+    }
+
+    /// `KV.REVISION key revision` makes the transaction do nothing if the key has another revision.
+    /// - Returns: The error, if the command is invalid.
+    private static func expectRevision(
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection
+    ) -> [UInt8]? {
+        guard arguments.count == 3 else { return KVError.wrongArity(id).text }
+        guard let revision = arguments.unsigned(at: 2) else { return KVError.notAnInteger.text }
+        let key = arguments.bytes(at: 1)
+        guard key.count <= KVStore.maximumKeyBytes else {
+            return KVError.tooLarge(limit: KVStore.maximumKeyBytes).text
+        }
+        guard connection.transaction.commands.count == 0 else {
+            return Array(ErrorText.revisionTooLate.utf8)
+        }
+        connection.transaction.watch(key, in: id.database, revision: revision)
+        _ = capture(on: connection) { connection.answerOK() }
+        return nil
+    }
+
+    /// Runs a command now, and keeps its reply for the reply to `EXEC`.
+    private static func capture(on connection: Connection, _ run: () -> Step) -> Step {
+        connection.transaction.isCapturingReply = true
+        defer { connection.transaction.isCapturingReply = false }
+        return run()
+    }
+
+    static func end(on connection: Connection) {
+        connection.transaction.end()
+        connection.updateUsage()
+    }
+}

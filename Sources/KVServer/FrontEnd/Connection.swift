@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// The result of trying to start a command or a request.
+enum Step {
+    /// It has been answered, or its reply is owed.
+    case done
+    /// Nothing was done. It has to be tried again later.
+    case wait
+}
+
+/// Owns the state of one client connection, and is how commands reply and send requests.
+final class Connection {
+    let id: ConnectionID
+    let context: FrontEndContext
+    var info: ClientInfo
+    var login: Login
+    var input = ConnectionInput()
+    var replies = ReplyQueue()
+    var socket = SocketState()
+    /// The protocol of the replies to the following commands.
+    var version = ProtocolVersion.resp2
+    var database: UInt8 = 0
+    var consistency = ReadConsistency.linearizable
+    var transaction = ConnectionTransaction()
+    var subscriptions = Subscriptions()
+    var tokens = TokenQuota()
+    /// The reply that has an effect on this connection, if one is owed.
+    private(set) var awaited: AwaitedReply?
+    /// True if the connection takes no more commands, and closes when its replies are sent.
+    private(set) var isClosing = false
+    /// The bytes that are counted for it in the front end's ``FrontEndUsage``.
+    private var usage = FrontEndUsage()
+
+    init(_ id: ConnectionID, _ info: ClientInfo, _ context: FrontEndContext) {
+        self.id = id
+        self.info = info
+        self.context = context
+        login = Login(context.view.anonymousUser)
+    }
+
+    /// True while a blocking command waits for a key.
+    var isBlocked: Bool {
+        if case .blocking = awaited?.effect { true } else { false }
+    }
+
+    /// True if the client has had all its replies, and is not in the middle of a command or a transaction.
+    var isBetweenCommands: Bool {
+        replies.isSettled && input.unread.isEmpty && !transaction.isActive
+    }
+
+    // MARK: Replying
+
+    /// Answers the current command now. The reply is sent after the earlier ones.
+    @inline(__always)
+    @discardableResult
+    func answer(_ body: (ReplyWriter, inout [UInt8]) -> Void) -> Step {
+        scheduleFlush()
+        let writer = ReplyWriter(version: version)
+        if transaction.isCapturingReply {
+            transaction.insertReply { body(writer, &$0) }
+        } else {
+            replies.answer(version: version) { body(writer, &$0) }
+        }
+        return .done
+    }
+
+    func answerOK() -> Step { answer { $0.ok(to: &$1) } }
+
+    /// Answers the current command with an error.
+    @discardableResult
+    func refuse(_ text: [UInt8]) -> Step {
+        context.outbox.count { $0.errorReplies += 1 }
+        info.refusalCount &+= 1
+        return answer { $0.error(text, to: &$1) }
+    }
+
+    @discardableResult
+    func refuse(_ text: String) -> Step { refuse(Array(text.utf8)) }
+
+    func refuse(_ error: KVError) -> Step { refuse(error.text) }
+
+    /// Has the next flush look at the connection, and lends it an output buffer.
+    @inline(__always)
+    func scheduleFlush() {
+        if socket.isScheduled { return }
+        socket.isScheduled = true
+        context.flushQueue.add(id.index)
+        if replies.needsMemory, let buffer = context.flushQueue.takeBuffer() {
+            replies.lend(buffer)
+        }
+    }
+
+    // MARK: Requests
+
+    /// Sends the current command to the back end.
+    /// - Parameter start: Where its bytes begin in the outbox's payload, which they end.
+    /// - Returns: The number of its reply.
+    @inline(__always)
+    @discardableResult
+    func send(_ body: Request.Body, from start: Int, _ kind: ReplyQueue.Kind) -> UInt32 {
+        let end = context.outbox.payload.bytes.count
+        let number = replies.owe(ReplyQueue.Slot(version: version, kind: kind))
+        input.queued.add(end - start, to: context.outbox.sequence)
+        context.outbox.send(
+            .request(
+                slot: id.index,
+                Request(reply: number, version: version, bytes: start..<end, body: body)))
+        return number
+    }
+
+    /// Sends a request without payload.
+    /// - Parameters:
+    ///   - byteCount: The size of the request's own arrays.
+    ///   - effect: What its reply does to the connection. Only one such request may be pending.
+    func send(
+        _ request: OtherRequest, _ kind: ReplyQueue.Kind = .read, byteCount: Int = 0,
+        then effect: AwaitedReply.Effect? = nil
+    ) -> Step {
+        input.queued.add(byteCount, to: context.outbox.sequence)
+        let number = send(.other(request), from: context.outbox.payload.bytes.count, kind)
+        if let effect { expect(number, effect) }
+        return .done
+    }
+
+    /// Sends an admin request.
+    ///
+    /// Their replies may be long, and no memory is reserved for them. So a connection has one at a time, and only while its
+    /// client reads its replies.
+    func ask(_ request: AdminRequest) -> Step {
+        let isShort = if case .time = request { true } else { false }
+        guard
+            isShort || !replies.owesAdminReply && replies.outputBytes < context.options.assuredBytes
+        else { return .wait }
+        return send(
+            .admin(request), isShort ? .read : .admin,
+            then: transaction.isCapturingReply ? .insertIntoTransaction : nil)
+    }
+
+    func notify(_ notice: Notice) { context.outbox.send(.notice(slot: id.index, notice)) }
+
+    func expect(_ number: UInt32, _ effect: AwaitedReply.Effect) {
+        assert(awaited == nil, "a connection awaits two replies")
+        awaited = AwaitedReply(number: number, effect: effect)
+        input.awaitsReply = effect.blocksInput
+    }
+
+    /// Ends the wait for ``awaited``.
+    func takeAwaited() -> AwaitedReply? {
+        input.awaitsReply = false
+        return awaited.take()
+    }
+
+    // MARK: Memory
+
+    /// True if the connection may collect so many more bytes in a transaction, subscriptions or the keys that it waits for.
+    func canCollect(_ bytes: Int) -> Bool {
+        context.canCollect(bytes) && transaction.byteCount + bytes <= KVStore.maximumCommandBytes
+    }
+
+    /// Updates the connection's share of the front end's ``FrontEndUsage``.
+    @inline(__always)
+    func updateUsage() {
+        let collected =
+            transaction.byteCount + subscriptions.byteCount + (awaited?.effect.byteCount ?? 0)
+        charge(
+            FrontEndUsage(
+                heldBytes: input.unread.heldBytes + replies.heldBytes + collected,
+                collectedBytes: collected))
+    }
+
+    @inline(__always)
+    private func charge(_ new: FrontEndUsage) {
+        guard new != usage else { return }
+        context.outbox.usage.heldBytes += new.heldBytes - usage.heldBytes
+        context.outbox.usage.collectedBytes += new.collectedBytes - usage.collectedBytes
+        usage = new
+    }
+
+    // MARK: Ending
+
+    /// Takes no more commands, and closes the connection once the replies that it is owed have been sent.
+    func beginClosing() {
+        scheduleFlush()
+        guard !isClosing else { return }
+        isClosing = true
+        input.discard()
+        if awaited != nil || subscriptions.isActive { notify(.closing) }
+        endSubscriptions()
+    }
+
+    /// Begins to close if the client has ended its input and no complete command is left.
+    ///
+    /// A blocking command does not wait for such a client, which has probably gone.
+    func closeIfInputIsExhausted() {
+        if input.hasEnded, !input.isStalled || isBlocked { beginClosing() }
+    }
+
+    /// Closes the connection in the next flush, and drops its replies.
+    func evict() {
+        beginClosing()
+        socket.isEvicted = true
+    }
+
+    func endSubscriptions() {
+        guard subscriptions.isActive else { return }
+        for notice in subscriptions.endAll() { notify(notice) }
+    }
+
+    /// Releases everything that the connection holds in the front end and the back end.
+    func releaseAll() {
+        endSubscriptions()
+        charge(FrontEndUsage())
+    }
+}

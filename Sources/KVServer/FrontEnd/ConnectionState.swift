@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// A connection's input that has not become requests yet, and the reasons for which it waits.
+struct ConnectionInput {
+    var unread = UnreadBytes()
+    /// The progress inside a command that has arrived in part.
+    var parser: RequestParser?
+    /// The bytes of its requests that are in the queue to the back end.
+    var queued = UnacknowledgedBytes()
+    /// See ``RequestOutbox/awaitAcknowledgement(for:mark:)``.
+    var waitMark: UInt64 = 0
+    /// True if ``unread`` starts with a command that has to wait.
+    var isStalled = false
+    /// True if the next command depends on a reply.
+    var awaitsReply = false
+    /// True if the back end has asked for no more requests.
+    var isPaused = false
+    var hasEnded = false
+    /// The buffer size that a long command needs, while the back end has not granted it; otherwise 0.
+    var wantedCapacity = 0
+
+    /// The bytes of waiting or incomplete commands, including those that are only announced.
+    var byteCount: Int { max(unread.count, parser?.announcedBytes ?? 0) }
+
+    mutating func discard() {
+        unread.removeAll()
+        parser = nil
+        isStalled = false
+    }
+}
+
+/// What the front end knows about a connection's socket.
+struct SocketState {
+    /// True if the connection is in the ``FlushQueue``.
+    var isScheduled = false
+    /// True if the socket takes no output for now.
+    var isFull = false
+    var isEvicted = false
+    /// What the sink was last told to wait for.
+    var interest = ConnectionInterest(reads: true, writes: false)
+    /// What the back end was last told.
+    var backlog = Backlog()
+    /// The bytes received and sent so far.
+    var movedBytes = 0
+    /// ``movedBytes`` and the time in milliseconds when the client last made progress; see ``SlowClientMonitor``.
+    var progress = (bytes: 0, at: UInt64(0))
+}
+
+/// The user of a connection.
+struct Login {
+    /// nil until the client has authenticated, if it has to.
+    private(set) var user: User?
+    /// The password that the client gave; nil if it needed none.
+    private(set) var password: PasswordHash?
+    /// True if the user's commands have to be checked.
+    private(set) var isRestricted: Bool
+    /// See ``FrontEnd/Kind/http``.
+    var endsWithPassword = false
+
+    init(_ user: User?) {
+        self.user = user
+        isRestricted = !(user?.mayDoEverything ?? false)
+    }
+
+    var isAuthenticated: Bool { user != nil }
+
+    mutating func change(to user: User?, password: PasswordHash? = nil) {
+        self.user = user
+        self.password = password
+        isRestricted = !(user?.mayDoEverything ?? false)
+    }
+
+    /// True if the client could log in again in the same way.
+    func isStillValid(in view: MemberView) -> Bool {
+        guard let rules = user?.rules else { return false }
+        return password.map { rules.accept($0, view.password) } ?? (view.anonymousUser != nil)
+    }
+}
+
+/// What `CLIENT LIST` and the audit log say about a connection.
+struct ClientInfo {
+    let id: UInt64
+    let address: String
+    /// Milliseconds on the monotonic clock.
+    let connectedAt: UInt64
+    var lastActiveAt: UInt64
+    var name = ""
+    var libraryName = ""
+    var libraryVersion = ""
+    var lastCommand: CommandID?
+    /// The number of commands that the front end has refused.
+    var refusalCount = 0
+    var view = ClientView()
+
+    init(id: UInt64, address: String, connectedAt: UInt64) {
+        self.id = id
+        self.address = address
+        self.connectedAt = connectedAt
+        lastActiveAt = connectedAt
+    }
+}
+
+/// Limits the rate of a connection's idempotency tokens, so that it leaves room for other clients' tokens.
+struct TokenQuota {
+    private var since: UInt64 = 0
+    private var count = 0
+
+    /// No token is evicted within this many milliseconds. One connection may use half of the table: see `SessionLimits`.
+    private static let interval = UInt64(SessionLimits().tokenAge)
+    private static let share = SessionLimits().tokens / 2
+
+    mutating func hasToken(at now: UInt64) -> Bool {
+        if now - since >= Self.interval { (since, count) = (now, 0) }
+        return count < Self.share
+    }
+
+    mutating func useToken() { count += 1 }
+}
+
+/// An owed reply that changes the state of its connection when it arrives.
+struct AwaitedReply {
+    let number: UInt32
+    let effect: Effect
+
+    enum Effect {
+        /// `WATCH`: the reply has the revisions of these keys.
+        case watchKeys([[UInt8]], database: UInt8)
+        /// An admin command after `MULTI`: the reply becomes part of the reply to `EXEC`.
+        case insertIntoTransaction
+        /// `EXEC` of a transaction with `SELECT`: the database changes if the transaction runs.
+        case select(UInt8)
+        /// A change of subscriptions, with the confirmations to send once the back end has made it.
+        case confirmSubscriptions([UInt8])
+        case watchChanges
+        /// A blocking command, with the approximate size of its keys in the back end.
+        case blocking(byteCount: Int)
+
+        var blocksInput: Bool {
+            if case .watchKeys = self { false } else { true }
+        }
+
+        var byteCount: Int {
+            if case .blocking(let byteCount) = self { byteCount } else { 0 }
+        }
+    }
+}

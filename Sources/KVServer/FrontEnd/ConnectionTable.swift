@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Owns the open connections of one front end.
+final class ConnectionTable {
+    private var slots: [Connection?] = []
+    /// The ids that the next connections get.
+    private var free: [ConnectionID] = []
+    private let counter: ConnectionCounter
+
+    init(counter: ConnectionCounter) { self.counter = counter }
+
+    var all: [Connection] { slots.compactMap { $0 } }
+
+    /// The connection with this id; nil if it has ended.
+    subscript(id: ConnectionID) -> Connection? {
+        @inline(__always) get {
+            guard let connection = slots[Int(id.index)], connection.id == id else { return nil }
+            return connection
+        }
+    }
+
+    subscript(slot slot: UInt32) -> Connection? { slots[Int(slot)] }
+
+    /// Adds a connection and announces it to the back end; nil if the member has too many.
+    func add(_ address: String, in context: FrontEndContext) -> Connection? {
+        guard let clientID = counter.add(limit: context.view.maximumClients) else { return nil }
+        let id = free.popLast() ?? ConnectionID(index: UInt32(slots.count), generation: 0)
+        if id.index == slots.count { slots.append(nil) }
+        let info = ClientInfo(id: clientID, address: address, connectedAt: context.now)
+        let connection = Connection(id, info, context)
+        slots[Int(id.index)] = connection
+        context.outbox.send(
+            .notice(slot: id.index, .connected(generation: id.generation, clientID: clientID)),
+            isUrgent: false)
+        return connection
+    }
+
+    /// Forgets a connection. Replies that arrive for it later are dropped.
+    func remove(_ connection: Connection) {
+        let id = connection.id
+        connection.releaseAll()
+        connection.notify(.disconnected)
+        slots[Int(id.index)] = nil
+        free.append(ConnectionID(index: id.index, generation: id.generation &+ 1))
+        counter.remove()
+    }
+}

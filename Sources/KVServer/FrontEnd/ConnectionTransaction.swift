@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// A reply that is known before its transaction runs, such as that to `PING`.
+struct InsertedReply {
+    /// Its position in the reply to `EXEC`.
+    let position: Int
+    let bytes: [UInt8]
+}
+
+/// Owns the keys that a connection watches and the commands that it has queued since `MULTI`.
+struct ConnectionTransaction {
+    /// True between `MULTI` and `EXEC`.
+    private(set) var isQueuing = false
+    /// True if a command was refused while queuing, so that `EXEC` must fail.
+    private(set) var isAborted = false
+    /// The approximate memory that the transaction takes.
+    private(set) var byteCount = 0
+    /// The database that `SELECT` has chosen inside the transaction.
+    var database: UInt8?
+    /// True while a command runs whose reply belongs into the reply to `EXEC`.
+    var isCapturingReply = false
+
+    private(set) var commands = Transaction()
+    private var reads: [TransactionRead] = []
+    private var longestCommand = 0
+    private var inserted: [InsertedReply] = []
+    /// The inserted replies of transactions in flight, by the number of the reply to `EXEC`.
+    private var pending: [UInt32: [InsertedReply]] = [:]
+
+    /// The longest transaction that can be answered without the log. Only the log runs it in slices.
+    private static var longestRead: Int { 64 << 10 }
+
+    /// True if keys are watched or commands queued.
+    var isActive: Bool { isQueuing || byteCount > 0 }
+
+    /// The number of queued commands; -1 outside `MULTI`.
+    var queuedCount: Int { isQueuing ? commands.count + inserted.count : -1 }
+
+    mutating func begin() { isQueuing = true }
+
+    /// Makes `EXEC` fail, if commands are being queued.
+    mutating func abort() { isAborted = isQueuing }
+
+    /// Forgets the watched keys and the queued commands.
+    mutating func end() {
+        let pending = pending
+        self = ConnectionTransaction()
+        self.pending = pending
+    }
+
+    /// Makes the transaction depend on a key's revision. It must have no commands yet.
+    mutating func watch(_ key: [UInt8], in database: UInt8, revision: UInt64) {
+        unsafe key.withUnsafeBytes { unsafe commands.watch($0, in: database, revision: revision) }
+        byteCount += key.count + 4
+    }
+
+    /// Counts the memory of a queued command.
+    mutating func charge(_ bytes: Int) { byteCount += bytes }
+
+    /// Queues a command for the store.
+    /// - Parameters:
+    ///   - bytes: The command as it would stand in the log by itself.
+    ///   - answerElements: See ``LogCommand/answerElements``.
+    mutating func append(_ command: CommandID, _ bytes: [UInt8], answerElements: Int?) {
+        commands.append(command, bytes)
+        if let answerElements {
+            let end = commands.arguments.count
+            reads.append(
+                TransactionRead(
+                    command: command, arguments: end - bytes.count + LogCommand.headerBytes..<end,
+                    elements: answerElements, minimumBytes: longestCommand))
+        }
+        longestCommand = max(longestCommand, bytes.count)
+    }
+
+    /// Keeps a reply for the next position in the reply to `EXEC`.
+    mutating func insertReply(_ write: (inout [UInt8]) -> Void) {
+        var bytes: [UInt8] = []
+        write(&bytes)
+        inserted.append(InsertedReply(position: commands.count + inserted.count, bytes: bytes))
+        byteCount += bytes.count
+    }
+
+    /// Describes the transaction to the back end.
+    func logCommand(as identity: CommandIdentity, reading consistency: ReadConsistency)
+        -> LogCommand
+    {
+        var isRead = commands.onlyReads && inserted.isEmpty && database == nil
+        if case .none = identity {} else { isRead = false }
+        return LogCommand(
+            id: Transaction.command,
+            readConsistency: isRead && commands.arguments.count <= Self.longestRead
+                ? consistency : nil,
+            makesDataGrow: commands.makesDataGrow, expands: commands.expands,
+            hasScripts: commands.hasScripts,
+            details: LogCommand.Details(
+                identity, reads: reads, insertedBytes: inserted.reduce(0) { $0 + $1.bytes.count }))
+    }
+
+    /// Ends the transaction, and keeps its inserted replies until the reply with this number arrives.
+    mutating func sent(as number: UInt32) {
+        if !inserted.isEmpty { pending[number] = inserted }
+        end()
+    }
+
+    /// Returns the replies to insert into a reply that has arrived, if it has any.
+    @inline(__always)
+    mutating func takeInsertedReplies(for number: UInt32) -> [InsertedReply]? {
+        pending.isEmpty ? nil : pending.removeValue(forKey: number)
+    }
+}

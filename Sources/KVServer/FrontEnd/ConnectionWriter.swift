@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Writes a connection's output to its socket, and then updates what depends on it. It owns nothing.
+struct ConnectionWriter {
+    let connections: ConnectionTable
+    let parser: CommandParser
+    let sink: any ConnectionSink
+
+    func serve(_ connection: Connection) {
+        connection.socket.isScheduled = false
+        let context = connection.context
+        if connection.socket.isEvicted {
+            context.outbox.count { $0.connectionsEvicted += 1 }
+            return close(connection)
+        }
+        if context.view.isRetiring, connection.isBetweenCommands, connection.replies.hasOutput {
+            connection.beginClosing()
+            sink.expectEnd(of: connection.id)
+        }
+        var backlog = connection.socket.backlog
+        if connection.replies.hasOutput, !connection.socket.isFull {
+            guard send(connection, &backlog) else { return close(connection) }
+        }
+        if connection.input.isStalled { parser.resume(connection) }
+        if connection.isClosing, connection.replies.isEmpty { return close(connection) }
+        connection.updateUsage()
+        report(backlog, of: connection)
+        let interest = interest(of: connection)
+        if interest != connection.socket.interest {
+            connection.socket.interest = interest
+            sink.wait(for: interest, on: connection.id)
+        }
+    }
+
+    /// - Returns: false if the connection is broken.
+    private func send(_ connection: Connection, _ backlog: inout Backlog) -> Bool {
+        let id = connection.id
+        let offered = connection.replies.outputBytes
+        let isLong = connection.replies.output.heldBytes > FlushQueue.keptBytes
+        guard let taken = unsafe connection.replies.send({ unsafe sink.write($0, to: id) }) else {
+            return false
+        }
+        connection.context.outbox.count { $0.outputBytes += UInt64(taken) }
+        connection.socket.isFull = taken < offered
+        connection.socket.movedBytes += taken
+        for loan in connection.replies.takeReturnedLoans() {
+            connection.notify(.loanReturned(loan))
+        }
+        if let buffer = connection.replies.takeMemory() {
+            if isLong { backlog.hasTakenLongReply = true }
+            connection.context.flushQueue.keep(buffer)
+        }
+        return true
+    }
+
+    private func report(_ backlog: consuming Backlog, of connection: Connection) {
+        let assured = connection.context.options.assuredBytes
+        backlog.unsentBytes = connection.replies.output.ownCount
+        backlog.replyBytes = connection.replies.ownBytes
+        backlog.hasLongRequest =
+            !connection.input.unread.isEmpty
+            && connection.input.byteCount > assured + connection.context.options.maximumUnreadBytes
+        guard backlog != connection.socket.backlog else { return }
+        connection.socket.backlog = backlog
+        connection.notify(.backlog(backlog))
+    }
+
+    private func interest(of connection: Connection) -> ConnectionInterest {
+        let isFull =
+            connection.input.isStalled
+            && connection.input.unread.count >= connection.context.options.maximumUnreadBytes
+        let reads =
+            !connection.input.hasEnded && !connection.isClosing && !isFull
+            && connection.input.wantedCapacity == 0
+        return ConnectionInterest(reads: reads, writes: connection.socket.isFull)
+    }
+
+    private func close(_ connection: Connection) {
+        connections.remove(connection)
+        sink.close(connection.id)
+    }
+}

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+package import Raft
+
+/// Owns a set of client connections: it parses and authorizes their commands, and writes their replies in order.
+///
+/// It sends what needs the store or the node to the back end as ``RequestBatch``es. It does no I/O, reads no clock and is
+/// confined to one thread.
+package final class FrontEnd {
+    /// The reply to a client that ``connect(address:kind:)`` has refused.
+    package static let tooManyClients = Array("-ERR max number of clients reached\r\n".utf8)
+
+    /// The port that a connection came in on.
+    package enum Kind {
+        case client, sentinel
+        /// Every HTTP request shows its password, and behind a proxy many users share a connection. So the connection ends
+        /// as soon as that password is no longer valid, whereas a Redis client stays logged in.
+        case http
+    }
+
+    /// The sockets. Set it before the first connection.
+    package var sink: (any ConnectionSink)?
+
+    private let number: Int
+    private let context: FrontEndContext
+    private let connections: ConnectionTable
+    private let parser: CommandParser
+    private var slowClients = SlowClientMonitor()
+    private var arrived: [ReplyBatch] = []
+
+    init(
+        number: Int, _ options: GatewayOptions, view: MemberView, counter: ConnectionCounter,
+        now: MonotonicTime
+    ) {
+        self.number = number
+        context = FrontEndContext(number: number, options, view: view)
+        connections = ConnectionTable(counter: counter)
+        parser = CommandParser(options)
+        beginIteration(now: now)
+    }
+
+    /// Sets the time. Call it in every iteration before anything else.
+    package func beginIteration(now: MonotonicTime) { context.now = now.nanoseconds / 1_000_000 }
+
+    /// Admits a connection.
+    /// - Parameter address: The client's address as `HOST:PORT`.
+    /// - Returns: nil if there are too many connections, or the member is shutting down.
+    package func connect(address: String, kind: Kind = .client) -> ConnectionID? {
+        guard !context.view.isRetiring, let connection = connections.add(address, in: context)
+        else {
+            context.outbox.count { $0.connectionsRejected += 1 }
+            return nil
+        }
+        context.outbox.count { $0.connectionsReceived += 1 }
+        connection.info.view.isOnSentinelPort = kind == .sentinel
+        connection.login.endsWithPassword = kind == .http
+        return connection.id
+    }
+
+    /// Starts the commands in bytes that a client has sent. Bytes that cannot be used yet are copied.
+    package func received(_ id: ConnectionID, _ bytes: UnsafeRawBufferPointer) {
+        guard let connection = connections[id], !connection.isClosing else { return }
+        context.outbox.count { $0.inputBytes += UInt64(bytes.count) }
+        connection.info.lastActiveAt = context.now
+        connection.socket.movedBytes += bytes.count
+        unsafe parser.parse(bytes, of: connection)
+    }
+
+    /// The client will send nothing more. Its complete commands are answered before the connection is closed.
+    package func inputEnded(_ id: ConnectionID) {
+        guard let connection = connections[id] else { return }
+        connection.input.hasEnded = true
+        connection.closeIfInputIsExhausted()
+        connection.scheduleFlush()
+    }
+
+    /// Forgets a broken connection without telling the sink. Its writes that were proposed may still take effect.
+    package func disconnected(_ id: ConnectionID) {
+        if let connection = connections[id] { connections.remove(connection) }
+    }
+
+    /// The connection's socket takes output again.
+    package func writable(_ id: ConnectionID) {
+        guard let connection = connections[id] else { return }
+        connection.socket.isFull = false
+        connection.scheduleFlush()
+    }
+
+    /// Exchanges batches with the back end and writes replies. An I/O thread calls it at the end of every iteration.
+    package func run(through queues: some BatchQueues) {
+        // The back end can work on these while this thread writes to sockets.
+        if context.outbox.isUrgent, let batch = takeRequests() { queues.send(batch) }
+        takeReplies(from: queues)
+        flush()
+        if let batch = takeRequests() { queues.send(batch) }
+    }
+
+    /// Processes the batches that have arrived.
+    ///
+    /// An I/O thread also calls this between reading a socket and ``received(_:_:)``. The command is then checked against
+    /// every change of users that another client of this member had seen when the command was sent.
+    package func takeReplies(from queues: some BatchQueues) {
+        queues.takeReplies(for: number, into: &arrived)
+        guard !arrived.isEmpty else { return }
+        for batch in arrived { receive(batch) }
+        arrived.removeAll(keepingCapacity: true)
+    }
+
+    /// True if the next iteration must follow without sleeping.
+    package var hasWork: Bool { context.flushQueue.hasWork || context.outbox.isUrgent }
+
+    /// The latest time for the next iteration; nil if only I/O can cause work.
+    package var nextDeadline: MonotonicTime? {
+        guard context.load.isShortOfMemory else { return nil }
+        return MonotonicTime(nanoseconds: slowClients.nextCheck * 1_000_000)
+    }
+
+    /// True if every command has been answered and every reply sent.
+    package var isIdle: Bool {
+        connections.all.allSatisfy { $0.replies.isEmpty && !$0.input.isStalled }
+    }
+
+    func takeRequests() -> RequestBatch? { context.outbox.takeBatch() }
+
+    func reuse(_ batch: RequestBatch) { context.outbox.reuse(batch) }
+
+    func receive(_ batch: ReplyBatch) {
+        context.receive(headerOf: batch)
+        let router = ReplyRouter(connections: connections, context: context)
+        unsafe batch.payload.withUnsafeBytes { payload in
+            for message in batch.messages { unsafe router.deliver(message, payload) }
+        }
+        // A connection can append to a buffer that it has adopted only if it has the sole reference.
+        batch.messages.removeAll(keepingCapacity: true)
+    }
+
+    /// Sends the replies that are ready, resumes stalled connections, and closes those that have ended.
+    func flush() {
+        guard let sink else { return }
+        if context.load.isShortOfMemory {
+            slowClients.evictStalled(connections, context)
+        }
+        let writer = ConnectionWriter(connections: connections, parser: parser, sink: sink)
+        while let slot = context.flushQueue.next() {
+            if let connection = connections[slot: slot] { writer.serve(connection) }
+        }
+        context.outbox.acknowledge()
+    }
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns what the connections of one front end share: settings, the time, the member's state and the outgoing queues.
+final class FrontEndContext {
+    let options: GatewayOptions
+    let commands = CommandTable()
+    var outbox: RequestOutbox
+    var flushQueue = FlushQueue()
+    var view: MemberView
+    private(set) var load = MemberLoad()
+    /// Milliseconds on the monotonic clock.
+    var now: UInt64 = 0
+    /// Cluster time minus ``now``, as of the last reply batch.
+    private var clusterOffset: Int64 = 0
+
+    init(number: Int, _ options: GatewayOptions, view: MemberView) {
+        self.options = options
+        self.view = view
+        outbox = RequestOutbox(frontEnd: number)
+    }
+
+    /// An estimate of cluster time in milliseconds, good enough to check that an expiry time does not overflow.
+    var clusterTime: Int64 { Int64(now) &+ clusterOffset }
+
+    func receive(headerOf batch: ReplyBatch) {
+        outbox.receive(batch.header)
+        load = batch.load
+        clusterOffset = batch.clusterTime &- Int64(now)
+        for slot in outbox.takeWaitingSlots() { flushQueue.add(slot) }
+    }
+
+    /// True if so many more bytes fit within ``GatewayOptions/maximumCollectedBytes``.
+    func canCollect(_ bytes: Int) -> Bool {
+        outbox.usage.collectedBytes + load.collectedElsewhere + bytes <= options.collectedLimit
+    }
+}
+
+/// Owns the list of connections that need attention in the next flush, and the output buffers that they borrow.
+struct FlushQueue {
+    /// A slot may appear more than once.
+    private var slots: [UInt32] = []
+    private var position = 0
+    private var spareBuffers: [[UInt8]] = []
+
+    /// The capacity of the largest buffer that is kept.
+    static var keptBytes: Int { 64 << 10 }
+    private static var keptBuffers: Int { 256 }
+
+    var hasWork: Bool { !slots.isEmpty }
+
+    mutating func add(_ slot: UInt32) { slots.append(slot) }
+
+    /// Returns the slots in order, including those that are added meanwhile.
+    mutating func next() -> UInt32? {
+        guard position < slots.count else {
+            if position > 0 { slots.removeAll(keepingCapacity: true) }
+            position = 0
+            return nil
+        }
+        position += 1
+        return slots[position - 1]
+    }
+
+    mutating func takeBuffer() -> [UInt8]? { spareBuffers.popLast() }
+
+    mutating func keep(_ buffer: consuming [UInt8]) {
+        guard buffer.capacity <= Self.keptBytes, spareBuffers.count < Self.keptBuffers else {
+            return
+        }
+        spareBuffers.append(buffer)
+    }
+}

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import RESP
+
+/// Owns the replies of one connection: those that are owed, in request order, and those that are not sent yet.
+///
+/// The next reply is written straight into the output. One that arrives early waits as bytes, so a pipeline of local
+/// commands behind a write costs no allocation per reply.
+struct ReplyQueue {
+    /// The kind of request that a reply is owed to.
+    enum Kind {
+        /// A read that bypasses the log.
+        case read
+        /// A read that may go through the log.
+        case logRead
+        case write
+        case admin
+
+        var mayUseLog: Bool { self == .logRead || self == .write }
+    }
+
+    /// An owed reply.
+    struct Slot {
+        let version: ProtocolVersion
+        let kind: Kind
+        fileprivate var isReady = false
+        fileprivate var offset = 0
+        fileprivate var length = 0
+
+        init(version: ProtocolVersion, kind: Kind = .read) {
+            self.version = version
+            self.kind = kind
+        }
+    }
+
+    /// The replies that can be sent.
+    private(set) var output = ReplyOutput()
+    /// The number of owed replies to commands that may be in the log. A read has to stay behind those.
+    private(set) var logCommandCount = 0
+    private(set) var owesAdminReply = false
+
+    /// A ring: the slot of reply n is at n modulo the count, which is a power of two.
+    private var slots: [Slot] = []
+    /// The number of the oldest owed reply.
+    private var first: UInt32 = 0
+    /// The number of the next reply.
+    private var next: UInt32 = 0
+    /// The replies that arrived early, back to back.
+    private var early: [UInt8] = []
+    private var earlyCount = 0
+    private var earlyLoans: [UInt32: LentBytes] = [:]
+
+    private static let initialSlots = 8
+    private static let keptSlots = 64
+    private static let keptBytes = 16 << 10
+
+    var owedCount: Int { Int(next &- first) }
+
+    /// True if no reply is owed.
+    var isSettled: Bool { next == first }
+
+    /// The bytes that wait to be sent or for earlier replies.
+    var pendingBytes: Int { output.count + early.count }
+
+    /// The same without lent values.
+    var ownBytes: Int { output.ownCount + early.count }
+
+    /// The memory that the queue has allocated.
+    var heldBytes: Int {
+        output.heldBytes + early.count + slots.count * MemoryLayout<Slot>.stride
+    }
+
+    /// The bytes that can be sent.
+    var outputBytes: Int { output.count }
+
+    var hasOutput: Bool { !output.isEmpty }
+
+    /// True if nothing is owed and everything has been sent.
+    var isEmpty: Bool { isSettled && !hasOutput }
+
+    /// Adds an owed reply and returns its number.
+    @inline(__always)
+    mutating func owe(_ slot: Slot) -> UInt32 {
+        if owedCount == slots.count { grow() }
+        let number = next
+        slots[index(number)] = slot
+        next = number &+ 1
+        if slot.kind.mayUseLog { logCommandCount += 1 }
+        if slot.kind == .admin { owesAdminReply = true }
+        return number
+    }
+
+    @inline(__always)
+    func slot(_ number: UInt32) -> Slot {
+        precondition(
+            number &- first < next &- first, "reply \(number) is not owed: \(first) ..< \(next)")
+        return slots[index(number)]
+    }
+
+    /// Provides an owed reply, which `body` appends to the given bytes.
+    @inline(__always)
+    mutating func complete(_ number: UInt32, _ body: (inout [UInt8]) -> Void) {
+        let kind = slot(number).kind
+        if kind.mayUseLog { logCommandCount -= 1 }
+        if kind == .admin { owesAdminReply = false }
+        guard number == first else { return completeEarly(number, body) }
+        body(&output.bytes)
+        first = number &+ 1
+        if earlyCount > 0 { sendEarly() }
+        if first == next { forgetSlots() }
+    }
+
+    /// Provides an owed reply as a buffer, which becomes the output if that is empty.
+    mutating func complete(_ number: UInt32, adopting buffer: [UInt8]) {
+        complete(number) { if $0.isEmpty { $0 = buffer } else { $0 += buffer } }
+    }
+
+    /// Provides an owed reply that is a lent value.
+    mutating func complete(_ number: UInt32, _ value: LentBytes) {
+        if number == first { output.append(value) } else { earlyLoans[number] = value }
+        complete(number) { _ in }
+    }
+
+    /// Sends something that answers no command, before all replies that are still owed.
+    mutating func push(_ body: (inout [UInt8]) -> Void) { body(&output.bytes) }
+
+    /// Adds a reply that is known at once.
+    @inline(__always)
+    mutating func answer(version: ProtocolVersion, _ body: (inout [UInt8]) -> Void) {
+        if isSettled {
+            body(&output.bytes)
+        } else {
+            completeEarly(owe(Slot(version: version)), body)
+        }
+    }
+
+    /// See ``ReplyOutput/send(_:)``.
+    mutating func send(_ body: (UnsafeRawBufferPointer) -> Int?) -> Int? {
+        unsafe output.send(body)
+    }
+
+    /// Returns the ids of the lent values that have been sent since the last call.
+    mutating func takeReturnedLoans() -> [UInt64] { output.takeReturnedLoans() }
+
+    /// True if the queue has no output buffer.
+    var needsMemory: Bool { output.bytes.capacity == 0 }
+
+    mutating func lend(_ buffer: consuming [UInt8]) { output.bytes = buffer }
+
+    /// Takes the output buffer back if all of it has been sent.
+    mutating func takeMemory() -> [UInt8]? {
+        guard output.isEmpty, !needsMemory else { return nil }
+        defer { output.bytes = [] }
+        return output.bytes
+    }
+
+    private mutating func completeEarly(_ number: UInt32, _ body: (inout [UInt8]) -> Void) {
+        let at = index(number)
+        precondition(!slots[at].isReady, "reply \(number) was provided twice")
+        let start = early.count
+        body(&early)
+        slots[at].offset = start
+        slots[at].length = early.count - start
+        slots[at].isReady = true
+        earlyCount += 1
+    }
+
+    /// Moves the early replies that are next to the output.
+    private mutating func sendEarly() {
+        while first != next {
+            let slot = slots[index(first)]
+            guard slot.isReady else { break }
+            if slot.length == 0, let value = earlyLoans.removeValue(forKey: first) {
+                output.append(value)
+            }
+            output.bytes.append(contentsOf: early[slot.offset..<slot.offset + slot.length])
+            slots[index(first)].isReady = false
+            first = first &+ 1
+            earlyCount -= 1
+        }
+        if earlyCount == 0 {
+            early.removeAll(keepingCapacity: early.capacity <= Self.keptBytes)
+        }
+    }
+
+    private mutating func forgetSlots() {
+        if slots.count > Self.keptSlots { slots = [] }
+        if early.capacity > 0 { early = [] }
+    }
+
+    private mutating func grow() {
+        let count = max(Self.initialSlots, slots.count * 2)
+        var larger = Array(repeating: Slot(version: .resp2), count: count)
+        for offset in 0..<UInt32(owedCount) {
+            let number = first &+ offset
+            larger[Int(number) & (count - 1)] = slots[index(number)]
+        }
+        slots = larger
+    }
+
+    @inline(__always)
+    private func index(_ number: UInt32) -> Int { Int(number) & (slots.count - 1) }
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Delivers the messages of a ``ReplyBatch`` to the connections. It owns nothing.
+struct ReplyRouter {
+    let connections: ConnectionTable
+    let context: FrontEndContext
+
+    @inline(__always)
+    func deliver(_ message: borrowing ReplyBatch.Message, _ payload: UnsafeRawBufferPointer) {
+        switch message {
+        case .reply(let id, let number, let reply):
+            guard let connection = connections[id] else { return }
+            connection.scheduleFlush()
+            if connection.awaited?.number == number, let awaited = connection.takeAwaited() {
+                unsafe complete(awaited, with: reply, payload, on: connection)
+            } else {
+                unsafe complete(number, with: reply, payload, on: connection)
+            }
+        case .event(let id, let event):
+            if let connection = connections[id] { deliver(copy event, to: connection) }
+        case .broadcast(let broadcast): deliver(copy broadcast)
+        }
+    }
+
+    private func complete(
+        _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer,
+        on connection: Connection
+    ) {
+        let inserted = connection.transaction.takeInsertedReplies(for: number)
+        switch reply {
+        case .buffer(let bytes): connection.replies.complete(number, adopting: bytes)
+        case .lent(let value): connection.replies.complete(number, value)
+        case .encoded, .output, .failed, .refused, .revisions:
+            let slot = connection.replies.slot(number)
+            connection.replies.complete(number) {
+                unsafe write(reply, payload, inserted, for: slot, to: &$0)
+            }
+        }
+    }
+
+    @inline(__always)
+    private func write(
+        _ reply: Reply, _ payload: UnsafeRawBufferPointer, _ inserted: [InsertedReply]?,
+        for slot: ReplyQueue.Slot, to out: inout [UInt8]
+    ) {
+        let writer = ReplyWriter(version: slot.version)
+        switch reply {
+        case .encoded(let range):
+            unsafe out.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload[range]))
+        case .buffer(let bytes): out += bytes
+        case .lent: preconditionFailure("a lent value cannot be part of another reply")
+        case .output(let output):
+            if case .error = output { context.outbox.count { $0.errorReplies += 1 } }
+            if let inserted {
+                writer.append(output, inserting: inserted, to: &out)
+            } else {
+                writer.append(output, to: &out)
+            }
+        case .failed(let error):
+            let isQuery = slot.kind != .write
+            context.outbox.count {
+                $0.errorReplies += 1
+                if !isQuery, error.isInDoubt { $0.writesInDoubt += 1 }
+            }
+            writer.error(error.replyText(isQuery: isQuery), to: &out)
+        case .refused(let text):
+            context.outbox.count { $0.errorReplies += 1 }
+            writer.error(text, to: &out)
+        case .revisions(let revisions):
+            for revision in revisions { writer.integer(Int64(bitPattern: revision), to: &out) }
+        }
+    }
+
+    /// Applies the effect of a reply to its connection, and completes it.
+    @inline(never)
+    private func complete(
+        _ awaited: AwaitedReply, with reply: Reply, _ payload: UnsafeRawBufferPointer,
+        on connection: Connection
+    ) {
+        let number = awaited.number
+        switch awaited.effect {
+        case .watchKeys(let keys, let database):
+            guard case .revisions(let revisions) = reply else { break }
+            for (key, revision) in zip(keys, revisions) {
+                connection.transaction.watch(key, in: database, revision: revision)
+            }
+            return connection.replies.complete(number) { ReplyWriter().ok(to: &$0) }
+        case .insertIntoTransaction:
+            let slot = connection.replies.slot(number)
+            connection.transaction.insertReply {
+                unsafe write(reply, payload, nil, for: slot, to: &$0)
+            }
+            return connection.replies.complete(number) {
+                ReplyWriter().simpleString("QUEUED", to: &$0)
+            }
+        case .select(let database):
+            if case .output(.array) = reply { connection.database = database }
+            // It ran before, and its reply was too long to keep.
+            if case .failed(.executed) = reply { connection.database = database }
+        case .confirmSubscriptions(let confirmations):
+            connection.subscriptions.changeConfirmed()
+            return connection.replies.complete(number, adopting: confirmations)
+        case .watchChanges:
+            let isRefused = if case .refused = reply { true } else { false }
+            connection.subscriptions.watchConfirmed(!isRefused)
+        case .blocking: break
+        }
+        unsafe complete(number, with: reply, payload, on: connection)
+    }
+
+    @inline(never)
+    private func deliver(_ event: ConnectionEvent, to connection: Connection) {
+        connection.scheduleFlush()
+        let writer = ReplyWriter(version: connection.version)
+        switch event {
+        case .message(let count, let text, let isOnlyForSentinelClients):
+            guard connection.subscriptions.receivesMessages,
+                !isOnlyForSentinelClients || connection.info.view.wantsAllSentinelEvents
+            else { return }
+            connection.replies.push {
+                writer.beginPush(count, to: &$0)
+                $0 += text
+            }
+        case .change(let change):
+            guard connection.subscriptions.receivesChanges else { return }
+            connection.replies.push { writer.append(change, to: &$0) }
+        case .pause(let isPaused): connection.input.isPaused = isPaused
+        case .memoryGranted:
+            // More input may have completed the command meanwhile.
+            if connection.input.parser != nil {
+                connection.input.unread.reserve(connection.input.wantedCapacity)
+            }
+            connection.input.wantedCapacity = 0
+        case .close: connection.beginClosing()
+        case .evict: connection.evict()
+        }
+    }
+
+    @inline(never)
+    private func deliver(_ broadcast: Broadcast) {
+        switch broadcast {
+        case .view(let view):
+            let old = context.view
+            context.view = view
+            AccessControl.review(connections, from: old, to: view)
+        case .messagesLost:
+            for connection in connections.all where connection.subscriptions.receivesMessages {
+                connection.beginClosing()
+            }
+        case .closeAll: for connection in connections.all { connection.beginClosing() }
+        case .listClients(let listing):
+            let lines = connections.all.map { ClientCommands.description(of: $0) + "\n" }
+            context.outbox.send(.clientLines(listing: listing, lines.joined()))
+        }
+    }
+}
+
+extension ReplyWriter {
+    /// Appends an event of `KV.WATCH`: its name, the revision, the key, the value and the expiry time.
+    fileprivate func append(_ event: ChangeEvent, to out: inout [UInt8]) {
+        beginPush(6, to: &out)
+        bulk("change", to: &out)
+        bulk(event.name.description, to: &out)
+        if let revision = event.revision { bulk(revision, to: &out) } else { null(to: &out) }
+        for bytes in [event.change?.key, event.change?.value] {
+            if let bytes { bulk(bytes, to: &out) } else { null(to: &out) }
+        }
+        if let deadline = event.change?.deadline {
+            integer(deadline, to: &out)
+        } else {
+            null(to: &out)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Owns the batch that a front end is filling for the back end.
+struct RequestOutbox {
+    private(set) var sequence = BatchSequence()
+    /// The memory that the front end holds. Every batch reports it.
+    var usage = FrontEndUsage()
+
+    private var batch: RequestBatch
+    private var spare: RequestBatch?
+    /// True if the batch has anything to report.
+    private var hasChanges = false
+    /// The connections that wait for an acknowledgement.
+    private var waitingSlots: [UInt32] = []
+    private var waitingMark: UInt64 = 1
+
+    private static var keptBytes: Int { 1 << 20 }
+
+    init(frontEnd: Int) { batch = RequestBatch(frontEnd: frontEnd) }
+
+    var isUrgent: Bool { batch.isUrgent || sequence.isUrgent }
+
+    /// The bytes of the batch's requests.
+    var payload: ByteWriter {
+        _read { yield batch.payload }
+        _modify { yield &batch.payload }
+    }
+
+    @inline(__always)
+    mutating func count(_ change: (inout GatewayStatistics) -> Void) {
+        change(&batch.statistics)
+        hasChanges = true
+    }
+
+    @inline(__always)
+    mutating func send(_ message: consuming RequestBatch.Message, isUrgent: Bool = true) {
+        batch.messages.append(message)
+        if isUrgent { batch.isUrgent = true }
+        hasChanges = true
+    }
+
+    /// Has a connection flushed when the back end has acknowledged a batch.
+    /// - Parameter mark: Kept by the connection, so that it is listed only once.
+    mutating func awaitAcknowledgement(for slot: UInt32, mark: inout UInt64) {
+        guard mark != waitingMark else { return }
+        mark = waitingMark
+        waitingSlots.append(slot)
+        sequence.requestAcknowledgement()
+    }
+
+    mutating func takeWaitingSlots() -> [UInt32] {
+        guard !waitingSlots.isEmpty else { return [] }
+        waitingMark += 1
+        defer { waitingSlots = [] }
+        return waitingSlots
+    }
+
+    mutating func receive(_ header: BatchSequence.Header) {
+        sequence.receive(header)
+        hasChanges = true
+    }
+
+    /// Acknowledges the reply batches. Call it after their effect on each connection's ``Backlog`` has been reported.
+    mutating func acknowledge() { sequence.acknowledge() }
+
+    /// Ends the batch; nil if there is nothing to report.
+    mutating func takeBatch() -> RequestBatch? {
+        guard hasChanges || sequence.isUrgent else { return nil }
+        let full = batch
+        full.isUrgent = isUrgent
+        full.usage = usage
+        // Until the reply batches are acknowledged, there is still something to report.
+        hasChanges = !sequence.hasAcknowledgedAll
+        full.header = sequence.send()
+        batch = spare.take() ?? RequestBatch(frontEnd: full.frontEnd)
+        return full
+    }
+
+    /// Takes back a batch that has been processed, to save allocations.
+    mutating func reuse(_ used: RequestBatch) {
+        guard used.payload.bytes.capacity <= Self.keptBytes else { return }
+        used.messages.removeAll(keepingCapacity: true)
+        used.payload.bytes.removeAll(keepingCapacity: true)
+        used.statistics = GatewayStatistics()
+        used.isUrgent = false
+        spare = used
+    }
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Owns the schedule for finding clients that keep memory which others wait for, and evicts them.
+struct SlowClientMonitor {
+    /// The time of the last check in milliseconds.
+    private var lastCheck: UInt64?
+
+    private static var interval: UInt64 { 250 }
+
+    var nextCheck: UInt64 { (lastCheck ?? 0) + Self.interval }
+
+    /// Call this while the member is short of memory.
+    mutating func evictStalled(_ connections: ConnectionTable, _ context: FrontEndContext) {
+        let now = context.now
+        let gap = lastCheck.map { now - $0 } ?? .max
+        guard gap >= Self.interval else { return }
+        lastCheck = now
+        for connection in connections.all {
+            // After a gap, nothing is known about the client's progress.
+            if gap > 10 * Self.interval || Self.makesProgress(connection) {
+                connection.socket.progress = (connection.socket.movedBytes, now)
+            } else if Self.exceedsAssuredMemory(connection),
+                now - connection.socket.progress.at >= context.options.maximumIdleMilliseconds
+            {
+                connection.evict()
+            }
+        }
+    }
+
+    /// True unless the member waits for the client, and the client would need more than 16 minutes at its current pace.
+    private static func makesProgress(_ connection: Connection) -> Bool {
+        let input = connection.input
+        let owesInput = input.parser != nil && !input.isStalled && input.wantedCapacity == 0
+        guard connection.replies.hasOutput || owesInput else { return true }
+        let moved = connection.socket.movedBytes - connection.socket.progress.bytes
+        return moved >= (connection.replies.pendingBytes + input.byteCount) / 32
+    }
+
+    private static func exceedsAssuredMemory(_ connection: Connection) -> Bool {
+        connection.replies.ownBytes > connection.context.options.assuredBytes
+            || connection.socket.backlog.hasLongRequest
+    }
+}

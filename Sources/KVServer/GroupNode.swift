@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVStateMachine
+package import Raft
+
+/// The local member of a Raft group, as a ``BackEnd`` uses it: a `RaftNode` in kvd, a simulated member in `raftsim`.
+///
+/// All calls and callbacks are on the back end's thread. A callback never runs inside the call that was given it, except
+/// for a read with ``NodeRead/mayRunInline``. The methods mean what those of `RaftNode` mean.
+package protocol GroupNode: AnyObject {
+    var clusterTime: ClusterTime { get }
+    var refusesGrowth: Bool { get }
+
+    /// Reads the local state synchronously, however stale it is.
+    func withStore(_ body: (borrowing KVStore) -> Void)
+
+    /// Proposes commands that were validated when they were encoded. Results may arrive in several calls.
+    func submit(
+        _ batch: ProposalBatch, completion: @escaping ([ProposalResult<KVReply>]) -> Void)
+
+    func submit(
+        _ operation: SessionOperation,
+        completion: @escaping (Result<SessionID, ProposalError>) -> Void)
+
+    /// - Parameter body: Gets the state and its index. It is called again, with the same state, until it returns true.
+    func read(
+        _ read: NodeRead, body: @escaping (borrowing KVStore, LogIndex) -> Bool,
+        failure: @escaping (ReadError) -> Void)
+
+    func status(_ body: @escaping (NodeStatus) -> Void)
+
+    func takeSnapshot()
+
+    func readSnapshot(
+        at index: LogIndex, from offset: Int, count: Int,
+        completion: @escaping ([UInt8]?) -> Void)
+
+    func transferLeadership(
+        to successor: MemberID?, completion: @escaping (Result<MemberID, TransferError>) -> Void)
+
+    func changeMembers(
+        _ changes: [MembershipChange],
+        completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void)
+}
+
+/// The parameters of one read of a ``GroupNode``.
+package struct NodeRead {
+    package let consistency: ReadConsistency
+    /// The number of client commands that the read answers; 0 if it only probes for a leader.
+    package var count = 0
+    /// nil for the node's default.
+    package var timeout: Interval?
+    /// True if the node may run the read before the call returns, provided that it need not wait.
+    package var mayRunInline = false
+}
+
+extension GroupNode {
+    /// Returns a value that `body` computes from the local state.
+    func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value {
+        var value: Value?
+        withStore { value = body($0) }
+        guard let value else { preconditionFailure("withStore did not call its closure") }
+        return value
+    }
+}
