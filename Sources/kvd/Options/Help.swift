@@ -91,6 +91,9 @@ enum Help {
           --max-memory BYTES          Refuse writes that add data beyond this size. Use
                                       the same value on all members (default: no limit).
           --max-clients N             Maximum number of clients (default: 10000).
+          --io-threads N|auto         Threads for client connections, 0 to 64; 0 serves
+                                      them on the thread that applies the log. auto is
+                                      the usable cores minus 2, at most 6 (default).
           --client-memory BYTES       Memory for pending commands and replies of all
                                       clients (default: 256mb).
           --snapshot-log BYTES        Take a snapshot when the log exceeds both this

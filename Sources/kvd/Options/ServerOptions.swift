@@ -35,6 +35,8 @@ struct ServerOptions: Equatable {
     /// As whom the member says that when it joins.
     var joinUser: String
     var maximumClients: Int
+    /// The number of I/O threads; nil for `auto`.
+    var ioThreads: Int?
     /// Bytes of memory for what is held for clients.
     var clientMemory: Int
     /// The most bytes of data that writes may add to; nil for any number.
@@ -60,7 +62,7 @@ struct ServerOptions: Equatable {
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
             "cluster-secret-file", "other-cluster-secret-file", "password-file", "join-user",
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
-            "log-level",
+            "io-threads", "log-level",
             "log-format",
         ] + TLSOptions.names
 
@@ -138,6 +140,7 @@ struct ServerOptions: Equatable {
                         + " --password-file or --tls-auth-clients yes, or pass --insecure")
             }
         }
+        ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
         maximumClients = try settings["max-clients"]?.integer(in: 1...1_000_000) ?? 10_000
         // As in Redis, 0 means no limit.
         maximumMemory = try settings["max-memory"]?.bytes(in: 0...(1 << 50))

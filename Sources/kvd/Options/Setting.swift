@@ -37,6 +37,17 @@ struct Setting: Equatable {
         return number
     }
 
+    /// The value as a whole number in a range; nil for `auto`.
+    func integerOrAuto(in range: ClosedRange<Int>) throws(OptionsError) -> Int? {
+        if value.lowercased() == "auto" { return nil }
+        guard let number = try amount(in: ["": 1]), range.contains(number) else {
+            throw error(
+                "invalid value \"\(value)\": expected auto or a number from \(range.lowerBound) to \(range.upperBound)"
+            )
+        }
+        return number
+    }
+
     /// The value as a number of bytes, such as 1000000, 64k, 512mi or 4gb.
     func bytes(in range: ClosedRange<Int>) throws(OptionsError) -> Int {
         guard let bytes = try amount(in: Quantity.sizeUnits) else {

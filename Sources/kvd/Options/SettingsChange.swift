@@ -37,6 +37,7 @@ struct SettingsChange {
         wait("cluster-secret-file", \.clusterSecret)
         wait("tls", \.tls)
         wait("client-memory", \.clientMemory)
+        wait("io-threads", \.ioThreads)
         wait("snapshot-log", \.snapshotLogBytes)
         wait("clock-jump-limit", \.clockJumpLimit)
         wait("election-timeout", \.electionTimeout)

@@ -50,7 +50,7 @@ final class ClientListener: IOHandler, TurnTaker {
         _ accept: @escaping (Socket, SocketAddress) -> Void
     ) throws(SystemError) {
         self.accept = accept
-        reception = encryption?.reception(hint: hint, admit: accept)
+        reception = encryption?.reception(on: loop, hint: hint, admit: accept)
         registration = try loop.register(descriptor, interest: .read, handler: self)
         loop.add(self, phase: .collect)
     }

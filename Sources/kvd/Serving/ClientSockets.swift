@@ -3,7 +3,7 @@
 import KVServer
 import Platform
 
-/// All clients, by the ids the gateway gave them; where it puts its replies.
+/// The clients of one front end, by their connection ids.
 ///
 /// Confined to the loop.
 final class ClientSockets: ConnectionSink {
@@ -47,19 +47,15 @@ final class ClientSockets: ConnectionSink {
 final class ClientConnection: IOHandler, GatewayClient {
     let id: ConnectionID
     let socket: Socket
-    private let loop: EventLoop
+    private let server: ClientLoop
     private var registration: Registration?
-    private unowned let server: ClientServer
 
     /// Begins to listen to a client.
-    init(
-        _ id: ConnectionID, _ socket: Socket, _ server: ClientServer, _ loop: EventLoop
-    ) throws(SystemError) {
+    init(_ id: ConnectionID, _ socket: Socket, _ server: ClientLoop) throws(SystemError) {
         self.id = id
         self.socket = socket
         self.server = server
-        self.loop = loop
-        registration = try loop.register(socket.descriptor, interest: .read, handler: self)
+        registration = try server.loop.register(socket.descriptor, interest: .read, handler: self)
     }
 
     func ready(_ events: ReadyEvents) {
@@ -72,13 +68,13 @@ final class ClientConnection: IOHandler, GatewayClient {
     func take(_ bytes: UnsafeRawBufferPointer) -> Int? { socket.writeSome(bytes) }
 
     func wait(for interest: ConnectionInterest) {
-        if let registration { loop.modify(registration, interest: Interest(interest)) }
+        if let registration { server.loop.modify(registration, interest: Interest(interest)) }
     }
 
     func expectEnd() { try? TCP.holdOutput(socket.descriptor) }
 
     func end() {
-        if let registration { loop.unregister(registration) }
+        if let registration { server.loop.unregister(registration) }
         registration = nil
         socket.close()
     }

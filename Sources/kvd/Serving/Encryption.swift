@@ -32,12 +32,14 @@ final class Encryption: TurnTaker, @unchecked Sendable {
     }
 
     /// Where clients stay until they have agreed on TLS.
-    /// - Parameter hint: What is said to those who don't speak it.
+    /// - Parameters:
+    ///   - acceptLoop: The loop that does the handshakes.
+    ///   - hint: The reply to a client that does not use TLS.
     func reception(
-        hint: String, admit: @escaping (Socket, SocketAddress) -> Void
+        on acceptLoop: EventLoop, hint: String, admit: @escaping (Socket, SocketAddress) -> Void
     ) -> TLSReception {
-        TLSReception(credentials, demand: demand, loop: loop, hint: hint, admit: admit) {
-            [unowned self] address, reason in refused(address, reason)
+        TLSReception(credentials, demand: demand, loop: acceptLoop, hint: hint, admit: admit) {
+            [self] address, reason in loop.execute { self.refused(address, reason) }
         }
     }
 

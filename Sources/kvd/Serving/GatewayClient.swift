@@ -2,19 +2,18 @@
 
 import KVServer
 
-/// Who is at the other end of a connection of the gateway: a socket, or what somebody asks by HTTP.
+/// The other end of a front end's connection: a Redis client's socket, or an HTTP session.
 ///
-/// Called only from within ``Gateway/flush(to:)``: must not call the gateway.
+/// It is called while the front end flushes, and must not call back.
 protocol GatewayClient: AnyObject {
-    /// The connection.
     var id: ConnectionID { get }
     /// Takes replies.
-    /// - Returns: How many bytes of them; nil if nobody is there any more.
+    /// - Returns: The number of bytes taken; nil if the client has gone.
     func take(_ bytes: UnsafeRawBufferPointer) -> Int?
-    /// Hears what to wait for from now on.
+    /// Sets the events to wait for.
     func wait(for interest: ConnectionInterest)
     /// The next replies are the last before the end.
     func expectEnd()
-    /// The gateway has forgotten the connection.
+    /// The front end has forgotten the connection.
     func end()
 }

@@ -50,10 +50,10 @@ final class HTTPConnection: IOHandler, GatewayClient {
 
     private func read() {
         do throws(SystemError) {
-            switch try socket.read(into: server.buffer) {
+            switch try socket.read(into: server.clients.buffer) {
             case .bytes(let count):
                 session.received(
-                    UnsafeRawBufferPointer(rebasing: server.buffer[..<count]), server.site)
+                    UnsafeRawBufferPointer(rebasing: server.clients.buffer[..<count]), server.site)
                 pass()
             // Who has said all still wants to hear the answer, if there is one to come.
             case .endOfFile: if session.inputEnded() { close() }
@@ -67,9 +67,9 @@ final class HTTPConnection: IOHandler, GatewayClient {
     /// Hands over what the client wants of the gateway or the member.
     private func pass() {
         let commands = session.takeCommands()
-        if !commands.isEmpty, isConnected { server.clients.received(commands, of: id) }
+        if !commands.isEmpty, isConnected { server.clients.received(commands, on: id) }
         if let question = session.takeQuestion() {
-            server.reporter.answer(question) { [weak self] report in
+            server.answer(question) { [weak self] report in
                 guard let self else { return }
                 session.answer(report)
                 server.lookAfter(self)

@@ -4,77 +4,62 @@ import KVServer
 import KVWeb
 import Platform
 
-/// Serves clients by HTTP, on the loop it shares with the member.
+/// Serves the HTTP connections of one ``ClientLoop``. Each sends its requests as commands over a connection of the front end.
 ///
-/// Confined to the loop. Each has a connection of the gateway behind it, to which its requests go as commands.
-final class HTTPServer: @unchecked Sendable {
-    let loop: EventLoop
-    let clients: ClientServer
-    let reporter: MemberReporter
-    /// Who may speak to this member.
+/// Confined to that loop, except for ``accept(_:from:)``.
+final class HTTPServer {
+    let clients: ClientLoop
+    /// The host names and origins that are accepted.
     private(set) var site: WebSite
-    /// What is read from a socket.
-    let buffer: UnsafeMutableRawBufferPointer
 
+    /// Confined to ``applyLoop``.
+    private let reporter: MemberReporter
+    private let applyLoop: EventLoop
     private let names: [String]
+    private let maximumConnections: Int
     private var connections: [HTTPConnection] = []
-    /// Those that have something to send or to hand over.
+    /// The connections that have something to send or to hand over.
     private var dirty: [HTTPConnection] = []
-    private var flusher: PhaseTaker?
-    private var nextLook: UInt64 = 0
+    private var nextCheck: UInt64 = 0
 
-    /// The most connections at a time: as many again as a large dashboard and its scrapers need.
-    private static let maximumConnections = 1024
-    private static let lookNanoseconds: UInt64 = 1_000_000_000
+    /// The most connections of all loops: far more than a large dashboard and its scrapers need.
+    private static let connectionLimit = 1024
+    private static let checkNanoseconds: UInt64 = 1_000_000_000
 
-    /// - Parameter names: By which the member may be called, besides addresses.
-    init(_ clients: ClientServer, _ reporter: MemberReporter, names: [String], loop: EventLoop) {
+    /// - Parameters:
+    ///   - names: The host names of the member, besides its addresses.
+    ///   - serverCount: The number of servers that share the limit on connections.
+    init(
+        _ clients: ClientLoop, _ reporter: MemberReporter, on applyLoop: EventLoop, names: [String],
+        sharingWith serverCount: Int
+    ) {
         self.clients = clients
         self.reporter = reporter
+        self.applyLoop = applyLoop
         self.names = names
-        self.loop = loop
+        maximumConnections = Self.connectionLimit / serverCount
         site = WebSite(names: names)
-        buffer = .allocate(byteCount: 64 << 10, alignment: 16)
+        loop.add(PhaseTaker { [unowned self] now in flush(now) }, phase: .flush)
     }
 
-    deinit { buffer.deallocate() }
+    var loop: EventLoop { clients.loop }
 
-    /// Seconds on a clock that never steps.
+    /// Seconds on the monotonic clock.
     var seconds: UInt64 { loop.now / 1_000_000_000 }
 
-    /// Takes part in the loop's turns: to be called after the clients' server does, whose replies it sends on.
-    func start() {
-        let flusher = PhaseTaker { [unowned self] now in flush(now) }
-        self.flusher = flusher
-        loop.add(flusher, phase: .flush)
-    }
-
-    /// Takes a client in, or sends it away if there are too many.
+    /// Serves a client, or refuses it if there are too many. Call it from any thread.
     func accept(_ socket: Socket, from address: SocketAddress) {
-        learnPages()
-        if connections.count >= Self.maximumConnections {
-            // Rather somebody who has long been about to ask than whoever comes now, perhaps to see whether all is well.
-            // The newest may look idle only because they were not read yet.
-            let idle = connections.dropLast(Self.maximumConnections / 4).first { $0.isIdle }
-            let waiting = idle ?? connections.first { $0.isReceiving || $0.isIdle }
-            (waiting ?? connections.last { $0.isLasting })?.close()
-        }
-        let isTaken =
-            connections.count < Self.maximumConnections
-            && clients.connect(from: address) { [self] id throws(SystemError) in
-                let connection = try HTTPConnection(id, socket, self)
-                clients.endWithProof(id)
-                connections.append(connection)
-                return connection
-            }
-        if !isTaken {
-            // Best effort: the socket is new, its buffer empty.
-            _ = try? socket.write(WebSession.tooManyClients)
-            socket.close()
+        updateSite { [self] in admit(socket, from: address) }
+    }
+
+    /// Gets the report that answers a question, and calls back on this loop.
+    func answer(_ question: WebQuestion, _ body: @escaping (MemberReport) -> Void) {
+        applyLoop.execute { [self] in
+            reporter.answer(question) { [self] report in loop.execute { body(report) } }
         }
     }
 
-    /// Sends what a connection has to send, and hands over what it wants, when the turn is flushed.
+    /// Has a connection flushed at the end of the iteration.
     func lookAfter(_ connection: HTTPConnection) {
         guard !connection.isDirty else { return }
         connection.isDirty = true
@@ -83,6 +68,28 @@ final class HTTPServer: @unchecked Sendable {
 
     /// A connection has ended.
     func forget(_ connection: HTTPConnection) { connections.removeAll { $0 === connection } }
+
+    private func admit(_ socket: Socket, from address: SocketAddress) {
+        if connections.count >= maximumConnections {
+            // A newcomer may be a health check, so an old connection makes room. The newest may look idle only because they
+            // have not been read yet.
+            let idle = connections.dropLast(maximumConnections / 4).first { $0.isIdle }
+            let waiting = idle ?? connections.first { $0.isReceiving || $0.isIdle }
+            (waiting ?? connections.last { $0.isLasting })?.close()
+        }
+        let isAdmitted =
+            connections.count < maximumConnections
+            && clients.connect(from: address, as: .http) { [self] id throws(SystemError) in
+                let connection = try HTTPConnection(id, socket, self)
+                connections.append(connection)
+                return connection
+            }
+        if !isAdmitted {
+            // The socket is new, so its buffer has room.
+            _ = try? socket.write(WebSession.tooManyClients)
+            socket.close()
+        }
+    }
 
     private func flush(_ now: UInt64) -> Turn {
         guard !connections.isEmpty || !dirty.isEmpty else { return .idle }
@@ -94,17 +101,25 @@ final class HTTPServer: @unchecked Sendable {
             if connection.flush() { hasWork = true }
         }
         guard !connections.isEmpty else { return Turn(again: hasWork) }
-        if now >= nextLook {
-            nextLook = now + Self.lookNanoseconds
-            learnPages()
-            reporter.lookAfterBackups()
+        if now >= nextCheck {
+            nextCheck = now + Self.checkNanoseconds
+            updateSite {}
+            applyLoop.execute { [reporter] in reporter.lookAfterBackups() }
             for connection in connections { connection.look() }
+            // A connection that was too slow has left the front end.
+            hasWork = true
         }
-        return Turn(deadline: nextLook, again: hasWork || !dirty.isEmpty)
+        return Turn(deadline: nextCheck, again: hasWork || !dirty.isEmpty)
     }
 
-    /// Pages of other members may speak to this one as soon as it knows where they are.
-    private func learnPages() {
-        site = WebSite(names: names, pages: reporter.pages)
+    /// Learns the addresses of the other members' dashboards, which may send requests to this one, and then calls back.
+    private func updateSite(then done: @escaping () -> Void) {
+        applyLoop.execute { [self] in
+            let pages = reporter.pages
+            loop.execute { [self] in
+                site = WebSite(names: names, pages: pages)
+                done()
+            }
+        }
     }
 }

@@ -16,16 +16,14 @@ final class Server: @unchecked Sendable {
     private let id: MemberID
     private let log: Log
     private let loop: EventLoop
+    private let threads: ClientThreads
     private let transport: TCPTransport
-    private let listener: ClientListener
-    private let httpListener: ClientListener
-    private let sentinelPort: SentinelPort?
+    private let ports: ClientPorts
     /// Where others find this member.
     private let addresses: MemberAddresses
     private let signals: FileDescriptor
     private var node: RaftNode<KVStore>?
     private var clients: ClientServer?
-    private var http: HTTPServer?
     private var reporter: MemberReporter?
     private var stallWatch: DiskStallWatch?
     private var progress: ProgressLog?
@@ -38,12 +36,8 @@ final class Server: @unchecked Sendable {
 
     /// Descriptors that clients can't have: files, members, the loop's own.
     private static let reservedDescriptors = 128
-    private static let clientHint =
-        "-ERR this port requires TLS; connect with --tls --cacert FILE\r\n"
-    private static let webHint =
-        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nThis port requires TLS; use https://\n"
 
-    /// Runs a member on this thread until its process ends.
+    /// Runs a member until its process ends.
     static func run(_ options: ServerOptions) -> Never {
         ProcessMemory.joinFreePieces()
         ProcessMemory.giveBackLargePieces()
@@ -105,43 +99,31 @@ final class Server: @unchecked Sendable {
         self.id = id
         self.signals = signals
         log = .shared
-        loop = try EventLoop(name: "kvd")
+        loop = try EventLoop(name: "kvd-apply")
+        threads = try ClientThreads(
+            count: options.ioThreads
+                ?? ClientThreads.automaticCount(cores: UsableCores.ofProcess()),
+            applyLoop: loop)
         encryption =
             if let credentials, let tls = options.tls {
                 Encryption(credentials, tls, loop: loop, log: log)
             } else { nil }
-        listener = try ClientListener(options.clientAddress, loop: loop, log: log)
-        httpListener = try Self.listenForHTTP(options, loop, log)
-        sentinelPort = try SentinelPort(options, client: listener.address, loop: loop, log: log)
+        ports = try ClientPorts(options, loop: threads.acceptLoop, log: log)
         addresses = MemberAddresses(
             id, peer: options.advertisedPeerAddress,
-            client: options.advertisedClientAddress ?? options.advertised(listener.address),
-            http: options.advertisedHTTPAddress ?? options.advertised(httpListener.address))
+            client: options.advertisedClientAddress ?? options.advertised(ports.client.address),
+            http: options.advertisedHTTPAddress ?? options.advertised(ports.http.address))
         let start: Start?
         do throws(RaftError) {
             start = try CopyGuard.start(of: id, options, credentials?.context)
         } catch {
             KVD.fail(KVD.ExitCode(error), error.message)
         }
-        let contact = addresses.contact + (sentinelPort?.contact ?? "")
+        let contact = addresses.contact + (ports.sentinel?.contact ?? "")
         transport = TCPTransport(
             loop: loop, listen: options.peerAddress, at: options.advertisedPeerAddress,
             secret: options.clusterSecret, tls: credentials,
             contact: contact + (start.map { " \($0.name)" } ?? ""))
-    }
-
-    /// Takes the port that was asked for, or if none was, the usual one or any other.
-    private static func listenForHTTP(
-        _ options: ServerOptions, _ loop: EventLoop, _ log: Log
-    ) throws(SystemError) -> ClientListener {
-        if let address = options.httpAddress {
-            return try ClientListener(address, loop: loop, log: log)
-        }
-        do throws(SystemError) {
-            return try ClientListener(.loopback(port: 8080), loop: loop, log: log)
-        } catch {
-            return try ClientListener(.loopback(port: 0), loop: loop, log: log)
-        }
     }
 
     private func run() -> Never {
@@ -165,7 +147,7 @@ final class Server: @unchecked Sendable {
         }
         self.node = node
         gatewayOptions = makeGatewayOptions()
-        let clients = ClientServer(gatewayOptions, node: node, loop: loop)
+        let clients = ClientServer(gatewayOptions, node: node, loop: loop, queues: threads.queues)
         self.clients = clients
         let reporter = MemberReporter(
             node, clients, transport, own: addresses, directory: options.dataDirectory)
@@ -179,26 +161,20 @@ final class Server: @unchecked Sendable {
             }
         }
         let locator = MemberLocator(
-            node, transport, reporter, own: (id, sentinelPort?.contact ?? ""))
-        clients.locateMembers { locator.locate() }
-        clients.reportAudits { [log] in log.write(audit: $0) }
+            node, transport, reporter, own: (id, ports.sentinel?.contact ?? ""))
+        clients.backEnd.locate = { locator.locate() }
+        clients.backEnd.audit = { [log] in log.write(audit: $0) }
         progress = ProgressLog(files, transport, loop: loop) { body in
             // The gateway needs it too, to tell whether a backup can be taken.
-            clients.learnStatus()
+            clients.backEnd.refreshStatus()
             node.status(body)
         } write: { [self] in
             write($0, $1)
         }
-        let http = HTTPServer(clients, reporter, names: options.httpNames, loop: loop)
-        self.http = http
+        clients.start()
+        threads.attach(clients.gateway, reporter: reporter, httpNames: options.httpNames)
         do throws(SystemError) {
-            clients.start()
-            http.start()
-            try listener.start(encryption, hint: Self.clientHint) { clients.accept($0, from: $1) }
-            try sentinelPort?.listener.start(encryption, hint: Self.clientHint) {
-                clients.accept($0, from: $1, onSentinelPort: true)
-            }
-            try httpListener.start(encryption, hint: Self.webHint) { http.accept($0, from: $1) }
+            try ports.start(encryption, servedBy: threads)
             _ = try loop.register(
                 signals, interest: .read, handler: EventHandler { [self] in readSignals() })
         } catch {
@@ -213,7 +189,10 @@ final class Server: @unchecked Sendable {
             log.write(.info, "stopped")
             Process.exit(KVD.ExitCode.success.rawValue)
         }
-        loop.run()
+        threads.start()
+        // The main thread keeps the name of the process.
+        loop.start()
+        loop.join()
         // Whoever stops the loop ends the process first.
         Process.exit(KVD.ExitCode.failure.rawValue)
     }
@@ -236,17 +215,21 @@ final class Server: @unchecked Sendable {
         }
         gateway.clientMemory = options.clientMemory
         gateway.maximumDatasetBytes = options.maximumMemory
-        gateway.password = options.password?.literal
+        gateway.password = options.password.map { PasswordHash(of: $0.literal) }
         gateway.passwordAlias = options.password?.spellings.dropFirst().first.map {
             PasswordHash(of: $0)
         }
-        gateway.version = KVD.version
-        gateway.processID = Process.processID
-        gateway.port = listener.address.port
-        gateway.sentinelPort = sentinelPort?.listener.address.port ?? 0
-        gateway.downAfter = max(
-            gateway.downAfter, Interval(nanoseconds: 3 * options.electionTimeout.nanoseconds))
-        gateway.runID = SystemRandom.hexadecimal(byteCount: 20)
+        gateway.process.version = KVD.version
+        gateway.process.id = Process.processID
+        gateway.process.port = ports.client.address.port
+        gateway.process.sentinelPort = ports.sentinel?.listener.address.port ?? 0
+        gateway.process.ioThreads = threads.count
+        gateway.process.downAfter = max(
+            gateway.process.downAfter,
+            Interval(nanoseconds: 3 * options.electionTimeout.nanoseconds))
+        gateway.process.runID = SystemRandom.hexadecimal(byteCount: 20)
+        gateway.process.residentBytes = { ProcessMemory.residentBytes }
+        gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
         return gateway
     }
 
@@ -257,7 +240,10 @@ final class Server: @unchecked Sendable {
             hasStarted = true
             log.write(
                 .info, "starting kvd",
-                ["version": KVD.version, "member": id, "data_dir": options.dataDirectory])
+                [
+                    "version": KVD.version, "member": id, "data_dir": options.dataDirectory,
+                    "io_threads": threads.count,
+                ])
             warnOfLimits()
         }
         log.write(level, record)
@@ -273,18 +259,19 @@ final class Server: @unchecked Sendable {
         stallWatch?.note(event)
         switch event {
         case .ready:
-            clients?.serve()
+            clients?.backEnd.startServing()
             let peer = transport.boundAddress ?? options.peerAddress
             Console.write(
-                "kvd ready id=\(id) client=\(listener.address) peer=\(peer)"
-                    + " http=\(httpListener.address)\n",
+                "kvd ready id=\(id) client=\(ports.client.address) peer=\(peer)"
+                    + " http=\(ports.http.address)\n",
                 to: .standardOutput)
         case .removed: leave()
-        case .membersChanged, .machineVersionRose, .snapshotInstalled: clients?.learnStatus()
+        case .membersChanged, .machineVersionRose, .snapshotInstalled:
+            clients?.backEnd.refreshStatus()
         case .roleChanged(let state):
             guard state.leader != leader else { return }
             if state.leader != nil { reporter?.leaderChanges += 1 }
-            clients?.learnStatus()
+            clients?.backEnd.refreshStatus()
             leader = state.leader
         case .snapshotTaken: reporter?.lookAfterBackups()
         case .recovered, .waitingForMembers, .beginsWithBackup, .joined, .initialMembersIgnored,
@@ -336,7 +323,7 @@ final class Server: @unchecked Sendable {
             log.change(to: options.logLevel, options.logFormat)
             let old = gatewayOptions
             gatewayOptions = makeGatewayOptions()
-            clients?.change(from: old, to: gatewayOptions)
+            clients?.backEnd.change(from: old, to: gatewayOptions)
             for record in new.warnings { log.write(.warning, record) }
             log.write(.info, change.record)
             warnOfLimits()
@@ -363,18 +350,16 @@ final class Server: @unchecked Sendable {
         guard !isStopping, let node else { return }
         isStopping = true
         clients?.stop { [self] in
-            listener.stop()
-            sentinelPort?.listener.stop()
-            httpListener.stop()
+            threads.acceptLoop.execute(ports.stop)
         } _: {
             node.stop()
         }
         node.status { [self] status in
             guard status.role == .leader, status.voters.count > 1 else {
-                clients?.sendAway()
+                clients?.retire()
                 return
             }
-            node.transferLeadership { [self] _ in clients?.sendAway() }
+            node.transferLeadership { [self] _ in clients?.retire() }
         }
     }
 

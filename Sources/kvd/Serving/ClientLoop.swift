@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import Platform
+import Raft
+
+/// Connects one front end to its sockets, on an I/O thread or on the node's own event loop.
+///
+/// Confined to that loop.
+final class ClientLoop {
+    let loop: EventLoop
+    /// The buffer that all sockets of the loop are read into.
+    let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 16)
+
+    private let frontEnd: FrontEnd
+    private let sockets = ClientSockets()
+    /// nil on the node's loop, where the gateway drives the front end.
+    private let queues: ThreadQueues?
+
+    init(_ frontEnd: FrontEnd, loop: EventLoop, queues: ThreadQueues?) {
+        self.frontEnd = frontEnd
+        self.loop = loop
+        self.queues = queues
+        frontEnd.sink = sockets
+        guard let queues else { return }
+        let taker = PhaseTaker { now in
+            frontEnd.beginIteration(now: MonotonicTime(nanoseconds: now))
+            frontEnd.run(through: queues)
+            return Turn(deadline: frontEnd.nextDeadline?.nanoseconds, again: frontEnd.hasWork)
+        }
+        loop.add(taker, phase: .process)
+    }
+
+    deinit { buffer.deallocate() }
+
+    /// Serves a Redis client, or refuses it if there are too many.
+    func accept(_ socket: Socket, from address: SocketAddress, as kind: FrontEnd.Kind) {
+        let isAdmitted = connect(from: address, as: kind) { id throws(SystemError) in
+            try ClientConnection(id, socket, self)
+        }
+        if !isAdmitted {
+            // The socket is new, so its buffer has room.
+            _ = try? socket.write(FrontEnd.tooManyClients)
+            socket.close()
+        }
+    }
+
+    /// Opens a connection of the front end.
+    /// - Parameter make: Creates the receiver of its replies.
+    /// - Returns: False if the connection was refused.
+    func connect(
+        from address: SocketAddress, as kind: FrontEnd.Kind,
+        _ make: (ConnectionID) throws(SystemError) -> any GatewayClient
+    ) -> Bool {
+        catchUp()
+        guard let id = frontEnd.connect(address: address.description, kind: kind) else {
+            return false
+        }
+        do throws(SystemError) {
+            sockets.add(try make(id))
+            return true
+        } catch {
+            frontEnd.disconnected(id)
+            return false
+        }
+    }
+
+    /// Reads what a Redis client has sent.
+    func read(_ connection: ClientConnection) {
+        do throws(SystemError) {
+            switch try connection.socket.read(into: buffer) {
+            case .bytes(let count):
+                catchUp()
+                frontEnd.received(connection.id, UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+            case .endOfFile: frontEnd.inputEnded(connection.id)
+            case .wouldBlock, .bufferFull: break
+            }
+        } catch {
+            lost(connection.id)
+        }
+    }
+
+    /// Takes the commands that an HTTP request was translated into.
+    func received(_ commands: [UInt8], on id: ConnectionID) {
+        catchUp()
+        commands.withUnsafeBytes { frontEnd.received(id, $0) }
+    }
+
+    /// A client's socket takes output again.
+    func writable(_ id: ConnectionID) { frontEnd.writable(id) }
+
+    /// A client's connection is broken.
+    func lost(_ id: ConnectionID) {
+        frontEnd.disconnected(id)
+        sockets.close(id)
+    }
+
+    /// Gives the front end the time, and the changes of users and settings that have happened so far.
+    private func catchUp() {
+        frontEnd.beginIteration(now: MonotonicTime(nanoseconds: loop.now))
+        if let queues { frontEnd.takeReplies(from: queues) }
+    }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import Platform
+
+/// The listening sockets for Redis, Sentinel and HTTP clients.
+struct ClientPorts {
+    let client: ClientListener
+    let sentinel: SentinelPort?
+    let http: ClientListener
+
+    private static let clientHint =
+        "-ERR this port requires TLS; connect with --tls --cacert FILE\r\n"
+    private static let webHint =
+        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nThis port requires TLS; use https://\n"
+
+    /// Binds the ports.
+    /// - Parameter loop: The loop that accepts connections.
+    init(_ options: ServerOptions, loop: EventLoop, log: Log) throws(SystemError) {
+        client = try ClientListener(options.clientAddress, loop: loop, log: log)
+        http = try Self.listenForHTTP(options, loop, log)
+        sentinel = try SentinelPort(options, client: client.address, loop: loop, log: log)
+    }
+
+    /// Begins to accept connections. Call it before the loop runs.
+    func start(_ encryption: Encryption?, servedBy threads: ClientThreads) throws(SystemError) {
+        try client.start(encryption, hint: Self.clientHint) {
+            threads.accept($0, from: $1, as: .client)
+        }
+        try sentinel?.listener.start(encryption, hint: Self.clientHint) {
+            threads.accept($0, from: $1, as: .sentinel)
+        }
+        try http.start(encryption, hint: Self.webHint) { threads.acceptHTTP($0, from: $1) }
+    }
+
+    /// Closes the ports. Call it on their loop.
+    func stop() {
+        client.stop()
+        sentinel?.listener.stop()
+        http.stop()
+    }
+
+    /// Binds the configured address. Without one it binds port 8080, or any free port if that is taken.
+    private static func listenForHTTP(
+        _ options: ServerOptions, _ loop: EventLoop, _ log: Log
+    ) throws(SystemError) -> ClientListener {
+        if let address = options.httpAddress {
+            return try ClientListener(address, loop: loop, log: log)
+        }
+        do throws(SystemError) {
+            return try ClientListener(.loopback(port: 8080), loop: loop, log: log)
+        } catch {
+            return try ClientListener(.loopback(port: 0), loop: loop, log: log)
+        }
+    }
+}

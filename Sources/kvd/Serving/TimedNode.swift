@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import KVStateMachine
+import Platform
+import Raft
+
+/// Presents a `RaftNode` to the back end, and measures the latency of the clients' reads and writes.
+///
+/// Confined to the node's event loop, which is also where the node calls back.
+final class TimedNode: GroupNode, @unchecked Sendable {
+    private(set) var writeTimes = DurationHistogram()
+    private(set) var readTimes = DurationHistogram()
+    private let node: RaftNode<KVStore>
+
+    init(_ node: RaftNode<KVStore>) { self.node = node }
+
+    var clusterTime: ClusterTime { node.clusterTime }
+
+    var refusesGrowth: Bool { node.refusesGrowth }
+
+    func withStore(_ body: (borrowing KVStore) -> Void) { node.glance(body) }
+
+    func submit(_ batch: ProposalBatch, completion: @escaping ([ProposalResult<KVReply>]) -> Void) {
+        nonisolated(unsafe) let completion = completion
+        let start = SystemClock.monotonicNanoseconds()
+        node.submit(checked: batch) { [self] outcomes in
+            let results = outcomes.results
+            writeTimes.add(Self.time(since: start), count: results.count)
+            completion(results)
+        }
+    }
+
+    func submit(
+        _ operation: SessionOperation,
+        completion: @escaping (Result<SessionID, ProposalError>) -> Void
+    ) {
+        nonisolated(unsafe) let completion = completion
+        node.submit(operation) { completion($0) }
+    }
+
+    func read(
+        _ read: NodeRead, body: @escaping (borrowing KVStore, LogIndex) -> Bool,
+        failure: @escaping (ReadError) -> Void
+    ) {
+        nonisolated(unsafe) let body = body
+        nonisolated(unsafe) let failure = failure
+        let (start, count) = (SystemClock.monotonicNanoseconds(), read.count)
+        let timed: @Sendable (borrowing KVStore, ReadContext) -> Bool = { [self] store, context in
+            let isDone = body(store, context.appliedIndex)
+            if isDone, count > 0 { readTimes.add(Self.time(since: start), count: count) }
+            return isDone
+        }
+        if read.mayRunInline {
+            node.readInParts(read.consistency, atOnce: true, body: timed) { failure($0) }
+        } else {
+            node.readInParts(read.consistency, timeout: read.timeout, body: timed) { failure($0) }
+        }
+    }
+
+    func status(_ body: @escaping (NodeStatus) -> Void) {
+        nonisolated(unsafe) let body = body
+        node.status { body($0) }
+    }
+
+    func takeSnapshot() { node.takeSnapshot() }
+
+    func readSnapshot(
+        at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void
+    ) {
+        nonisolated(unsafe) let completion = completion
+        node.readSnapshot(at: index, from: offset, count: count) { completion($0) }
+    }
+
+    func transferLeadership(
+        to successor: MemberID?, completion: @escaping (Result<MemberID, TransferError>) -> Void
+    ) {
+        nonisolated(unsafe) let completion = completion
+        node.transferLeadership(to: successor) { completion($0) }
+    }
+
+    func changeMembers(
+        _ changes: [MembershipChange],
+        completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
+    ) {
+        nonisolated(unsafe) let completion = completion
+        node.changeMembers(changes) { completion($0) }
+    }
+
+    private static func time(since start: UInt64) -> Interval {
+        Interval(nanoseconds: SystemClock.monotonicNanoseconds() - start)
+    }
+}
