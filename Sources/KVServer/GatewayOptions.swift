@@ -42,9 +42,6 @@ package struct GatewayOptions: Sendable {
     /// The approximate number of bytes of commands that travel to the leader together.
     package var chunkBytes = 128 << 10
 
-    /// Whether a small batch of writes may wait for more; see ``GroupCommit``.
-    package var usesGroupCommit = true
-
     /// The budget for all memory that is held for clients (`maxmemory-clients`).
     ///
     /// When it is used up, long commands wait in the socket and long replies are created later. A single one may be longer.

@@ -15,7 +15,7 @@ import Testing
     @Test func `it answers the value and leaves no key`() {
         #expect(client.call("SET k v EX 10", "GETDEL k", "GETDEL k") == "+OK|$1|v|$-1")
         #expect(client.call("EXISTS k", "PTTL k") == ":0|:-2")
-        harness.applier.machine._checkInvariants()
+        harness.node.applier.machine._checkInvariants()
     }
 
     @Test func `a repeat gets the value again, and deletes nothing`() {

@@ -12,7 +12,7 @@ import Testing
     private let refusal = "-" + KVError.outOfMemory.message
 
     init() {
-        harness.applier.machine.dataMargin = 5000
+        harness.node.applier.machine.dataMargin = 5000
         client = harness.connect()
     }
 

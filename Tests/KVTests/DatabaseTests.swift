@@ -33,11 +33,11 @@ import Testing
 
     @Test func `keys expire in each`() {
         #expect(client.call("SELECT 3", "SET k v PX 100", "SET l v") == "+OK|+OK|+OK")
-        #expect(harness.applier.machine.nextDeadline?.milliseconds == harness.wall + 100)
+        #expect(harness.node.applier.machine.nextDeadline?.milliseconds == harness.wall + 100)
         harness.tick(milliseconds: 100)
         #expect(client.call("EXISTS k l", "DBSIZE") == ":1|:1")
-        #expect(harness.applier.machine.statistics.keys == 1)
-        #expect(harness.applier.machine.statistics.expired == 1)
+        #expect(harness.node.applier.machine.statistics.keys == 1)
+        #expect(harness.node.applier.machine.statistics.expired == 1)
     }
 
     @Test func `the next deadline is the earliest of all databases`() throws {
@@ -74,7 +74,7 @@ import Testing
         #expect(client.call("SELECT 0", "SET k w", "MOVE k 1", "GET k") == "+OK|+OK|:0|$1|w")
         #expect(client.call("MOVE k 0") == "-ERR source and destination objects are the same")
         #expect(client.call("MOVE k 16") == "-ERR DB index is out of range")
-        harness.applier.machine._checkInvariants()
+        harness.node.applier.machine._checkInvariants()
     }
 
     @Test func `SWAPDB exchanges the keys of two`() {

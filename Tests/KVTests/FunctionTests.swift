@@ -109,7 +109,7 @@ import Testing
             redis.register_function('may', function(_, words) return redis.acl_check_cmd(unpack(words)) end)
             """
         let harness = GatewayHarness()
-        try harness.applier.begin(
+        try harness.node.applier.begin(
             at: Origin(members: [], versions: Versions(machine: KVStore.functionVersion)))
         let client = harness.connect()
         _ = client.call("FUNCTION LOAD \(text.debugDescription)")

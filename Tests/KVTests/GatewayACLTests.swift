@@ -17,10 +17,10 @@ import Testing
 
     @Test func `the log has no secret that was refused, and nothing of strangers`() {
         var lines: [String] = []
-        harness.gateway.audit = { lines.append($0) }
+        harness.backEnd.audit = { lines.append($0) }
         _ = admin.call("CONFIG SET requirepass geheim", "ACL SETUSER bob x>geheim")
-        let guarded = GatewayHarness { $0.password = [1] }
-        guarded.gateway.audit = { lines.append($0) }
+        let guarded = GatewayHarness { $0.password = PasswordHash(of: [1]) }
+        guarded.backEnd.audit = { lines.append($0) }
         _ = guarded.connect().call("FLUSHALL")
         #expect(lines.count == 2 && !lines.joined().contains("geheim"))
     }
@@ -97,7 +97,11 @@ import Testing
     }
 
     @Test func `it needs no file, and draws passwords that are as long as they should be`() {
-        harness.gateway.draw = { String(repeating: "ab", count: $0) }
+        let harness = GatewayHarness {
+            $0.process.randomHexadecimal = { String(repeating: "ab", count: $0) }
+        }
+        let admin = harness.connect()
+        defer { withExtendedLifetime(harness) {} }
         #expect(admin.call("ACL SAVE").contains("it replicates users and stores"))
         #expect(
             admin.call("ACL GENPASS 5", "ACL GENPASS") == "$2|ab|$64|"
@@ -117,7 +121,7 @@ import Testing
 
     @Test func `a line for the log tells what operators do, and no secrets`() {
         var lines: [String] = []
-        harness.gateway.audit = { lines.append($0) }
+        harness.backEnd.audit = { lines.append($0) }
         let bob = harness.user("+@all ~*")
         _ = bob.call(
             "FLUSHALL", "CONFIG SET maxmemory 5", "KV.IDEM t FLUSHDB", "SET k v", "ACL LIST")

@@ -232,6 +232,6 @@ import Testing
         harness.run()
         #expect(harness.inFlightBytes == 0)
         #expect(harness.connectionCount == 0)
-        #expect(!harness.hasRounds)
+        #expect(harness.backEnd.isIdle)
     }
 }

@@ -44,9 +44,7 @@ import Testing
     @Test func `go when the others have failed`() {
         turn(with: 10)
         turn(with: 1)
-        harness.gateway.finishWrites(
-            harness.writes.removeFirst().number,
-            (0..<10).map { ProposalResult(ordinal: $0, result: .failure(.outcomeUnknown)) })
+        harness.fail(ProposalError.outcomeUnknown)
         harness.turn()
         #expect(batches == [1])
     }
@@ -90,9 +88,10 @@ import Testing
 @Suite struct `Clients that write again as soon as they are answered` {
     private let harness = GatewayHarness()
 
+    init() { harness.isPatient = true }
+
     /// So many clients that have done so often enough to be expected, and were just answered.
     private func writers(_ count: Int) -> [GatewayHarness.Client] {
-        harness.isPatient = true
         let clients = (0..<count).map { _ in harness.connect() }
         for _ in 0..<4 {
             write(clients)

@@ -75,11 +75,7 @@ import Testing
         }
         client.ask("LRANGE l 0 -1", "LLEN l")
         harness.turn()
-        let round = harness.reads.removeFirst()
-        var turns = 1
-        while !harness.gateway.answerReads(
-            round.number, from: harness.applier.machine, at: harness.applier.index)
-        { turns += 1 }
+        let turns = harness.confirm()
         #expect(turns >= 3)
         harness.run()
         client.takeAll(20)
@@ -106,10 +102,9 @@ import Testing
         _ = client.call("MSET " + (0..<4000).map(String.init).joined(separator: " "))
         client.ask("KEYS *")
         harness.turn()
-        let isDone = harness.gateway.answerReads(
-            harness.reads.removeFirst().number, from: harness.applier.machine,
-            at: harness.applier.index)
-        harness.gateway.applied(harness.applier.machine, at: harness.applier.index)
+        let isDone = harness.reads.removeFirst().answer(
+            harness.node.applier.machine, harness.node.applier.index)
+        harness.backEnd.applied(harness.node.applier.machine, at: harness.node.applier.index)
         harness.turn()
         #expect(!isDone && client.answer.hasPrefix("-CLUSTERDOWN"))
     }
@@ -125,11 +120,7 @@ import Testing
         }
         client.ask(line)
         harness.turn()
-        let round = harness.reads.removeFirst()
-        var turns = 1
-        while !harness.gateway.answerReads(
-            round.number, from: harness.applier.machine, at: harness.applier.index)
-        { turns += 1 }
+        let turns = harness.confirm()
         #expect(turns > 1)
         harness.run()
         let answer = client.answer

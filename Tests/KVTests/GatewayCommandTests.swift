@@ -132,15 +132,16 @@ import Testing
 
     @Test func `whoever asks for a snapshot has the member take one`() {
         let client = harness.connect()
-        #expect(client.call("PING") == "+PONG" && !harness.gateway.wantsSnapshot)
-        #expect(client.call("KV.SNAPSHOT") == "+OK" && harness.gateway.wantsSnapshot)
+        #expect(client.call("PING") == "+PONG" && harness.snapshotCount == 0)
+        #expect(client.call("KV.SNAPSHOT") == "+OK" && harness.snapshotCount == 1)
     }
 
     @Test func `a snapshot is read in parts, of which a client gets one after the other`() throws {
         let (client, other) = (harness.connect(), harness.connect())
-        func takePart() throws -> SnapshotPartRound {
-            let part = harness.gateway.takeSnapshotPart()
-            return try #require(part)
+        func takePart() throws -> FakeNode.SnapshotPart {
+            harness.turn()
+            try #require(!harness.snapshotParts.isEmpty)
+            return harness.snapshotParts.removeFirst()
         }
         client.ask("KV.SNAPSHOT READ 7 0 5", "KV.SNAPSHOT READ 7 5 5", "PING")
         other.ask("KV.SNAPSHOT READ 8 0 5")
@@ -148,12 +149,12 @@ import Testing
         let first = try takePart()
         #expect(first.index == LogIndex(7) && first.offset == 0 && first.count == 5)
         let others = try takePart()
-        #expect(others.index == LogIndex(8) && !harness.hasRounds)
-        harness.gateway.finishSnapshotPart(others.number, nil)
-        harness.gateway.finishSnapshotPart(first.number, Array("a\r\nbc".utf8))
+        #expect(others.index == LogIndex(8) && harness.snapshotParts.isEmpty)
+        others.finish(nil)
+        first.finish(Array("a\r\nbc".utf8))
         let second = try takePart()
         #expect(second.offset == 5)
-        harness.gateway.finishSnapshotPart(second.number, [])
+        second.finish([])
         harness.turn()
         #expect(client.answer == "$5|a|bc|$0||+PONG")
         #expect(other.answer.hasPrefix("-NOSNAPSHOT "))
@@ -164,7 +165,7 @@ import Testing
         "KV.SNAPSHOT READ x 0 5", "KV.SNAPSHOT READ 1 0 0", "KV.SNAPSHOT READ 1 0 65537",
     ]) func `a part that makes no sense is refused`(line: String) {
         #expect(harness.connect().call(line).hasPrefix("-ERR "))
-        #expect(!harness.hasRounds)
+        #expect(harness.snapshotParts.isEmpty)
     }
 
     @Test func `whoever wants another leader is told who leads, in turn`() throws {
@@ -174,12 +175,12 @@ import Testing
         let first = try #require(harness.transfers.first)
         #expect(first.successor == MemberID(2) && harness.transfers.count == 1)
         #expect(client.answer == "")
-        harness.gateway.finishTransfer(first.number, .success(try #require(MemberID(2))))
+        first.finish(.success(try #require(MemberID(2))))
         harness.run()
         #expect(client.answer == ":2|+PONG")
         let second = try #require(harness.transfers.last)
         #expect(second.successor == nil)
-        harness.gateway.finishTransfer(second.number, .failure(.overloaded))
+        second.finish(.failure(.overloaded))
         harness.run()
         #expect(client.answer == "-BUSY too many leadership transfers are pending; try again later")
         #expect(client.call("KV.MOVELEADER 0").hasPrefix("-ERR invalid member id '0'"))
@@ -188,7 +189,7 @@ import Testing
 
     @Test func `clients of Sentinel and Cluster find the leader first, and the others`() throws {
         let ids = try (1...3).map { try #require(MemberID($0)) }
-        harness.gateway.locate = {
+        harness.backEnd.locate = {
             ids.map { MemberPlace(id: $0, host: "10.0.0.\($0)", port: 6379) }
         }
         let client = harness.connect()
@@ -215,7 +216,7 @@ import Testing
         #expect(answer(address, ledBy: nil) == "*-1")
         #expect(answer("SENTINEL MASTERS", ledBy: nil).contains("|master,o_down|"))
         #expect(answer("CLUSTER SLOTS", ledBy: nil).hasPrefix("*1|*5|:0|:16383|*4|$8|10.0.0.1|"))
-        harness.gateway.status?.leader = nil
+        harness.changeStatus { $0.leader = nil }
         #expect(client.call("CLUSTER INFO").contains("cluster_state:fail"))
     }
 

@@ -14,7 +14,7 @@ import Testing
         _ = subscriber.call("SUBSCRIBE news")
         writer.ask("SET k v")
         harness.turn()
-        harness.gateway.divertClients()
+        harness.backEnd.divertClients()
         harness.run()
         #expect(writer.answer == "+OK")
         #expect(writer.isClosed && subscriber.isClosed)
@@ -23,7 +23,7 @@ import Testing
         let refusal = client.call("SET k other")
         #expect(refusal.hasPrefix("-CLUSTERDOWN this member's disk"))
         #expect(refusal.hasSuffix("; not executed"))
-        harness.gateway.endDiversion()
+        harness.backEnd.endDiversion()
         #expect(client.call("GET k") == "$1|v")
     }
 
@@ -162,18 +162,18 @@ import Testing
         _ = harness.connect()
         #expect(!harness.takesOneMore())
         #expect(
-            Gateway.tooManyClients == Array("-ERR max number of clients reached\r\n".utf8))
+            FrontEnd.tooManyClients == Array("-ERR max number of clients reached\r\n".utf8))
         first.hangUp()
         #expect(harness.takesOneMore())
     }
 
     @Test func `until the member serves, commands on data are refused as by a Redis that loads`() {
         let client = harness.connect()
-        harness.gateway.isServing = false
+        harness.restart(isServing: false) { $0.password = nil }
         #expect(client.call("GET k").hasPrefix("-LOADING "))
         #expect(client.call("SET k v").hasSuffix("not executed"))
         #expect(client.call("SELECT 0", "ECHO x") == "+OK|$1|x")
-        harness.gateway.isServing = true
+        harness.startServing()
         #expect(client.call("GET k") == "$-1")
     }
 
@@ -181,7 +181,7 @@ import Testing
         let (one, many, idle) = (harness.connect(), harness.connect(), harness.connect())
         many.ask("MULTI")
         harness.run()
-        harness.gateway.retire()
+        harness.backEnd.retire()
         one.ask("GET k")
         many.ask("SET k v")
         harness.run()
@@ -200,7 +200,7 @@ import Testing
         let (busy, idle) = (harness.connect(), harness.connect())
         busy.ask("SET k v")
         harness.turn()
-        harness.gateway.drain()
+        harness.backEnd.drain()
         busy.ask("SET k w")
         harness.turn()
         #expect(idle.isClosed)

@@ -90,9 +90,9 @@ import Testing
         harness.turn()
         client.ask("GET k")
         harness.turn()
-        let first = harness.reads[0].number
+        let first = harness.reads[0]
         harness.confirm(1)
-        harness.gateway.failReads(first, .unavailable)
+        first.fail(.unavailable)
         harness.turn()
         #expect(client.answer == "$-1|$-1")
     }

@@ -154,21 +154,21 @@ import Testing
         let watcher = Watcher(harness, "SINCE NOW")
         _ = try watcher.told()
         var elsewhere = Applier<KVStore>(())
-        swap(&elsewhere, &harness.applier)
-        harness.gateway.applied(harness.applier.machine, at: elsewhere.index + entries)
+        swap(&elsewhere, &harness.node.applier)
+        harness.backEnd.applied(harness.node.applier.machine, at: elsewhere.index + entries)
         #expect(try watcher.told() == ["begin", "ready"])
     }
 
     @Test func `a revision counts from before the first change on, in its own cluster alone`()
         throws
     {
-        harness.gateway.status?.cluster = ClusterID(high: .max, low: 1)
+        harness.changeStatus { $0.cluster = ClusterID(high: .max, low: 1) }
         let watcher = Watcher(harness, "SINCE NOW")
         _ = try watcher.told()
         let since = "SINCE \(try #require(watcher.revision))"
         _ = client.call("SET a 1")
         #expect(try Watcher(harness, since).told() == ["OK", "set a 1"])
-        harness.gateway.status?.cluster = ClusterID(high: .max / 3, low: 1)
+        harness.changeStatus { $0.cluster = ClusterID(high: .max / 3, low: 1) }
         #expect(try Watcher(harness, since).told() == ["OK", "begin", "key a 1", "ready"])
     }
 
@@ -212,7 +212,7 @@ import Testing
         _ = try watcher.told()
         for number in 0..<3000 {
             let key = "key\(number)"
-            let value = harness.applier.machine.answer(try KVCommand("GET", key))
+            let value = harness.node.applier.machine.answer(try KVCommand("GET", key))
             let known =
                 key.hasPrefix("key1") ? watcher.keys[key].map { KVReply.text($0) } ?? .null : value
             #expect(value == known, "\(key)")

@@ -5,56 +5,68 @@ import KVStateMachine
 @testable import KVServer
 @testable import Raft
 
-/// A gateway between clients that are played by a test and a store that stands in for the cluster.
+/// The shipped gateway between clients that a test plays and a ``FakeNode``.
 ///
-/// Nothing happens by itself: `turn()` takes the rounds of a turn, `commit()` applies the oldest
-/// batch, `confirm()` answers the oldest read, `run()` does all of it until nothing is left.
-final class GatewayHarness {
-    var gateway: Gateway
-    var applier = Applier<KVStore>(())
-    var operations: [OperationRound] = []
-    var writes: [WriteRound] = []
-    var reads: [ReadRound] = []
-    var transfers: [TransferRound] = []
-    var members: [MembersRound] = []
-    var wall: Int64 = 1_000_000
-    private var now: UInt64 = 0
-    /// Whether the status the gateway has is that of the stand-in whenever a round asks for it.
-    var tellsStatus = true
-    /// Whether a few writes may wait for more, as in a server; most tests want to say what a batch is.
-    var isPatient = false
-    /// The machine version that the gateway takes to be in force.
+/// Nothing happens by itself. `turn()` runs the gateway until it waits for the node, `commit()` applies the oldest batch,
+/// `confirm()` answers the oldest read, and `run()` does all of that until nothing is left.
+@dynamicMemberLookup final class GatewayHarness {
+    let node = FakeNode()
+    private(set) var gateway: Gateway
+    /// nil without I/O threads.
+    let queues: FakeQueues?
+    /// The machine version that the node reports.
     var machineVersion = KVStore.machineVersions.upperBound {
-        didSet { gateway.status = status }
+        didSet { refreshStatus() }
     }
+    /// Whether a few writes may wait for more, as in a server. Most tests want to decide what a batch is.
+    var isPatient = false {
+        didSet { backEnd.writes.delaysSmallBatches = isPatient }
+    }
+    private var statusChanges: [(inout NodeStatus) -> Void] = []
+    private var now: UInt64 = 0
     private var lastSequence: UInt64 = 0
     private let stream = StreamID(rawValue: 1)
-    private let sink = Sink()
+    private var sinks: [Sink] = []
+    private var connectCount = 0
 
-    init(_ change: (inout GatewayOptions) -> Void = { _ in }) {
+    init(ioThreads: Int = 0, _ change: (inout GatewayOptions) -> Void = { _ in }) {
         var options = GatewayOptions()
         change(&options)
-        gateway = Gateway(options, now: .zero)
-        lookAtMember()
+        queues = ioThreads == 0 ? nil : FakeQueues(frontEnds: ioThreads)
+        gateway = Gateway(options, node: node, queues: queues, now: .zero)
+        attach()
         // As a node does at its start.
-        gateway.applied(applier.machine, at: .zero)
+        backEnd.applied(node.applier.machine, at: .zero)
+        startServing()
     }
 
-    private func lookAtMember() {
-        gateway.status = status
-        gateway.glance = { [unowned self] in $0(applier.machine) }
+    /// The node's pending calls and settings.
+    subscript<Value>(dynamicMember path: ReferenceWritableKeyPath<FakeNode, Value>) -> Value {
+        get { node[keyPath: path] }
+        set { node[keyPath: path] = newValue }
     }
 
-    /// The member's process begins anew, with the data that it has.
+    var backEnd: BackEnd { gateway.backEnd }
+
+    /// Starts the member's process again, with the data that it has.
     func restart(isServing: Bool = true, _ change: (inout GatewayOptions) -> Void = { _ in }) {
         var options = GatewayOptions()
-        options.password = Array("open sesame".utf8)
+        options.password = PasswordHash(of: Array("open sesame".utf8))
         change(&options)
-        sink.forget()
-        gateway = Gateway(options, now: .zero)
-        gateway.isServing = false
-        lookAtMember()
-        gateway.isServing = isServing
+        gateway = Gateway(options, node: node, queues: queues, now: .zero)
+        attach()
+        if isServing { startServing() } else { refreshStatus() }
+    }
+
+    private func attach() {
+        backEnd.writes.delaysSmallBatches = isPatient
+        sinks = gateway.frontEnds.map { _ in Sink() }
+        for (frontEnd, sink) in zip(gateway.frontEnds, sinks) { frontEnd.sink = sink }
+    }
+
+    func startServing() {
+        backEnd.startServing()
+        turn()
     }
 
     /// A connection as its client sees it.
@@ -62,9 +74,13 @@ final class GatewayHarness {
         let id: ConnectionID
         private unowned let harness: GatewayHarness
         private var seen = 0
+        private let frontEnd: FrontEnd
+        private let sink: Sink
 
-        init(_ id: ConnectionID, _ harness: GatewayHarness) {
+        fileprivate init(_ id: ConnectionID, on number: Int, _ harness: GatewayHarness) {
             self.id = id
+            frontEnd = harness.gateway.frontEnds[number]
+            sink = harness.sinks[number]
             self.harness = harness
         }
 
@@ -72,7 +88,7 @@ final class GatewayHarness {
         func send(_ text: String) { send(Array(text.utf8)) }
 
         func send(_ bytes: [UInt8]) {
-            bytes.withUnsafeBytes { harness.gateway.received(id, $0) }
+            bytes.withUnsafeBytes { frontEnd.received(id, $0) }
         }
 
         /// Sends commands, each a line of words, in one piece.
@@ -82,7 +98,7 @@ final class GatewayHarness {
         var received: String { String(decoding: receivedBytes, as: UTF8.self) }
 
         var receivedBytes: [UInt8] {
-            let all = harness.sink.received[id] ?? []
+            let all = sink.received[id] ?? []
             defer { seen = all.count }
             return Array(all[seen...])
         }
@@ -100,15 +116,15 @@ final class GatewayHarness {
             return answer
         }
 
-        var isClosed: Bool { harness.sink.closed.contains(id) }
-        var endsWithAnswer: Bool { harness.sink.ending.contains(id) }
-        var interest: ConnectionInterest? { harness.sink.interest[id] }
+        var isClosed: Bool { sink.closed.contains(id) }
+        var endsWithAnswer: Bool { sink.ending.contains(id) }
+        var interest: ConnectionInterest? { sink.interest[id] }
 
         /// How many bytes the client takes before it stops; nil: any number.
         func take(_ count: Int?) {
-            harness.sink.room[id] = count
+            sink.room[id] = count
             // As an event loop does: nobody is told what nobody waits for.
-            if interest?.writes == true { harness.gateway.writable(id) }
+            if interest?.writes == true { frontEnd.writable(id) }
         }
 
         /// Takes all that there is, so many times over.
@@ -119,40 +135,75 @@ final class GatewayHarness {
             }
         }
 
-        func hangUp() { harness.gateway.disconnected(id) }
-        func endInput() { harness.gateway.inputEnded(id) }
+        func hangUp() { frontEnd.disconnected(id) }
+        func endInput() { frontEnd.inputEnded(id) }
     }
 
-    func connect(_ address: String = "127.0.0.1:50000") -> Client {
-        guard let id = gateway.connect(address: address) else {
+    /// Opens a connection. Successive connections go to the front ends in rotation.
+    func connect(_ address: String = "127.0.0.1:50000", kind: FrontEnd.Kind = .client) -> Client {
+        guard let client = tryToConnect(address, kind: kind) else {
             preconditionFailure("the gateway took no connection")
         }
-        return Client(id, self)
+        return client
     }
 
     /// Whether the gateway admits another connection.
-    func takesOneMore() -> Bool { gateway.connect(address: "127.0.0.1:50001") != nil }
+    func takesOneMore() -> Bool { tryToConnect("127.0.0.1:50001", kind: .client) != nil }
 
-    var statistics: GatewayStatistics { gateway.statistics }
-    /// Bytes that are held for clients.
-    var heldBytes: Int { gateway.memory.heldBytes }
-    var inFlightBytes: Int { gateway.inFlightBytes }
-    var connectionCount: Int { gateway.connectionCount }
-    var hasRounds: Bool { gateway.hasRounds }
-    var isIdle: Bool { gateway.isIdle }
+    private func tryToConnect(_ address: String, kind: FrontEnd.Kind) -> Client? {
+        let number = connectCount % gateway.frontEnds.count
+        connectCount += 1
+        return gateway.frontEnds[number].connect(address: address, kind: kind).map {
+            Client($0, on: number, self)
+        }
+    }
 
-    /// Takes the rounds of a turn and sends what there is to send.
+    var statistics: GatewayStatistics { backEnd.statistics }
+    var heldBytes: Int { backEnd.heldBytes }
+    var inFlightBytes: Int { backEnd.inFlightBytes }
+    var collectedBytes: Int { backEnd.collectedBytes }
+    var connectionCount: Int { backEnd.connectionCount }
+    var isIdle: Bool { backEnd.isIdle && gateway.frontEnds.allSatisfy(\.isIdle) }
+
+    /// Runs event-loop iterations until all threads would sleep.
     func turn() {
-        gateway.beginTurn(
-            now: MonotonicTime(nanoseconds: now), clusterTime: ClusterTime(milliseconds: wall))
-        takeRounds()
-        gateway.flush(to: sink)
-        takeRounds()
+        let time = MonotonicTime(nanoseconds: now)
+        for _ in 0..<10_000 {
+            runIOThreads(at: time)
+            gateway.collect(now: time)
+            answerStatusRequests()
+            gateway.flush()
+            runIOThreads(at: time)
+            let hasWork =
+                gateway.hasWork || gateway.frontEnds.contains(where: \.hasWork)
+                || queues?.wakesSomebody == true || !node.statusRequests.isEmpty
+            if !hasWork { return }
+        }
+        preconditionFailure("the gateway never sleeps")
+    }
+
+    private func runIOThreads(at time: MonotonicTime) {
+        guard let queues else { return }
+        for frontEnd in gateway.frontEnds {
+            frontEnd.beginIteration(now: time)
+            frontEnd.run(through: queues)
+        }
+    }
+
+    /// Does everything until nothing is left to do.
+    func run() {
+        repeat {
+            turn()
+            while !node.operations.isEmpty { operate() }
+            while !node.writes.isEmpty { commit() }
+            while !node.reads.isEmpty { confirm() }
+            turn()
+        } while !node.writes.isEmpty || !node.reads.isEmpty || !node.operations.isEmpty
     }
 
     func advance(milliseconds: Int64) {
         now += UInt64(milliseconds) * 1_000_000
-        wall += milliseconds
+        node.wall += milliseconds
     }
 
     /// Lets time pass as a loop does that wakes when it is asked to.
@@ -163,24 +214,23 @@ final class GatewayHarness {
         }
     }
 
-    /// Lets the oldest batch take effect; `only` tells the outcome of some of its commands alone.
+    /// Lets the oldest batch take effect; `only` reports the outcome of just some of its commands.
     func commit(only ordinals: [Int]? = nil) {
-        let round = writes.removeFirst()
+        let write = node.writes.removeFirst()
         let first = lastSequence + 1
-        let results = apply(round.batch).map { output in
+        let results = apply(write.batch).map { output in
             ProposalResult(
                 ordinal: Int(output.sequence - first),
-                result: output.outcome.result(at: applier.index))
+                result: output.outcome.result(at: node.applier.index))
         }
-        let told = ordinals.map { wanted in results.filter { wanted.contains($0.ordinal) } }
-        gateway.finishWrites(round.number, told ?? results)
+        write.finish(
+            ordinals.map { wanted in results.filter { wanted.contains($0.ordinal) } } ?? results)
     }
 
     /// Lets the oldest operation on a session take effect.
     func operate() {
-        let round = operations.removeFirst()
-        let outcome = apply(ProposalBatch(round.operation))[0].outcome
-        gateway.finishOperation(round.number, outcome.session)
+        let call = node.operations.removeFirst()
+        call.finish(apply(ProposalBatch(call.operation))[0].outcome.session)
     }
 
     /// Lets time pass in the log too.
@@ -203,13 +253,13 @@ final class GatewayHarness {
         let count = UInt32(batch.count)
         lastSequence += UInt64(count)
         let entry = LogEntry(
-            kind: .commands, group: .first, term: Term(1), index: applier.index.next,
-            time: ClusterTime(milliseconds: wall), commandCount: count,
+            kind: .commands, group: .first, term: Term(1), index: node.applier.index.next,
+            time: node.clusterTime, commandCount: count,
             commands: batch.stamped(stream: stream, first: first).map { $0.bytes[...] })
         do throws(RaftError) {
-            var applied = try applier.apply(entry, awaiting: self.stream)
-            while applied == nil { applied = try applier.proceed() }
-            gateway.applied(applier.machine, at: applier.index)
+            var applied = try node.applier.apply(entry, awaiting: self.stream)
+            while applied == nil { applied = try node.applier.proceed() }
+            backEnd.applied(node.applier.machine, at: node.applier.index)
             return applied?.outputs ?? []
         } catch {
             preconditionFailure("\(error)")
@@ -218,59 +268,59 @@ final class GatewayHarness {
 
     /// Ends the oldest batch without an outcome.
     func fail(_ error: ProposalError) {
-        let round = writes.removeFirst()
-        gateway.finishWrites(
-            round.number,
-            (0..<round.batch.count).map { ProposalResult(ordinal: $0, result: .failure(error)) })
+        let write = node.writes.removeFirst()
+        write.finish(
+            (0..<write.batch.count).map { ProposalResult(ordinal: $0, result: .failure(error)) })
     }
 
-    /// Answers a read, the oldest by default.
-    func confirm(_ number: Int = 0) {
-        let round = reads.remove(at: number)
-        if round.asksForStatus, tellsStatus { gateway.status = status }
-        while !gateway.answerReads(round.number, from: applier.machine, at: applier.index) {}
+    /// Answers a read, the oldest by default, and returns the number of slices that it took.
+    @discardableResult
+    func confirm(_ number: Int = 0) -> Int {
+        let read = node.reads.remove(at: number)
+        var slices = 1
+        while !read.answer(node.applier.machine, node.applier.index) { slices += 1 }
+        return slices
     }
 
-    private var status: NodeStatus {
-        guard let member = MemberID(1) else { preconditionFailure("1 is no member") }
-        return NodeStatus(
-            member: member, cluster: nil, role: .leader, isLearner: false, term: Term(1),
-            leader: member, commitIndex: applier.index, appliedIndex: applier.index,
-            stateHash: applier.stateHash, lastIndex: applier.index, snapshotIndex: .zero,
-            isTakingSnapshot: false,
-            logBytes: 0, voters: [], learners: [], clusterTime: applier.now, wallClockOffset: nil,
-            clockAlarm: nil, machineVersion: machineVersion,
-            machineVersions: KVStore.machineVersions)
-    }
+    func fail(_ error: ReadError) { node.reads.removeFirst().fail(error) }
 
-    func fail(_ error: ReadError) { gateway.failReads(reads.removeFirst().number, error) }
-
-    /// Somebody has led since the oldest question for the members, or nobody.
+    /// Ends the oldest search for a leader.
     func findLeader(_ leader: MemberID?) {
+        let probe = node.probes.removeFirst()
+        guard let leader else { return probe.fail(.unavailable) }
+        _ = probe.answer(node.applier.machine, node.applier.index)
         var status = status
         status.leader = leader
-        gateway.finishMembers(members.removeFirst().number, ledBy: leader.map { _ in status })
+        node.statusRequests.removeLast()(status)
     }
 
-    /// Does everything until nothing is left to do.
-    func run() {
-        repeat {
-            turn()
-            while !operations.isEmpty { operate() }
-            while !writes.isEmpty { commit() }
-            while !reads.isEmpty { confirm() }
-            turn()
-        } while !writes.isEmpty || !reads.isEmpty || !operations.isEmpty
+    /// Changes what the node reports from now on.
+    func changeStatus(_ change: @escaping (inout NodeStatus) -> Void) {
+        statusChanges.append(change)
+        refreshStatus()
     }
 
-    private func takeRounds() {
-        while let round = gateway.takeOperation() { operations.append(round) }
-        while let round = gateway.takeTransfer() { transfers.append(round) }
-        while let round = gateway.takeMembers() { members.append(round) }
-        if let round = isPatient ? gateway.takeWritesIfDue() : gateway.takeWrites() {
-            writes.append(round)
-        }
-        while let round = gateway.takeReads() { reads.append(round) }
+    func refreshStatus() {
+        backEnd.refreshStatus()
+        turn()
+    }
+
+    private func answerStatusRequests() {
+        while !node.statusRequests.isEmpty { node.statusRequests.removeFirst()(status) }
+    }
+
+    var status: NodeStatus {
+        guard let member = MemberID(1) else { preconditionFailure("1 is no member") }
+        let index = node.applier.index
+        var status = NodeStatus(
+            member: member, cluster: nil, role: .leader, isLearner: false, term: Term(1),
+            leader: member, commitIndex: index, appliedIndex: index,
+            stateHash: node.applier.stateHash, lastIndex: index, snapshotIndex: .zero,
+            isTakingSnapshot: false, logBytes: 0, voters: [], learners: [],
+            clusterTime: node.applier.now, wallClockOffset: nil, clockAlarm: nil,
+            machineVersion: machineVersion, machineVersions: KVStore.machineVersions)
+        for change in statusChanges { change(&status) }
+        return status
     }
 }
 
@@ -297,12 +347,4 @@ private final class Sink: ConnectionSink {
     }
 
     func close(_ connection: ConnectionID) { closed.insert(connection) }
-
-    func forget() {
-        received = [:]
-        closed = []
-        ending = []
-        interest = [:]
-        room = [:]
-    }
 }

@@ -94,8 +94,7 @@ import Testing
     @Test func `INFO raft has every field of the member's status`() throws {
         let member = try #require(MemberID(2))
         let voters = (1...3).compactMap { MemberID($0) }
-        harness.tellsStatus = false
-        harness.gateway.status = NodeStatus(
+        let status = NodeStatus(
             member: member, cluster: ClusterID(high: 1, low: 2), role: .follower, isLearner: false,
             term: Term(7), leader: MemberID(3), commitIndex: LogIndex(11),
             appliedIndex: LogIndex(10), stateHash: 9, lastIndex: LogIndex(12), snapshotIndex: .zero,
@@ -103,10 +102,9 @@ import Testing
             logBytes: 4096, voters: voters, learners: [], diskSilence: .seconds(2),
             clusterTime: ClusterTime(milliseconds: 5), wallClockOffset: -3, clockAlarm: nil,
             machineVersion: 2, machineVersions: 1...3)
+        harness.changeStatus { $0 = status }
         let client = harness.connect()
         client.ask("INFO raft")
-        harness.turn()
-        #expect(harness.reads.map(\.asksForStatus) == [true])
         harness.run()
         let lines =
             "|# Raft|raft_id:2|raft_role:follower|raft_term:7|raft_leader_id:3"

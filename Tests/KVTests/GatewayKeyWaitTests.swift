@@ -26,15 +26,15 @@ import Testing
         #expect(client.call("LRANGE d 0 -1", "EXISTS b") == "*1|$1|2|:0")
         #expect(client.call("BZPOPMIN a z 0") == "*3|$1|z|$1|x|$1|1")
         #expect(client.call("HELLO 3", "BZPOPMAX z 0").hasSuffix("*3|$1|z|$1|w|,3.5"))
-        harness.applier.machine._checkInvariants()
+        harness.node.applier.machine._checkInvariants()
     }
 
     @Test func `take what has come with a state that their member has taken over`() throws {
         #expect(client.call("BLPOP a 0") == "")
         let elsewhere = GatewayHarness()
         for _ in 0..<5 { try elsewhere.commitElsewhere("RPUSH a 1") }
-        swap(&elsewhere.applier, &harness.applier)
-        harness.gateway.applied(harness.applier.machine, at: harness.applier.index)
+        swap(&elsewhere.node.applier, &harness.node.applier)
+        harness.backEnd.applied(harness.node.applier.machine, at: harness.node.applier.index)
         harness.run()
         #expect(client.answer == "*2|$1|a|$1|1")
     }
@@ -45,7 +45,7 @@ import Testing
     ])
     func `take what a command brings from another database`(line: String) throws {
         let versions = Versions(machine: KVStore.boundedWorkVersion)
-        try harness.applier.begin(at: Origin(members: [], versions: versions))
+        try harness.node.applier.begin(at: Origin(members: [], versions: versions))
         _ = other.call("RPUSH q 1")
         #expect(client.call("SELECT 1", "BLPOP q 0") == "+OK")
         _ = other.call(line)
@@ -108,11 +108,7 @@ import Testing
         #expect(clients[3].answer == "*2|$1|q|$1|d")
     }
 
-    @Test(arguments: [true, false])
-    func `miss nothing that comes while it is looked whether there is something`(
-        knowsState: Bool
-    ) throws {
-        if !knowsState { harness.gateway.glance = nil }
+    @Test func `miss nothing that comes while it is looked whether there is something`() throws {
         client.ask("BLPOP q 0")
         other.ask("BLPOP q 0")
         harness.turn()
@@ -199,8 +195,8 @@ import Testing
         client.hangUp()
         other.endInput()
         #expect(third.call("RPUSH q 1", "LLEN q") == ":1|:1")
-        #expect(other.isClosed && harness.gateway.collectedBytes == 0)
-        #expect(harness.gateway.waits.isEmpty)
+        #expect(other.isClosed && harness.collectedBytes == 0)
+        #expect(harness.backEnd.isIdle)
     }
 
     @Test func `in a transaction, or under a name, they don't wait`() {
@@ -248,7 +244,7 @@ import Testing
         let elsewhere = GatewayHarness()
         _ = elsewhere.connect().call("RPUSH q 1")
         // The member was sent a state.
-        harness.gateway.applied(elsewhere.applier.machine, at: LogIndex(1000))
+        harness.backEnd.applied(elsewhere.node.applier.machine, at: LogIndex(1000))
         harness.turn()
         #expect(harness.writes.count == 1)
     }
@@ -273,13 +269,13 @@ import Testing
             client.call("PING")
                 == "-CLUSTERDOWN no leader confirmed the read: retry, or send READONLY to allow stale reads; not executed|+PONG"
         )
-        #expect(harness.gateway.waits.isEmpty)
+        #expect(harness.backEnd.isIdle)
     }
 
     @Test func `a member that ends sends its clients away`() {
         _ = client.call("BLPOP q 10")
         _ = other.call("BLPOP q 0")
-        harness.gateway.retire()
+        harness.backEnd.retire()
         harness.run()
         #expect(client.answer == "*-1" && client.endsWithAnswer && client.isClosed)
         #expect(other.answer == "" && other.isClosed)
@@ -296,6 +292,6 @@ import Testing
             harness.connect().call("BLPOP \(name) 0")
                 == "-BUSY the memory limit for the keys of blocked clients is reached: retry later, or block on fewer keys; not executed"
         )
-        #expect(harness.gateway.collectedBytes == 0)
+        #expect(harness.collectedBytes == 0)
     }
 }

@@ -16,8 +16,8 @@ import Testing
         let client = harness.connect()
         client.ask("KV.MEMBER REMOVE 2")
         harness.turn()
-        let round = try #require(harness.members.first)
-        harness.gateway.finishMembers(round.number, .failure(error))
+        let round = try #require(harness.memberChanges.first)
+        round.finish(.failure(error))
         harness.turn()
         #expect(client.answer.hasPrefix(code))
     }
@@ -33,6 +33,6 @@ import Testing
         let harness = GatewayHarness()
         harness.connect().ask("KV.MEMBER ADD \(address)")
         harness.turn()
-        #expect(harness.members.count == (isTaken ? 1 : 0))
+        #expect(harness.memberChanges.count == (isTaken ? 1 : 0))
     }
 }

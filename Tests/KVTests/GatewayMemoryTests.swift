@@ -314,7 +314,7 @@ import Testing
         let harness = GatewayHarness()
         let client = harness.connect()
         #expect(client.call("SET a 1", "SET b 1") == "+OK|+OK")
-        harness.gateway.refusesGrowth = true
+        harness.refusesGrowth = true
         client.ask("SET c 1", "INCR a", "KV.IDEM t APPEND a 1", "MULTI", "SET c 1", "EXEC")
         harness.turn()
         #expect(harness.writes.isEmpty)
@@ -327,7 +327,7 @@ import Testing
                     "-EXECABORT Transaction discarded because of: " + refusal.dropFirst(),
                 ].joined(separator: "|"))
         #expect(client.call("GET a", "EXPIRE a 100", "GETDEL a", "DEL b") == "$1|1|:1|$1|1|:1")
-        harness.gateway.refusesGrowth = false
+        harness.refusesGrowth = false
         #expect(client.call("SET c 1") == "+OK")
     }
 }

@@ -57,7 +57,7 @@ import Testing
             listener.call("UNSUBSCRIBE") == "*3|$11|unsubscribe|$1|a|:1|*3|$11|unsubscribe|$1|c|:0")
         #expect(listener.call("UNSUBSCRIBE", "GET k") == "*3|$11|unsubscribe|$-1|:0|$-1")
         #expect(client.call("PUBLISH a 1") == ":0")
-        #expect(harness.gateway.collectedBytes == 0)
+        #expect(harness.collectedBytes == 0)
     }
 
     @Test func `messages of other members' clients come as well, in the order of the log`() throws {
@@ -148,7 +148,7 @@ import Testing
         other.hangUp()
         listener.hangUp()
         #expect(client.call("PUBSUB CHANNELS", "PUBSUB NUMPAT") == "*0|:0")
-        #expect(harness.gateway.collectedBytes == 0)
+        #expect(harness.collectedBytes == 0)
     }
 
     @Test func `a repeat is answered, and sends nothing again`() {
@@ -169,7 +169,7 @@ import Testing
         #expect(listener.isClosed && !other.isClosed)
         #expect(harness.statistics.connectionsEvicted == 1)
         #expect(client.call("PUBLISH a x") == ":1")
-        #expect(harness.gateway.collectedBytes == 98 - 1)
+        #expect(harness.collectedBytes == 98 - 1)
     }
 
     /// With 80 KB there is not room for all of it.
@@ -202,7 +202,7 @@ import Testing
         for count in patterns.indices.reversed() {
             for name in names {
                 let expected = patterns[...count].filter { GlobPattern.matches(name, $0) }
-                #expect(Set(index.patterns(describing: name)) == Set(expected))
+                #expect(Set(index.patterns(matching: name)) == Set(expected))
             }
             index.remove(patterns[count])
         }
@@ -211,7 +211,7 @@ import Testing
     @Test func `who has missed messages because the member was sent a state learns it by the end`()
     {
         _ = listener.call("SUBSCRIBE a")
-        harness.gateway.applied(harness.applier.machine, at: LogIndex(1000))
+        harness.backEnd.applied(harness.node.applier.machine, at: LogIndex(1000))
         harness.run()
         #expect(listener.isClosed && !client.isClosed)
     }

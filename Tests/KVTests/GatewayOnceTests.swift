@@ -117,7 +117,7 @@ import Testing
         #expect(
             client.call("\(prefix) set k")
                 == "-ERR wrong number of arguments for 'set' command")
-        #expect(!harness.hasRounds)
+        #expect(harness.backEnd.isIdle)
         // Nothing of it sticks to the next command.
         #expect(client.call("INCR n", "INCR n") == ":1|:2")
     }
@@ -164,15 +164,15 @@ import Testing
 
     /// All others were refused for as long as the table was full of one client's.
     @Test func `one connection uses half of the tokens that are remembered at most`() {
-        var connection = Connection()
+        var connection = TokenQuota()
         var count = 0
-        while connection.mayUseToken(at: 20_000) {
-            connection.noteToken()
+        while connection.hasToken(at: 20_000) {
+            connection.useToken()
             count += 1
         }
         #expect(count == SessionLimits().tokens / 2)
         let (before, after) = (
-            connection.mayUseToken(at: 29_999), connection.mayUseToken(at: 30_000)
+            connection.hasToken(at: 29_999), connection.hasToken(at: 30_000)
         )
         #expect(!before && after)
     }
@@ -278,7 +278,7 @@ import Testing
         client.ask("KV.SESSION NEW")
         harness.turn()
         let round = harness.operations.removeFirst()
-        harness.gateway.finishOperation(round.number, .failure(.outcomeUnknown))
+        round.finish(.failure(.outcomeUnknown))
         harness.turn()
         #expect(
             client.answer

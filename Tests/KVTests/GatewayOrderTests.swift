@@ -110,12 +110,10 @@ import Testing
         harness.commit(only: [2, 1])
         harness.turn()
         #expect(client.answer == "")
-        harness.gateway.finishWrites(
-            round.number, [.init(ordinal: 0, result: .failure(.outcomeUnknown))])
+        round.finish([.init(ordinal: 0, result: .failure(.outcomeUnknown))])
         harness.turn()
         #expect(client.answer.hasSuffix("|+OK|:3"))
-        harness.gateway.finishWrites(
-            round.number, [.init(ordinal: 3, result: .failure(.outcomeUnknown))])
+        round.finish([.init(ordinal: 3, result: .failure(.outcomeUnknown))])
         harness.turn()
         #expect(
             client.answer

@@ -8,7 +8,7 @@ import Testing
 
 /// As Redis does with `requirepass`.
 @Suite struct `A gateway with a password` {
-    let harness = GatewayHarness { $0.password = Array("open sesame".utf8) }
+    let harness = GatewayHarness { $0.password = PasswordHash(of: Array("open sesame".utf8)) }
     private let refusal = "-NOAUTH Authentication required."
     private let wrong = "-WRONGPASS invalid username-password pair or user is disabled."
 
@@ -35,7 +35,7 @@ import Testing
 
     @Test func `takes either spelling of a password whose file has a trailing space`() {
         let harness = GatewayHarness {
-            $0.password = Array("sesame ".utf8)
+            $0.password = PasswordHash(of: Array("sesame ".utf8))
             $0.passwordAlias = PasswordHash(of: Array("sesame".utf8))
         }
         #expect(
@@ -79,8 +79,8 @@ import Testing
 
     @Test func `a new one that the member was given counts at once, the old one no more`() {
         var new = GatewayOptions()
-        new.password = Array("other".utf8)
-        harness.gateway.change(from: GatewayOptions(), to: new)
+        new.password = PasswordHash(of: Array("other".utf8))
+        harness.backEnd.change(from: GatewayOptions(), to: new)
         let client = harness.connect()
         #expect(client.call("AUTH \"open sesame\"", "AUTH other", "GET k") == "\(wrong)|+OK|$-1")
     }
@@ -88,7 +88,7 @@ import Testing
     @Test func `rules that say nothing of passwords leave them to the members`() {
         let admin = harness.connect()
         #expect(admin.call("AUTH \"open sesame\"", "ACL SETUSER default -flushall") == "+OK|+OK")
-        harness.restart { $0.password = Array("other".utf8) }
+        harness.restart { $0.password = PasswordHash(of: Array("other".utf8)) }
         let client = harness.connect()
         #expect(client.call("AUTH \"open sesame\"", "AUTH other", "GET k") == "\(wrong)|+OK|$-1")
     }
@@ -105,7 +105,7 @@ import Testing
                 "|-LOADING kvd is starting and has not caught up with a leader yet: retry, or use another member; not executed"
             ))
         #expect(new.call("AUTH new").hasPrefix("-LOADING"))
-        harness.gateway.isServing = true
+        harness.startServing()
         harness.run()
         #expect(old.isClosed)
         #expect(new.call("GET k", "AUTH new", "GET k") == "\(refusal)|+OK|$1|v")
@@ -116,10 +116,10 @@ import Testing
         #expect(admin.call("AUTH \"open sesame\"", "ACL SETUSER default >new") == "+OK|+OK")
         harness.restart(isServing: false) { $0.password = nil }
         let early = harness.connect()
-        harness.gateway.applied(harness.applier.machine, at: harness.applier.index)
+        harness.backEnd.applied(harness.node.applier.machine, at: harness.node.applier.index)
         #expect(early.call("KV.SNAPSHOT").hasPrefix("-LOADING"))
         #expect(harness.connect().call("AUTH new", "KV.SNAPSHOT") == "+OK|+OK")
-        harness.gateway.status?.commitIndex = harness.applier.index.next
+        harness.changeStatus { $0.commitIndex = $0.appliedIndex.next }
         #expect(harness.connect().call("AUTH new", "KV.SNAPSHOT").hasPrefix("+OK|-LOADING"))
     }
 
@@ -139,7 +139,7 @@ import Testing
         harness.restart(isServing: false) { $0.password = nil }
         let client = harness.connect()
         #expect(client.call("GET k").hasPrefix("-LOADING"))
-        harness.gateway.isServing = true
+        harness.startServing()
         #expect(client.call("GET k") == refusal)
     }
 }

@@ -12,8 +12,7 @@ private final class Scene {
     private var size = 3
 
     init(leader: Int) {
-        harness.tellsStatus = false
-        harness.gateway.locate = { [unowned self] in
+        harness.backEnd.locate = { [unowned self] in
             (1...size).map { number in
                 var place = MemberPlace(id: Self.id(number), host: "h\(number)", port: 6379)
                 place.sentinelAddress = HostAndPort(host: "h\(number)", port: 26379)
@@ -28,23 +27,20 @@ private final class Scene {
 
     func change(leader: Int?, down: [Int] = [], size: Int = 3) {
         (self.down, self.size) = (down, size)
-        guard var status = harness.gateway.status else { return }
-        status.leader = leader.map(Self.id)
-        status.role = leader == 1 ? .leader : .follower
-        harness.gateway.observe(status)
+        harness.changeStatus {
+            $0.leader = leader.map(Self.id)
+            $0.role = leader == 1 ? .leader : .follower
+        }
     }
 
     func connectToSentinelPort() -> GatewayHarness.Client {
-        let client = harness.connect()
-        harness.gateway.useSentinelView(client.id)
-        return client
+        harness.connect(kind: .sentinel)
     }
 
     /// Sends a request that waits for a confirmed leader.
     func ask(_ line: String, _ client: GatewayHarness.Client) -> String {
         _ = client.call(line)
-        harness.gateway.finishMembers(
-            harness.members.removeFirst().number, ledBy: harness.gateway.status)
+        harness.findLeader(harness.status.leader)
         return client.call()
     }
 

@@ -35,7 +35,7 @@ import Testing
         try harness.commitElsewhere("XADD a 2 f v")
         harness.run()
         #expect(client.answer == Self.entry("a", "2-0"))
-        #expect(harness.gateway.waits.isEmpty && harness.gateway.collectedBytes == 0)
+        #expect(harness.backEnd.isIdle && harness.collectedBytes == 0)
     }
 
     @Test func `reading writes nothing to the log, and ends in time`() {
@@ -85,7 +85,7 @@ import Testing
         #expect(client.call("XREADGROUP GROUP g c BLOCK 0 STREAMS a >") == "")
         _ = third.call("SET a 1")
         #expect(client.answer.hasPrefix("-WRONGTYPE "))
-        #expect(harness.gateway.waits.isEmpty)
+        #expect(harness.backEnd.isIdle)
     }
 
     @Test func `in a transaction nobody waits`() {

@@ -173,7 +173,7 @@ import Testing
         #expect(other.call("WATCH \(value + value)") == refusal)
         client.hangUp()
         #expect(other.call("MULTI", "SET l \(value)", "EXEC") == "+OK|+QUEUED|*1|+OK")
-        #expect(harness.gateway.collectedBytes == 0)
+        #expect(harness.collectedBytes == 0)
     }
 }
 

@@ -125,3 +125,20 @@ import Testing
         #expect(try warnings(["--election-timeout", "750"], limits) == [])
     }
 }
+
+@Suite struct `The automatic number of I/O threads` {
+    @Test(
+        arguments: [
+            ("3", nil, 0), ("f", nil, 2), ("ffff,ffffffff", nil, 6), ("ff", 350_000, 1),
+            ("ff", 50_000, 0),
+        ] as [(String, Int?, Int)])
+    func `follows the affinity mask and the CPU quota`(mask: String, quota: Int?, threads: Int) {
+        let limits = CgroupLimits(
+            memoryBytes: nil,
+            cpu: quota.map { .init(microseconds: $0, periodMicroseconds: 100_000) })
+        let status = "Name:\tkvd\nCpus_allowed:\t\(mask)\nCpus_allowed_list:\t0-1\n"
+        #expect(
+            ClientThreads.automaticCount(cores: UsableCores.count(status: status, limits: limits))
+                == threads)
+    }
+}

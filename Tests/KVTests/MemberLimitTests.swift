@@ -9,13 +9,10 @@ import Testing
 @Suite struct `Members with different memory limits` {
     private let harness = GatewayHarness { $0.maximumDatasetBytes = 5000 }
 
-    private var storedLimit: Int { harness.applier.machine.dataLimit }
+    private var storedLimit: Int { harness.node.applier.machine.dataLimit }
 
     /// Gives the gateway its status, as the server does several times per second.
-    private func observe() throws {
-        let status = harness.gateway.status
-        harness.gateway.observe(try #require(status))
-    }
+    private func observe() { harness.refreshStatus() }
 
     @Test func `the smallest applies to all, and a larger one does not overwrite it`() throws {
         let client = harness.connect()
@@ -37,22 +34,22 @@ import Testing
 
     @Test func `a member records its limit once, without any client`() throws {
         for _ in 0..<3 {
-            try observe()
+            observe()
             harness.turn()
         }
         #expect(harness.writes.map(\.batch.count) == [1])
         harness.pass(seconds: 2)
-        try observe()
+        observe()
         harness.turn()
         #expect(harness.writes.isEmpty && storedLimit == 5000)
     }
 
     @Test func `a proposal that failed is repeated`() throws {
-        try observe()
+        observe()
         harness.turn()
         harness.fail(.rejected(.noLeader))
         harness.pass(seconds: 1)
-        try observe()
+        observe()
         harness.run()
         #expect(storedLimit == 5000)
     }
@@ -60,17 +57,17 @@ import Testing
     @Test func `a limit from machine version 8 is replaced`() throws {
         try harness.commitElsewhere("KV.DATALIMIT 1000")
         _ = harness.connect().call("CONFIG SET maxmemory 0")
-        try observe()
+        observe()
         harness.run()
         #expect(storedLimit == 0)
     }
 
     @Test func `machine version 8 gets no limit per member`() throws {
         harness.machineVersion = 8
-        try observe()
+        observe()
         #expect(harness.connect().call("SETBIT a 1 1") == ":0")
         #expect(storedLimit == 5000)
-        let limits = harness.applier.machine.memberLimits
+        let limits = harness.node.applier.machine.memberLimits
         #expect(limits.isEmpty)
     }
 

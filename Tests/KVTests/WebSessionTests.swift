@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
+import KVStateMachine
 import KVWeb
 import Raft
 import Testing
@@ -14,15 +15,16 @@ final class WebHarness {
     private var question: WebQuestion?
 
     convenience init(password: String? = nil, site: WebSite = WebSite()) {
-        let gateway = GatewayHarness { $0.password = password.map { Array($0.utf8) } }
+        let gateway = GatewayHarness {
+            $0.password = password.map { PasswordHash(of: Array($0.utf8)) }
+        }
         self.init(gateway, site: site)
     }
 
     /// One more client of a gateway.
     init(_ gateway: GatewayHarness, site: WebSite = WebSite()) {
         self.gateway = gateway
-        client = gateway.connect()
-        gateway.gateway.endWithProof(client.id)
+        client = gateway.connect(kind: .http)
         self.site = site
     }
 
@@ -207,7 +209,7 @@ extension WebHarness {
         #expect(web.ask("POST /v1/cluster/transfer-leadership?to=2") == "")
         let round = try #require(web.gateway.transfers.first)
         #expect(round.successor == MemberID(2))
-        web.gateway.gateway.finishTransfer(round.number, .success(try #require(MemberID(2))))
+        round.finish(.success(try #require(MemberID(2))))
         #expect(web.send([]).hasSuffix("\r\n\r\n{\"leader\":2}\n"))
     }
 
@@ -215,8 +217,7 @@ extension WebHarness {
         let web = WebHarness()
         _ = web.ask("POST /v1/cluster/transfer-leadership")
         let round = try #require(web.gateway.transfers.first)
-        web.gateway.gateway.finishTransfer(
-            round.number, .failure(.notTakenOver(by: nil, leader: MemberID(1))))
+        round.finish(.failure(.notTakenOver(by: nil, leader: MemberID(1))))
         let answer = web.send([])
         #expect(answer.hasPrefix("HTTP/1.1 503") && answer.contains(#""outcome":"unknown""#))
     }
@@ -236,9 +237,9 @@ extension WebHarness {
     func `members are added and removed`(line: String, change: MembershipChange) throws {
         let web = WebHarness()
         #expect(web.ask(line) == "")
-        let round = try #require(web.gateway.members.first)
-        #expect(round.purpose == .change([change]))
-        web.gateway.gateway.finishMembers(round.number, .failure(.noVoterLeft))
+        let round = try #require(web.gateway.memberChanges.first)
+        #expect(round.changes == [change])
+        round.finish(.failure(.noVoterLeft))
         #expect(web.send([]).contains("would leave no voter"))
     }
 

@@ -111,10 +111,10 @@ import Testing
         var answer = try begin(web, through: 7)
         let parts = [[UInt8](repeating: 65, count: 64 << 10), Array("end".utf8)]
         for (place, part) in parts.enumerated() {
-            let next = web.gateway.gateway.takeSnapshotPart()
+            let next = web.gateway.snapshotParts.popLast()
             let round = try #require(next)
             #expect(round.index.rawValue == 7 && round.offset == place << 16)
-            web.gateway.gateway.finishSnapshotPart(round.number, part)
+            round.finish(part)
             answer += web.send([])
         }
         #expect(answer.hasPrefix("HTTP/1.1 200 OK\r\n"))
@@ -131,9 +131,9 @@ import Testing
         let web = WebHarness()
         _ = try begin(web, through: 7)
         for part in [[UInt8](repeating: 65, count: 64 << 10), nil] {
-            let next = web.gateway.gateway.takeSnapshotPart()
+            let next = web.gateway.snapshotParts.popLast()
             let round = try #require(next)
-            web.gateway.gateway.finishSnapshotPart(round.number, part)
+            round.finish(part)
             #expect(!web.send([]).contains("0\r\n\r\n"))
         }
         #expect(web.isBroken && web.isClosing)

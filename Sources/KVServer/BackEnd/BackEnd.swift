@@ -11,8 +11,9 @@ package final class BackEnd {
     private let member: MemberState
     private let clients: ClientTable
     private let memory: ClientMemory
+    private let inFlight: InFlightLimit
     private let reads: ReadBatcher
-    private let writes: WriteBatcher
+    let writes: WriteBatcher
     private let dataLimit: DataLimit
     private let pubSub: PubSub
     private let watchers: Watchers
@@ -32,7 +33,7 @@ package final class BackEnd {
         clients = ClientTable(frontEnds: frontEnds)
         member = MemberState(options, node: node, clients: clients, counter: counter, now: now)
         memory = ClientMemory(member, clients)
-        let inFlight = InFlightLimit(options.maximumInFlightBytes)
+        inFlight = InFlightLimit(options.maximumInFlightBytes)
         reads = ReadBatcher(member, inFlight, ReadAnswerer(member, memory))
         pubSub = PubSub(member, memory, reads)
         writes = WriteBatcher(member, memory, inFlight, pubSub)
@@ -111,7 +112,10 @@ package final class BackEnd {
     /// Refuses new connections, and closes each open one together with its next reply after which it is owed nothing.
     ///
     /// The client learns both at once, so it does not send its next command into a closed connection.
-    package func retire() { member.changeView { $0.isRetiring = true } }
+    package func retire() {
+        writes.delaysSmallBatches = false
+        member.changeView { $0.isRetiring = true }
+    }
 
     /// Closes all connections once they have their replies. Commands that were not parsed are not executed.
     package func drain() {
@@ -174,6 +178,8 @@ package final class BackEnd {
     /// True if no request is waiting or in flight.
     package var isIdle: Bool { clients.all.allSatisfy(\.isIdle) && blocked.count == 0 }
 
+    var inFlightBytes: Int { inFlight.bytes }
+    var collectedBytes: Int { memory.collectedBytes }
     var view: MemberView { member.view }
 
     // MARK: One iteration

@@ -32,6 +32,8 @@ final class WriteBatcher {
     /// Takes the outcome of a blocked client's command, and returns true if the client keeps waiting.
     var popOutcome: ((Client, Result<Applied<KVReply>, ProposalError>) -> Bool)?
     var scripts = ScriptLimit()
+    /// Whether a small batch may wait for more commands; see ``GroupCommit``.
+    var delaysSmallBatches = true
     /// The number of commands longer than ``GatewayOptions/assuredBytes`` that have no outcome yet.
     private(set) var longCommands = 0
     /// The number of batches that have been submitted.
@@ -163,7 +165,7 @@ final class WriteBatcher {
         guard !batch.isEmpty else { return }
         let isDue = groupCommit.isDue(
             count: round.commands.count, byteCount: round.byteCount, at: member.time)
-        if isDue || member.view.isRetiring || !member.options.usesGroupCommit { submit() }
+        if isDue || !delaysSmallBatches { submit() }
     }
 
     private func submit() {
