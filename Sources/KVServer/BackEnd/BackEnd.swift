@@ -169,6 +169,7 @@ package final class BackEnd {
     // MARK: Figures
 
     package var statistics: GatewayStatistics { member.statistics }
+    package var isServing: Bool { member.view.isServing }
     /// The number of connections of all front ends.
     package var connectionCount: Int { member.connectionCount }
     /// The approximate memory that is held for clients.
@@ -224,6 +225,7 @@ package final class BackEnd {
         case .loanReturned(let loan): memory.loans.end(loan, of: client)
         case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
         case .stoppedWatching: watchers.remove(client)
+        case .permissionsChanged(let user): client.recheckDeferred(as: user)
         case .denied(let refusal, let context, let user, let description):
             admin.logRefusal(refusal, context, user: user, client: description)
         case .audit(let line): audit?(line)

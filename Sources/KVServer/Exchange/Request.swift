@@ -12,6 +12,11 @@ struct Request {
     /// The range of the request's bytes in the payload.
     var bytes: Range<Int>
     let body: Body
+    /// The bytes of the arrays in ``body``.
+    var ownedBytes = 0
+
+    /// The memory that the request takes while it waits.
+    var byteCount: Int { bytes.count + ownedBytes + MemoryLayout<Request>.stride }
 
     enum Body {
         /// A read behind no unanswered log command. The bytes are its arguments.
@@ -141,6 +146,14 @@ enum AdminRequest {
     case resetRefusals
     case listClients
     case unblock(clientID: UInt64, withError: Bool)
+
+    /// The bytes of the arrays that a client can make long.
+    var byteCount: Int {
+        if case .getConfig(let words) = self { return words.reduce(0) { $0 + $1.count } }
+        if case .subscriberCounts(let words) = self { return words.reduce(0) { $0 + $1.count } }
+        if case .channels(let pattern) = self { return pattern.count }
+        return 0
+    }
 }
 
 /// A change by `CONFIG SET` or `CONFIG RESETSTAT`.

@@ -48,6 +48,8 @@ enum Notice {
     case loanReturned(UInt64)
     case unsubscribed(Topic, [[UInt8]])
     case stoppedWatching
+    /// The connection's user now has other permissions, or none if it is nil. Waiting requests have to be checked again.
+    case permissionsChanged(User?)
     /// An entry for `ACL LOG`. The refusal is nil for a failed authentication.
     case denied(Refusal?, RefusalLog.Context, user: [UInt8], client: String)
     /// A line for the audit log.

@@ -24,10 +24,10 @@ enum AccessControl {
         connection.info.view.noteDataCommand()
         let context: RefusalLog.Context = connection.transaction.isQueuing ? .transaction : .command
         let step = TransactionCommands.reject(command, ErrorText.refusal(refusal), on: connection)
-        connection.notify(
+        connection.log(
             .denied(
                 refusal, context, user: user.name,
-                client: ClientCommands.description(of: connection)))
+                client: ClientCommands.description(of: connection)), byteCount: arguments.extent)
         return step
     }
 
@@ -62,8 +62,9 @@ enum AccessControl {
     static func refuseLogin(as name: [UInt8], on connection: Connection) -> Step {
         // The password may be right: this member does not know the latest users yet.
         guard connection.context.view.isServing else { return connection.refuse(ErrorText.loading) }
-        connection.notify(
-            .denied(nil, .command, user: name, client: ClientCommands.description(of: connection)))
+        connection.log(
+            .denied(nil, .command, user: name, client: ClientCommands.description(of: connection)),
+            byteCount: name.count)
         return connection.refuse(ErrorText.wrongPassword)
     }
 
@@ -79,6 +80,7 @@ enum AccessControl {
                 beginsServing || connection.login.endsWithPassword,
                 !connection.login.isStillValid(in: view)
             else { continue }
+            recheckRequests(of: connection, as: nil)
             if connection.login.password == nil, !connection.login.endsWithPassword {
                 connection.login.change(to: nil)
             } else {
@@ -87,15 +89,22 @@ enum AccessControl {
         }
     }
 
+    /// A request can wait in the back end for as long as its client does not read. It must not outlast its permission.
+    private static func recheckRequests(of connection: Connection, as user: User?) {
+        if !connection.replies.isSettled { connection.notify(.permissionsChanged(user)) }
+    }
+
     private static func updateUser(of connection: Connection, in view: MemberView) {
         guard let user = connection.login.user else {
             return connection.login.change(to: view.anonymousUser)
         }
         guard let changed = view.users.user(named: user.name), changed.origin == user.origin else {
+            recheckRequests(of: connection, as: nil)
             return connection.beginClosing()
         }
         guard changed !== user else { return }
         connection.login.change(to: changed, password: connection.login.password)
+        if !changed.mayDoEverything { recheckRequests(of: connection, as: changed) }
         // The queued commands were checked against other rules.
         connection.transaction.abort()
         if !connection.subscriptions.arePermitted(for: changed) { connection.beginClosing() }

@@ -101,14 +101,15 @@ final class Connection {
     /// - Returns: The number of its reply.
     @inline(__always)
     @discardableResult
-    func send(_ body: Request.Body, from start: Int, _ kind: ReplyQueue.Kind) -> UInt32 {
+    func send(_ body: Request.Body, from start: Int, _ kind: ReplyQueue.Kind, ownedBytes: Int = 0)
+        -> UInt32
+    {
         let end = context.outbox.payload.bytes.count
         let number = replies.owe(ReplyQueue.Slot(version: version, kind: kind))
-        input.queued.add(end - start, to: context.outbox.sequence)
-        context.outbox.send(
-            .request(
-                slot: id.index,
-                Request(reply: number, version: version, bytes: start..<end, body: body)))
+        let request = Request(
+            reply: number, version: version, bytes: start..<end, body: body, ownedBytes: ownedBytes)
+        input.queued.add(request.byteCount, to: context.outbox.sequence)
+        context.outbox.send(.request(slot: id.index, request))
         return number
     }
 
@@ -120,8 +121,8 @@ final class Connection {
         _ request: OtherRequest, _ kind: ReplyQueue.Kind = .read, byteCount: Int = 0,
         then effect: AwaitedReply.Effect? = nil
     ) -> Step {
-        input.queued.add(byteCount, to: context.outbox.sequence)
-        let number = send(.other(request), from: context.outbox.payload.bytes.count, kind)
+        let start = context.outbox.payload.bytes.count
+        let number = send(.other(request), from: start, kind, ownedBytes: byteCount)
         if let effect { expect(number, effect) }
         return .done
     }
@@ -130,17 +131,24 @@ final class Connection {
     ///
     /// Their replies may be long, and no memory is reserved for them. So a connection has one at a time, and only while its
     /// client reads its replies.
-    func ask(_ request: AdminRequest) -> Step {
+    func ask(_ request: AdminRequest, then effect: AwaitedReply.Effect? = nil) -> Step {
         let isShort = if case .time = request { true } else { false }
         guard
             isShort || !replies.owesAdminReply && replies.outputBytes < context.options.assuredBytes
         else { return .wait }
+        guard effect == nil || awaited == nil else { return .wait }
         return send(
-            .admin(request), isShort ? .read : .admin,
-            then: transaction.isCapturingReply ? .insertIntoTransaction : nil)
+            .admin(request), isShort ? .read : .admin, byteCount: request.byteCount,
+            then: transaction.isCapturingReply ? .insertIntoTransaction : effect)
     }
 
     func notify(_ notice: Notice) { context.outbox.send(.notice(slot: id.index, notice)) }
+
+    /// Sends a notice that a client can cause at any rate. It counts against the connection's share of the queue.
+    func log(_ notice: Notice, byteCount: Int) {
+        input.queued.add(byteCount + 512, to: context.outbox.sequence)
+        notify(notice)
+    }
 
     func expect(_ number: UInt32, _ effect: AwaitedReply.Effect) {
         assert(awaited == nil, "a connection awaits two replies")
@@ -165,7 +173,8 @@ final class Connection {
     @inline(__always)
     func updateUsage() {
         let collected =
-            transaction.byteCount + subscriptions.byteCount + (awaited?.effect.byteCount ?? 0)
+            transaction.byteCount + transaction.bytesInFlight + subscriptions.byteCount
+            + (awaited?.effect.byteCount ?? 0)
         charge(
             FrontEndUsage(
                 heldBytes: input.unread.heldBytes + replies.heldBytes + collected,

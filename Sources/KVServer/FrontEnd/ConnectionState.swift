@@ -136,6 +136,8 @@ struct AwaitedReply {
         /// A change of subscriptions, with the confirmations to send once the back end has made it.
         case confirmSubscriptions([UInt8])
         case watchChanges
+        /// A change of the ``MemberLoad``, which later commands have to see.
+        case changeLoad
         /// A blocking command, with the approximate size of its keys in the back end.
         case blocking(byteCount: Int)
 
@@ -144,7 +146,12 @@ struct AwaitedReply {
         }
 
         var byteCount: Int {
-            if case .blocking(let byteCount) = self { byteCount } else { 0 }
+            switch self {
+            case .blocking(let byteCount): byteCount
+            case .watchKeys(let keys, _): keys.reduce(0) { $0 + $1.count }
+            case .insertIntoTransaction, .select, .confirmSubscriptions, .watchChanges, .changeLoad:
+                0
+            }
         }
     }
 }

@@ -27,8 +27,10 @@ struct ConnectionTransaction {
     private var reads: [TransactionRead] = []
     private var longestCommand = 0
     private var inserted: [InsertedReply] = []
-    /// The inserted replies of transactions in flight, by the number of the reply to `EXEC`.
-    private var pending: [UInt32: [InsertedReply]] = [:]
+    /// What is kept of transactions in flight, by the number of the reply to `EXEC`.
+    private var pending: [UInt32: (inserted: [InsertedReply], byteCount: Int)] = [:]
+    /// The size of the long transactions in flight. They may be waiting in the back end, so they still count as queued.
+    private(set) var bytesInFlight = 0
 
     /// The longest transaction that can be answered without the log. Only the log runs it in slices.
     private static var longestRead: Int { 64 << 10 }
@@ -46,9 +48,9 @@ struct ConnectionTransaction {
 
     /// Forgets the watched keys and the queued commands.
     mutating func end() {
-        let pending = pending
+        let kept = (pending, bytesInFlight)
         self = ConnectionTransaction()
-        self.pending = pending
+        (pending, bytesInFlight) = kept
     }
 
     /// Makes the transaction depend on a key's revision. It must have no commands yet.
@@ -101,14 +103,18 @@ struct ConnectionTransaction {
     }
 
     /// Ends the transaction, and keeps its inserted replies until the reply with this number arrives.
-    mutating func sent(as number: UInt32) {
-        if !inserted.isEmpty { pending[number] = inserted }
+    mutating func sent(as number: UInt32, assuredBytes: Int) {
+        let counted = byteCount > assuredBytes ? byteCount : 0
+        if !inserted.isEmpty || counted > 0 { pending[number] = (inserted, counted) }
+        bytesInFlight += counted
         end()
     }
 
     /// Returns the replies to insert into a reply that has arrived, if it has any.
     @inline(__always)
     mutating func takeInsertedReplies(for number: UInt32) -> [InsertedReply]? {
-        pending.isEmpty ? nil : pending.removeValue(forKey: number)
+        guard !pending.isEmpty, let kept = pending.removeValue(forKey: number) else { return nil }
+        bytesInFlight -= kept.byteCount
+        return kept.inserted
     }
 }

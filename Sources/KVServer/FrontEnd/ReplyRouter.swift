@@ -107,7 +107,7 @@ struct ReplyRouter {
         case .watchChanges:
             let isRefused = if case .refused = reply { true } else { false }
             connection.subscriptions.watchConfirmed(!isRefused)
-        case .blocking: break
+        case .blocking, .changeLoad: break
         }
         unsafe complete(number, with: reply, payload, on: connection)
     }

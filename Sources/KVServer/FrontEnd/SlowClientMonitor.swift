@@ -38,6 +38,6 @@ struct SlowClientMonitor {
 
     private static func exceedsAssuredMemory(_ connection: Connection) -> Bool {
         connection.replies.ownBytes > connection.context.options.assuredBytes
-            || connection.socket.backlog.hasLongRequest
+            || connection.socket.backlog.hasLongRequest || connection.input.isPaused
     }
 }

@@ -49,6 +49,8 @@ enum ErrorText {
         "ERR AUTH <password> called without any password configured for the default user."
         + " Are you sure your configuration is correct?"
 
+    static let permissionsChanged =
+        "NOPERM this user's permissions changed while the command was waiting: send it again; not executed"
     static let authenticationRequired = "NOAUTH Authentication required."
     static let wrongPassword = "WRONGPASS invalid username-password pair or user is disabled."
     static let helloWithoutPassword =

@@ -18,6 +18,7 @@ final class ClientServer: @unchecked Sendable {
     private let clientMemory: Int
     private var spareMemory = SpareMemory()
     private var shutdown: Shutdown?
+    private var onServing: (() -> Void)?
     private var turnTakers: [PhaseTaker] = []
 
     private struct Shutdown {
@@ -75,6 +76,12 @@ final class ClientServer: @unchecked Sendable {
         loop.add(turnTakers[1], phase: .flush)
     }
 
+    /// Starts to accept data commands, and calls back once every front end would accept them.
+    func serve(then done: @escaping () -> Void) {
+        onServing = done
+        backEnd.startServing()
+    }
+
     /// Starts or stops sending clients to other members; see ``DiskStallWatch``.
     func divertClients(_ isDiverting: Bool) {
         if isDiverting { backEnd.divertClients() } else { backEnd.endDiversion() }
@@ -115,6 +122,7 @@ final class ClientServer: @unchecked Sendable {
 
     private func flush(_ now: UInt64) -> Turn {
         gateway.flush()
+        if onServing != nil, backEnd.isServing { onServing.take()?() }
         spareMemory.look(at: now) {
             node.glance { $0.statistics.allocatedBytes + $0.deferredBytes } + backEnd.heldBytes
         }

@@ -49,7 +49,8 @@ final class HTTPServer {
 
     /// Serves a client, or refuses it if there are too many. Call it from any thread.
     func accept(_ socket: Socket, from address: SocketAddress) {
-        updateSite { [self] in admit(socket, from: address) }
+        updateSite()
+        loop.execute { [self] in admit(socket, from: address) }
     }
 
     /// Gets the report that answers a question, and calls back on this loop.
@@ -103,7 +104,7 @@ final class HTTPServer {
         guard !connections.isEmpty else { return Turn(again: hasWork) }
         if now >= nextCheck {
             nextCheck = now + Self.checkNanoseconds
-            updateSite {}
+            updateSite()
             applyLoop.execute { [reporter] in reporter.lookAfterBackups() }
             for connection in connections { connection.look() }
             // A connection that was too slow has left the front end.
@@ -112,13 +113,12 @@ final class HTTPServer {
         return Turn(deadline: nextCheck, again: hasWork || !dirty.isEmpty)
     }
 
-    /// Learns the addresses of the other members' dashboards, which may send requests to this one, and then calls back.
-    private func updateSite(then done: @escaping () -> Void) {
+    /// Learns the addresses of the other members' dashboards, which may send requests to this one.
+    private func updateSite() {
         applyLoop.execute { [self] in
             let pages = reporter.pages
             loop.execute { [self] in
                 site = WebSite(names: names, pages: pages)
-                done()
             }
         }
     }

@@ -259,12 +259,11 @@ final class Server: @unchecked Sendable {
         stallWatch?.note(event)
         switch event {
         case .ready:
-            clients?.backEnd.startServing()
             let peer = transport.boundAddress ?? options.peerAddress
-            Console.write(
+            let line =
                 "kvd ready id=\(id) client=\(ports.client.address) peer=\(peer)"
-                    + " http=\(ports.http.address)\n",
-                to: .standardOutput)
+                + " http=\(ports.http.address)\n"
+            clients?.serve { Console.write(line, to: .standardOutput) }
         case .removed: leave()
         case .membersChanged, .machineVersionRose, .snapshotInstalled:
             clients?.backEnd.refreshStatus()

@@ -25,6 +25,8 @@ final class Client {
 
     private let scheduler: ClientScheduler
     private var inTransit = UnacknowledgedBytes()
+    /// The memory for long commands that the front end has been granted, and does not report as its own yet.
+    private var grantsInTransit = UnacknowledgedBytes()
     private var isScheduled = false
     private var awaitsAcknowledgement = false
     private var isPaused = false
@@ -53,7 +55,10 @@ final class Client {
     var outputBytes: Int { backlog.unsentBytes + transitBytes + lentBytes }
 
     /// The memory of its replies, including what is reserved for future ones.
-    var replyBytes: Int { backlog.replyBytes + transitBytes + reserved.expected + reserved.granted }
+    var replyBytes: Int {
+        backlog.replyBytes + transitBytes + grantsInTransit.count(in: outbox.sequence)
+            + reserved.expected + reserved.granted
+    }
 
     /// - Parameter byteCount: The memory that the message takes until the front end reports it in a ``Backlog``.
     @inline(__always)
@@ -65,6 +70,12 @@ final class Client {
 
     func send(_ event: ConnectionEvent, byteCount: Int = 0) {
         send(.event(connection, event), byteCount: byteCount)
+    }
+
+    /// Lets the front end allocate so many bytes for a long command.
+    func grantInput(_ bytes: Int) {
+        grantsInTransit.add(bytes, to: outbox.sequence)
+        outbox.send(.event(connection, .memoryGranted), byteCount: bytes)
     }
 
     func learn(_ backlog: Backlog) {
@@ -121,6 +132,26 @@ final class Client {
         guard deferred.isEmpty, isPaused else { return }
         isPaused = false
         send(.pause(false))
+    }
+
+    /// Refuses the deferred requests that a user may not make; all of them if it is nil.
+    func recheckDeferred(as user: User?) {
+        var kept = DeferredRequests()
+        unsafe resumeDeferred { request, bytes in
+            if let user, unsafe request.isPermitted(for: user, bytes) {
+                unsafe kept.append(request, bytes)
+            } else {
+                Ticket(client: self, reply: request.reply, version: request.version).refuse(
+                    ErrorText.permissionsChanged)
+            }
+            return .done
+        }
+        let limit = kept.byteCount
+        unsafe kept.drain { request, bytes in
+            unsafe deferRequest(request, bytes, limit: limit)
+            return .done
+        }
+        schedule()
     }
 
     // MARK: Ending

@@ -92,6 +92,7 @@ final class ClientMemory {
         {
             // There may be room once the client has read that.
             client.reads.awaitsEmptyOutput = true
+            client.reserved.granted = 0
             return false
         }
         let isLongIteration = createdBytes > 0 && createdBytes + bytes > Self.bytesPerIteration
@@ -176,8 +177,7 @@ final class ClientMemory {
 
     private func grant(_ claim: Claim) {
         let client = claim.client
-        // The bytes count as in transit until the front end reports them as its own.
-        if claim.isForInput { return client.send(.memoryGranted, byteCount: claim.bytes) }
+        if claim.isForInput { return client.grantInput(claim.bytes) }
         client.reserved.isWaiting = false
         client.reserved.granted = claim.bytes
         client.outbox.charge(client)

@@ -10,13 +10,14 @@ struct DeferredRequests {
     var isEmpty: Bool { requests.isEmpty }
 
     /// The memory in use. It falls only when the last request has started.
-    var byteCount: Int { payload.count + requests.count * MemoryLayout<Request>.stride }
+    private(set) var byteCount = 0
 
     mutating func append(_ request: Request, _ bytes: UnsafeRawBufferPointer) {
         var request = request
         request.bytes = payload.count..<payload.count + bytes.count
         unsafe payload.append(contentsOf: bytes)
         requests.append(request)
+        byteCount += request.byteCount
     }
 
     /// Offers the requests to `start` in order, and removes them until one has to wait.

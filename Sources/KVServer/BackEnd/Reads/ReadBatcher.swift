@@ -33,7 +33,8 @@ struct ClientReads {
         }
         switch consistency {
         case .linearizable: break
-        case .stale: consistency = wanted
+        // The node may answer a stale and a recent read in either order.
+        case .stale: if wanted != .stale { consistency = .linearizable }
         case .recent:
             // The reads of one batch are answered from one state.
             if round != self.round || wanted != consistency { consistency = .linearizable }

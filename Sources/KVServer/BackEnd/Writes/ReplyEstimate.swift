@@ -47,7 +47,7 @@ struct ReplyEstimate {
     ) {
         let before = measuredBytes
         let keys = unsafe Self.keyPositions(of: command, in: arguments)
-        unsafe Self.forEach(in: arguments) { index, key in
+        unsafe EncodedArguments.forEach(in: arguments) { index, key in
             guard keys.contains(index) else { return }
             guard measuredKeys < Self.keyLimit else { return skippedKeys += 1 }
             measuredKeys += 1
@@ -63,7 +63,7 @@ struct ReplyEstimate {
         let keys = command.spec.keys
         guard keys.areInStreams else { return keys }
         var (word, count): (Int?, Int) = (nil, 0)
-        unsafe forEach(in: arguments) { index, argument in
+        unsafe EncodedArguments.forEach(in: arguments) { index, argument in
             count = index
             guard word == nil, argument.count == 7 else { return }
             if unsafe String(decoding: argument, as: UTF8.self).lowercased() == "streams" {
@@ -71,18 +71,5 @@ struct ReplyEstimate {
             }
         }
         return word.map { .from($0 + 1, through: $0 + (count - $0) / 2) } ?? keys
-    }
-
-    /// Calls `body` with each argument and its index, which starts at 1.
-    private static func forEach(
-        in arguments: UnsafeRawBufferPointer, _ body: (Int, UnsafeRawBufferPointer) -> Void
-    ) {
-        var (index, offset) = (1, 0)
-        while offset < arguments.count {
-            let length = unsafe arguments.loadUnaligned(fromByteOffset: offset, as: UInt32.self)
-            let end = offset + 4 + Int(UInt32(littleEndian: length))
-            unsafe body(index, UnsafeRawBufferPointer(rebasing: arguments[offset + 4..<end]))
-            (index, offset) = (index + 1, end)
-        }
     }
 }

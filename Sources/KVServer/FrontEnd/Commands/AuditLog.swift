@@ -20,11 +20,11 @@ enum AuditLog {
                 ? arguments.string(at: 0).uppercased()
                 : escaped(arguments.bytes(at: index), isUserRule: arguments.matches(0, "ACL"))
         }
-        connection.notify(
-            .audit(
-                "audit: user=\(escaped(user)) client=\(connection.info.address)"
-                    + (isRefused ? " refused: " : " ")
-                    + words.joined(separator: " ") + (arguments.count > count ? " …" : "")))
+        let line =
+            "audit: user=\(escaped(user)) client=\(connection.info.address)"
+            + (isRefused ? " refused: " : " ") + words.joined(separator: " ")
+            + (arguments.count > count ? " …" : "")
+        connection.log(.audit(line), byteCount: line.utf8.count)
     }
 
     private static func isAdministrative(_ arguments: RequestArguments) -> Bool {

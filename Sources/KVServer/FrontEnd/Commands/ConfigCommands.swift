@@ -28,7 +28,8 @@ enum ConfigCommands {
             guard let bytes = byteCount(arguments.string(at: 3)) else {
                 return connection.refuse(ErrorText.notMemory)
             }
-            return connection.ask(.setConfig(.maximumMemory(bytes == 0 ? nil : bytes)))
+            return connection.ask(
+                .setConfig(.maximumMemory(bytes == 0 ? nil : bytes)), then: .changeLoad)
         }
         if parameter == .keyEvents {
             guard let events = KeyEvents(arguments.bytes(at: 3)) else {

@@ -32,7 +32,8 @@ enum TransactionCommands {
             .log(transaction.logCommand(as: identity, reading: connection.consistency)),
             from: start, transaction.commands.onlyReads ? .logRead : .write)
         if let database = transaction.database { connection.expect(number, .select(database)) }
-        connection.transaction.sent(as: number)
+        connection.transaction.sent(
+            as: number, assuredBytes: connection.context.options.assuredBytes)
         connection.updateUsage()
         return .done
     }
@@ -64,6 +65,7 @@ enum TransactionCommands {
             return connection.refuse(ErrorText.tooMuchCollected)
         }
         let database = connection.database
+        defer { connection.updateUsage() }
         return connection.send(
             .revisions(database: database, keys: keys, .linearizable), byteCount: byteCount,
             then: .watchKeys(keys, database: database))
@@ -104,6 +106,7 @@ enum TransactionCommands {
         // This includes the overhead of an inserted reply.
         let byteCount = (0..<arguments.count).reduce(48) { unsafe $0 + 4 + arguments[$1].count }
         guard connection.canCollect(byteCount) else {
+            if connection.transaction.bytesInFlight > 0 { return .wait }
             return reject(id, ErrorText.tooMuchCollected, on: connection)
         }
         if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit {
