@@ -15,7 +15,11 @@ _PACKAGES = {
     "kube-apiserver": "kubernetes-server",
     "kube-controller-manager": "kubernetes-server",
     "kubectl": "kubernetes-client",
+    "redis-server": "redis-server=8.8",
     "shellcheck": "shellcheck",
+    "valkey-benchmark": "valkey-server=9.1",
+    "valkey-cli": "valkey-server=9.1",
+    "valkey-server": "valkey-server=9.1",
 }
 
 
@@ -25,7 +29,7 @@ def tool(name):
         if found := shutil.which(name):
             return found
         raise Skipped(f"install {name}, or micromamba to get it from conda-forge")
-    prefix = environment.CACHE / f"conda-{_PACKAGES[name]}"
+    prefix = environment.CACHE / f"conda-{_PACKAGES[name].replace('=', '-')}"
     if not (prefix / "bin" / name).exists():
         create = ["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge"]
         subprocess.run([*create, _PACKAGES[name]], check=True, stdin=subprocess.DEVNULL)

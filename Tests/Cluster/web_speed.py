@@ -18,13 +18,28 @@ import environment
 
 from cluster import Cluster, expect, free_ports
 from script import run, say, target
-from speed import benchmark
 
 from playwright.sync_api import sync_playwright
 
-environment.require_tools("wrk", "chromium")
+environment.require_tools("wrk", "chromium", "redis-benchmark")
 
 SECONDS = 2
+
+
+def benchmark(member, test, connections, requests, pipeline, size=256):
+    """(requests per second, p50 ms, p99 ms); fails on any error or warning."""
+    done = subprocess.run(
+        ["redis-benchmark", "-p", str(member.client_port), "-t", test, "-c", str(connections),
+         "-n", str(requests), "-d", str(size), "-P", str(pipeline), "--csv"],
+        capture_output=True, text=True, timeout=120)
+    row = re.search(rf'^"{test.upper()}",(.*)$', done.stdout, re.MULTILINE)
+    complaints = re.findall(r".*(?:WARN|[Ee]rror).*", done.stdout + done.stderr)
+    expect(
+        done.returncode == 0 and row and not complaints,
+        f"redis-benchmark -t {test} -c {connections} -P {pipeline} at port {member.client_port}: "
+        f"exit code {done.returncode}, {complaints or done.stdout[-300:] + done.stderr[-300:]}")
+    values = [float(value) for value in re.findall(r'"([\d.]+)"', row[1])]
+    return values[0], values[3], values[5]
 
 
 def by_resp(member, test):

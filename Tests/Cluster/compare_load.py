@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Puts one workload on one system, and measures throughput, latency and CPU time."""
+
+import base64
+import csv
+import re
+import subprocess
+import tempfile
+from dataclasses import dataclass
+
+import environment
+
+# isort: split
+import usage
+import wire
+from cluster import expect, wait_until
+from conda_tools import tool
+from systems import System, etcd_call
+
+VALUE = b"x" * 256
+
+#: The wrk script for etcd. A key is 16 bytes, written in Base64.
+ETCD_SCRIPT = """
+request = function()
+  local key = string.format("%%021dA==", math.random(0, %(keys)d - 1))
+  return wrk.format("POST", "/v3/kv/%(path)s", nil, '{"key":"' .. key .. '"%(fields)s}')
+end
+done = function(summary, latency)
+  print(string.format("result %%f %%d %%d", summary.requests / summary.duration * 1e6,
+    latency:percentile(50), latency:percentile(99)))
+end
+"""
+
+
+@dataclass(frozen=True)
+class Workload:
+    command: str
+    connections: int
+    pipeline: int = 1
+
+    def __str__(self) -> str:
+        depth = f" P={self.pipeline}" if self.pipeline > 1 else ""
+        return f"{self.command} c={self.connections}{depth}"
+
+
+@dataclass(frozen=True)
+class Sample:
+    """One measurement. Latencies are in µs, and CPU times in µs per operation."""
+
+    rate: float
+    p50: float
+    p99: float
+    #: The CPU time of all of the system's processes.
+    cpu: float
+    #: The name and CPU time of each thread of the process that takes the load, the busiest first.
+    threads: list[tuple[str, float]]
+
+    @property
+    def busiest_thread(self) -> float:
+        return self.threads[0][1]
+
+    @property
+    def apply_thread(self) -> float:
+        """The thread that applies the log. Where it has no name of its own, it is the busiest."""
+        return dict(self.threads).get("kvd-apply", self.busiest_serial_thread)
+
+    @property
+    def io_threads(self) -> float:
+        return sum(time for name, time in self.threads if name.startswith("kvd-io-"))
+
+    @property
+    def busiest_serial_thread(self) -> float:
+        """The busiest thread whose work more I/O threads cannot share."""
+        return max(time for name, time in self.threads if not name.startswith("kvd-io-"))
+
+
+def fill(system: System, keys: int) -> None:
+    """Writes every key once, so that each GET finds a value."""
+    if system.speaks_resp:
+        with wire.Wire(system.port, timeout=30) as connection:
+            for first in range(0, keys, 1000):
+                numbers = range(first, min(first + 1000, keys))
+                connection.call("MSET", *(w for n in numbers for w in (f"key:{n:012}", VALUE)))
+    else:
+        value = base64.b64encode(VALUE).decode()
+        for first in range(0, keys, 128):
+            numbers = range(first, min(first + 128, keys))
+            puts = [{"requestPut": {"key": f"{n:021}A==", "value": value}} for n in numbers]
+            etcd_call(system.port, "kv/txn", {"success": puts})
+    _wait_idle(system)
+
+
+def measure(system: System, workload: Workload, keys: int, seconds: int) -> Sample:
+    drive = _drive_resp if system.speaks_resp else _drive_etcd
+    before = sum(map(usage.cpu_seconds, system.pids))
+    clock = usage.ThreadClock(system.pids[0])
+    rate, p50, p99 = drive(system.port, workload, keys, seconds)
+    expect(rate > 0, f"{workload} on port {system.port}: no request was answered")
+    # Replication and snapshots that outlast the load are charged to it, not to the next system.
+    _wait_idle(system)
+    scale = 1e6 / (rate * seconds)
+    cpu = sum(map(usage.cpu_seconds, system.pids)) - before
+    return Sample(rate, p50, p99, cpu * scale, [(n, time * scale) for n, time in clock.elapsed()])
+
+
+def _wait_idle(system: System) -> None:
+    wait_until("the system is idle", lambda: usage.is_idle(system.pids, 0.05), 60, interval=0)
+
+
+def _drive_resp(port: int, workload: Workload, keys: int, seconds: int) -> tuple[float, ...]:
+    output = _generate(
+        tool("valkey-benchmark"),
+        *("-p", port, "-t", workload.command, "-c", workload.connections, "-P", workload.pipeline),
+        *("-r", keys, "-d", len(VALUE), "--duration", seconds, "--csv"),
+    )
+    row = next(csv.DictReader(output.splitlines()))
+    return float(row["rps"]), *(1000 * float(row[f"{p}_latency_ms"]) for p in ("p50", "p99"))
+
+
+def _drive_etcd(port: int, workload: Workload, keys: int, seconds: int) -> tuple[float, ...]:
+    environment.require_tools("wrk")
+    put = ("put", f',"value":"{base64.b64encode(VALUE).decode()}"')
+    path, fields = put if workload.command == "SET" else ("range", "")
+    with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
+        script.write(ETCD_SCRIPT % {"keys": keys, "path": path, "fields": fields})
+        script.flush()
+        output = _generate(
+            *("wrk", "-t", 1, "-c", workload.connections, "-d", seconds, "--timeout", 10),
+            *("-s", script.name, f"http://127.0.0.1:{port}"),
+        )
+    return tuple(map(float, re.search(r"^result (.+)", output, re.MULTILINE)[1].split()))
+
+
+def _generate(*words: object) -> str:
+    """Runs a load generator and returns its output. Fails if a request failed."""
+    command = list(map(str, words))
+    done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=600)
+    text = done.stdout + done.stderr
+    has_errors = done.returncode != 0 or re.search("WARN|[Ee]rror|Non-2xx", text)
+    expect(not has_errors, f"{' '.join(command)} exited with {done.returncode}: {text[-500:]}")
+    return done.stdout

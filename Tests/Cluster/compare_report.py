@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The results of compare.py, and their Markdown tables."""
+
+import math
+import statistics
+from collections import defaultdict
+from collections.abc import Iterable
+
+from compare_load import Sample, Workload
+
+PLOT = "images/benchmarks.svg"
+
+
+class Results:
+    """The samples of each system and workload, in the order of the turns."""
+
+    def __init__(self, titles: dict[str, str], workloads: list[Workload]) -> None:
+        #: The heading of each system, by its name on the command line.
+        self.titles = titles
+        self.workloads = workloads
+        self._samples: dict[tuple[str, Workload], list[Sample]] = defaultdict(list)
+
+    def add(self, name: str, workload: Workload, sample: Sample) -> None:
+        self._samples[name, workload].append(sample)
+
+    def median(self, name: str, workload: Workload, figure: str = "rate") -> float | None:
+        """The median of an attribute of `Sample`, or None if it was not measured."""
+        values = self._values(name, workload, figure)
+        return statistics.median(values) if values else None
+
+    def extremes(self, name: str, workload: Workload) -> tuple[float, float]:
+        """The throughput of the slowest and of the fastest turn."""
+        rates = self._values(name, workload, "rate")
+        return min(rates), max(rates)
+
+    def ratio(
+        self, name: str, other: str, workload: Workload, figure: str = "rate"
+    ) -> float | None:
+        """The median of the ratios within each turn, which a drifting machine affects least."""
+        mine, theirs = (self._values(each, workload, figure) for each in (name, other))
+        if not (mine and theirs):
+            return None
+        return statistics.median(a / b for a, b in zip(mine, theirs, strict=True))
+
+    def threads(self, name: str, workload: Workload) -> dict[str, float]:
+        """The median CPU time per operation of the threads with each name."""
+        turns = [sample.threads for sample in self._samples[name, workload]]
+        names = sorted({thread for turn in turns for thread, _ in turn})
+        return {
+            thread: statistics.median(sum(t for n, t in turn if n == thread) for turn in turns)
+            for thread in names
+        }
+
+    @property
+    def with_io_threads(self) -> list[str]:
+        return [name for name in self.titles if name.startswith("io-") and name != "io-0"]
+
+    def _values(self, name: str, workload: Workload, figure: str) -> list[float]:
+        return [getattr(sample, figure) for sample in self._samples.get((name, workload), [])]
+
+
+def markdown(results: Results, method: str) -> str:
+    """The generated sections of the benchmarks page."""
+    parts = [
+        "## Throughput",
+        method,
+        f"![Operations per second of each system, as in the table below]({PLOT})",
+        _by_system(results, results.workloads, "{:,.0f}", "rate"),
+        "## Latency",
+        (
+            "The p50 and p99 latency in µs, in the same runs. Each connection waits for its replies\n"
+            "before it sends more."
+        ),
+        _by_system(results, results.workloads, "{:,.0f} / {:,.0f}", "p50", "p99"),
+    ]
+    if loaded := [workload for workload in results.workloads if workload.connections == 50]:
+        parts += [
+            "## CPU time",
+            (
+                "CPU time per operation in µs. The first figure is for the busiest thread of the\n"
+                "process that takes the load, and the second for all processes of the system."
+            ),
+            _by_system(results, loaded, "{:.1f} / {:.1f}", "busiest_thread", "cpu"),
+        ]
+        if names := [name for name in results.titles if name == "kvd" or name.startswith("io-")]:
+            parts += [
+                "The same for each thread of kvd's leader that takes at least 0.05 µs:",
+                _by_thread(results, names, loaded),
+            ]
+        for name in results.with_io_threads:
+            parts += _projection(results, name, loaded)
+    return "\n\n".join(parts) + "\n"
+
+
+def _by_system(results: Results, workloads: list[Workload], form: str, *figures: str) -> str:
+    def cell(name: str, workload: Workload) -> str:
+        values = [results.median(name, workload, figure) for figure in figures]
+        return "" if None in values else form.format(*values)
+
+    return _table(
+        ["", *map(_label, workloads)],
+        ([title, *(cell(name, w) for w in workloads)] for name, title in results.titles.items()),
+    )
+
+
+def _by_thread(results: Results, names: list[str], workloads: list[Workload]) -> str:
+    rows = []
+    for name in names:
+        columns = [results.threads(name, workload) for workload in workloads]
+        for thread in sorted(set().union(*columns)):
+            times = [column.get(thread, 0) for column in columns]
+            if max(times) >= 0.05:
+                rows.append([f"{results.titles[name]}: `{thread}`", *(f"{t:.2f}" for t in times)])
+    return _table(["", *map(_label, workloads)], rows)
+
+
+def _projection(results: Results, name: str, workloads: list[Workload]) -> list[str]:
+    def row(workload: Workload) -> list[str]:
+        apply, serial, io = (
+            results.median(name, workload, figure)
+            for figure in ("apply_thread", "busiest_serial_thread", "io_threads")
+        )
+        ceiling = float(f"{1e6 / serial:.2g}")
+        times = (f"{time:.2f}" for time in (apply, serial, io))
+        return [_label(workload), *times, f"{ceiling:,.0f}", str(math.ceil(io / serial))]
+
+    headings = ["", "Apply thread", "Busiest thread except I/O", "All I/O threads"]
+    return [
+        f"### Projected ceiling, from {results.titles[name]}",
+        (
+            "This is a projection, not a measurement. It starts from the leader's CPU time per\n"
+            "operation in µs. More cores can share the work of the I/O threads, but not that of any\n"
+            "other thread. So the ceiling is one second divided by the time of the busiest other\n"
+            "thread. It assumes a core for each thread, batches of the same size as here, and a disk\n"
+            "and a network that keep up."
+        ),
+        _table([*headings, "Ceiling per second", "I/O threads needed"], map(row, workloads)),
+    ]
+
+
+def _label(workload: Workload) -> str:
+    return str(workload).replace(workload.command, f"`{workload.command}`")
+
+
+def _table(headings: list[str], rows: Iterable[list[str]]) -> str:
+    alignment = ["---", *["---:"] * (len(headings) - 1)]
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in (headings, alignment, *rows))

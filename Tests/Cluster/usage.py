@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The CPU time and memory of running processes, as the kernel accounts for them."""
+
+import re
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+
+
+def cpu_seconds(pid: int) -> float:
+    """The CPU time of a process, including that of its threads that have exited."""
+    # This is the clock ID that clock_getcpuclockid(3) returns on Linux.
+    return time.clock_gettime((~pid << 3) | 2)
+
+
+class ThreadClock:
+    """Measures the CPU time that each thread of a process uses from now on."""
+
+    def __init__(self, pid: int) -> None:
+        self._pid = pid
+        self._start = self._read()
+
+    def elapsed(self) -> list[tuple[str, float]]:
+        """The name and the seconds of each thread, the busiest first."""
+        threads = [
+            (name, seconds - self._start.get(task, (name, 0))[1])
+            for task, (name, seconds) in self._read().items()
+        ]
+        return sorted(threads, key=lambda thread: -thread[1])
+
+    def _read(self) -> dict[str, tuple[str, float]]:
+        threads = {}
+        for task in Path(f"/proc/{self._pid}/task").iterdir():
+            # A thread may exit while the directory is read.
+            with suppress(FileNotFoundError, ProcessLookupError):
+                nanoseconds = int((task / "schedstat").read_text().split()[0])
+                threads[task.name] = ((task / "comm").read_text().strip(), nanoseconds / 1e9)
+        return threads
+
+
+def is_idle(pids: Iterable[int], seconds: float) -> bool:
+    """Watches processes for some time. True if together they used less than a tenth of a core."""
+    before = {pid: cpu_seconds(pid) for pid in pids}
+    time.sleep(seconds)
+    return sum(cpu_seconds(pid) - start for pid, start in before.items()) < seconds / 10
+
+
+def resident_bytes(pid: int) -> int:
+    return _status_bytes(pid, "VmRSS")
+
+
+def peak_bytes(pid: int) -> int:
+    """The highest resident memory since the process started, or since `reset_peak`."""
+    return _status_bytes(pid, "VmHWM")
+
+
+def reset_peak(pid: int) -> None:
+    Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
+def _status_bytes(pid: int, field: str) -> int:
+    status = Path(f"/proc/{pid}/status").read_text()
+    return int(re.search(rf"{field}:\s*(\d+) kB", status)[1]) * 1024
