@@ -16,6 +16,9 @@ import wire
 
 environment.require_tools("setpriv")
 
+#: Set this variable to run a script with that many I/O threads in every member.
+IO_THREADS = "KVD_IO_THREADS"
+
 
 class Failure(Exception):
     """What was expected and did not come about, as a sentence."""
@@ -83,8 +86,8 @@ def resident_megabytes(server):
 
 
 def clean_environment(**more):
-    """This environment without KVD_…, each of which would be an option to kvd."""
-    kept = {key: value for key, value in os.environ.items() if not key.startswith("KVD")}
+    """This environment without KVD_…, each of which would be an option to kvd. KVD_IO_THREADS is passed on."""
+    kept = {key: value for key, value in os.environ.items() if key == IO_THREADS or not key.startswith("KVD")}
     return kept | more
 
 
@@ -164,10 +167,14 @@ class Member:
         expect(not self.is_alive, f"member {self.id} is running already")
         self.starts += 1
         command = ["setpriv", "--pdeathsig", "KILL", *self.command, *(arguments or self.arguments())]
+        variables = clean_environment()
+        if binary("kvd") not in self.command:
+            # Older releases refuse to start with a variable that they do not know.
+            variables.pop(IO_THREADS, None)
         with open(self.output, "wb") as out, open(self.log, "wb") as err:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=out, stderr=err,
-                env=clean_environment(**self.environment), start_new_session=True)
+                env=variables | self.environment, start_new_session=True)
 
     @property
     def output(self):

@@ -209,6 +209,12 @@ def peak_megabytes(member):
     return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024 / 1e6
 
 
+def apply_thread(member):
+    """The ID of the thread that applies the log: kvd-apply, or else the main thread."""
+    names = Path(f"/proc/{member.process.pid}/task").glob("*/comm")
+    return next((int(name.parent.name) for name in names if name.read_text() == "kvd-apply\n"), member.process.pid)
+
+
 def turns(options):
     """What clients and the loop feel of snapshots, at half of the peak: in pairs of phases, without and with them."""
     with Cluster() as cluster, multiprocessing.Pool(1) as pool:
@@ -236,7 +242,7 @@ def turns(options):
         # it is long for no work of its own.
         say("the leader's loop gets a core whenever it wants one")
         try:
-            os.sched_setscheduler(leader.process.pid, os.SCHED_FIFO, os.sched_param(1))
+            os.sched_setscheduler(apply_thread(leader), os.SCHED_FIFO, os.sched_param(1))
         except PermissionError:
             say("  no, it does not: that takes root")
         more_turns = compare(options.pairs // 2 + 1, lambda phase: phase.long_turns)
