@@ -44,14 +44,20 @@ let package = Package(
         .target(
             name: "Platform", dependencies: ["CLinux"], exclude: ["CLinux"], swiftSettings: common),
 
+        // JSON values and their text. Prefixed, because module names are global to a user's build.
+        .target(name: "SwiftRaftJSON", swiftSettings: strict),
+
         // The framework.
         .systemLibrary(name: "CChecksum"),
-        .target(name: "Raft", dependencies: ["CChecksum", "Platform"], swiftSettings: strict),
+        .target(
+            name: "Raft", dependencies: ["CChecksum", "Platform", "SwiftRaftJSON"],
+            swiftSettings: strict),
         .target(
             name: "RaftTransport", dependencies: ["CChecksum", "Raft", "Platform"],
             swiftSettings: strict),
         .target(
-            name: "RaftSimulation", dependencies: ["Raft", "RaftTransport", "Platform"],
+            name: "RaftSimulation",
+            dependencies: ["Raft", "RaftTransport", "Platform", "SwiftRaftJSON"],
             swiftSettings: strict + unchecked),
         .target(name: "Linearizability", swiftSettings: strict),
 
@@ -72,6 +78,7 @@ let package = Package(
             name: "KVWeb",
             dependencies: [
                 "HTTP", "KVServer", "KVStateMachine", "RESP", "Raft", "RaftTransport", "SHA1Digest",
+                "SwiftRaftJSON",
             ],
             resources: [.embedInCode("Assets")], swiftSettings: strict),
         .target(
@@ -87,6 +94,7 @@ let package = Package(
             name: "kvcli",
             dependencies: [
                 "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft", "Platform",
+                "SwiftRaftJSON",
             ],
             swiftSettings: common),
         .target(
@@ -116,7 +124,7 @@ let package = Package(
             name: "RaftSimulationTests",
             dependencies: [
                 "Raft", "RaftSimulation", "RaftTransport", "Platform", "KVSimulation",
-                "Linearizability", "KVStateMachine", "Certificates", "Fuzzing",
+                "Linearizability", "KVStateMachine", "Certificates", "Fuzzing", "SwiftRaftJSON",
             ],
             exclude: ["Cases"],
             swiftSettings: common),
@@ -130,6 +138,7 @@ let package = Package(
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "HTTP", "KVWeb", "Lua", "Raft",
                 "RaftSimulation",
                 "RaftTransport", "Platform", "kvcli", "kvd", "Certificates", "Fuzzing",
+                "SwiftRaftJSON",
             ],
             exclude: ["Logs"],
             swiftSettings: common),

@@ -10,23 +10,17 @@ public struct ReplyParser: Sendable {
     /// The limits that every reply is held to.
     public let limits: ReplyLimits
 
-    private(set) var buffer: [UInt8] = []
-    /// Offset of the line or bulk string being read.
+    private var reader: ReplyReader
+    private var buffer: [UInt8] = []
+    /// The offset of the first byte that the reader has not taken.
     private var cursor = 0
-    /// Offset up to which the end of that line was searched in vain.
-    private var scanned = 0
-    /// The bulk string being read, when its head has been.
-    private var bulk: Bulk?
+    /// The contents of the bulk string being read.
+    private var bulk: [UInt8] = []
     /// Aggregates begun, the innermost last.
     private var open: [Aggregate] = []
     /// Bytes of the current reply that are out of the buffer's way already.
     private var replyBytes = 0
     private var failure: ReplyError?
-
-    private struct Bulk: Sendable {
-        let type: UInt8
-        let length: Int
-    }
 
     private struct Aggregate: Sendable {
         let type: UInt8
@@ -35,20 +29,14 @@ public struct ReplyParser: Sendable {
         var elements: [Value] = []
     }
 
-    /// What one line leads to.
-    private enum Step {
-        case needsMoreBytes
-        case continues
-        case value(Value)
-    }
-
     /// Creates a parser for one connection.
     public init(limits: ReplyLimits = ReplyLimits()) {
         self.limits = limits
+        reader = ReplyReader(limits: limits)
     }
 
     /// The number of bytes received that belong to no reply given out yet, as far as they are kept.
-    public var bufferedBytes: Int { buffer.count - cursor }
+    public var bufferedBytes: Int { buffer.count - cursor + reader.partialLine.count }
 
     /// Takes bytes from the server.
     public mutating func append(_ bytes: Span<UInt8>) {
@@ -68,18 +56,12 @@ public struct ReplyParser: Sendable {
     public mutating func next() throws(ReplyError) -> Value? {
         if let failure { throw failure }
         do throws(ReplyError) {
-            while true {
-                switch try step() {
-                case .needsMoreBytes:
-                    try checkReplySize(pending: bulk.map { $0.length + 2 } ?? 0)
-                    return nil
-                case .continues: continue
-                case .value(let value):
-                    guard let whole = close(value) else { continue }
-                    replyBytes = 0
-                    return whole
-                }
+            while let part = try nextPart() {
+                guard let value = try value(of: part), let whole = close(value) else { continue }
+                replyBytes = 0
+                return whole
             }
+            return nil
         } catch {
             failure = error
             throw error
@@ -116,111 +98,68 @@ public struct ReplyParser: Sendable {
         }
     }
 
-    /// Reads one line, or the bulk string it announced.
-    private mutating func step() throws(ReplyError) -> Step {
-        if let bulk { return try readBulk(bulk) }
-        while scanned < buffer.count, buffer[scanned] != ASCII.carriageReturn { scanned += 1 }
-        guard scanned - cursor <= limits.maximumLineBytes else {
-            throw .tooLarge(
-                what: "line", size: Int64(scanned - cursor), limit: limits.maximumLineBytes)
+    /// The next part, or nil until more bytes arrive. A bulk string is read only when all of it is there.
+    private mutating func nextPart() throws(ReplyError) -> ReplyReader.Part? {
+        guard buffer.count - cursor >= reader.bulkBytesLeft else { return nil }
+        let bytes: [UInt8] = buffer
+        let (part, taken) = try reader.next(in: bytes.span.extracting(droppingFirst: cursor))
+        if case .bytes(let range) = part { bulk = Array(bytes[cursor..<cursor + range.count]) }
+        cursor += taken
+        replyBytes += taken
+        let size: Int = replyBytes + min(reader.bulkBytesLeft, .max - replyBytes)
+        guard size <= limits.maximumReplyBytes else {
+            throw .tooLarge(what: "reply", size: Int64(size), limit: limits.maximumReplyBytes)
         }
-        guard scanned + 1 < buffer.count else { return .needsMoreBytes }
-        let line = cursor..<scanned
-        guard buffer[scanned + 1] == ASCII.lineFeed, !line.isEmpty else {
-            throw malformed(line)
-        }
-        advance(to: scanned + 2)
-        try checkReplySize(pending: 0)
-        return try read(type: buffer[line.lowerBound], line.dropFirst())
+        return part
     }
 
-    private mutating func read(type: UInt8, _ line: Range<Int>) throws(ReplyError) -> Step {
+    /// The value that a part completes, if any.
+    private mutating func value(of part: ReplyReader.Part) throws(ReplyError) -> Value? {
+        let type: UInt8 = reader.type
+        switch part {
+        case .status(let text):
+            switch type {
+            case UInt8(ascii: "#"): return .boolean(text == "t")
+            case UInt8(ascii: ","): return .double(Double(text) ?? .nan)
+            case UInt8(ascii: "("): return .bigNumber(text)
+            default: return .simpleString(text)
+            }
+        case .error(let text): return .error(text)
+        case .integer(let number): return .integer(number)
+        case .null: return .null
+        case .list(0): return type == UInt8(ascii: "|") ? nil : Self.value(of: type, [])
+        case .list(let count):
+            guard open.count < limits.maximumDepth else {
+                throw .tooDeep(limit: limits.maximumDepth)
+            }
+            // No memory is set aside for what was only announced.
+            open.append(Aggregate(type: type, remaining: count))
+            return nil
+        case .value, .bytes: return nil
+        case .valueEnd:
+            defer { bulk = [] }
+            return try Self.value(ofBulk: type, bulk)
+        }
+    }
+
+    private static func value(ofBulk type: UInt8, _ bytes: [UInt8]) throws(ReplyError) -> Value {
         switch type {
-        case UInt8(ascii: "+"): return .value(.simpleString(text(line)))
-        case UInt8(ascii: "-"): return .value(.error(text(line)))
-        case UInt8(ascii: ":"): return .value(.integer(try number(line)))
-        case UInt8(ascii: "("):
-            guard isBigNumber(line) else { throw malformed(line) }
-            return .value(.bigNumber(text(line)))
-        case UInt8(ascii: ","): return .value(.double(try double(line)))
-        case UInt8(ascii: "#"):
-            switch text(line) {
-            case "t": return .value(.boolean(true))
-            case "f": return .value(.boolean(false))
-            default: throw malformed(line)
-            }
-        case UInt8(ascii: "_"):
-            guard line.isEmpty else { throw malformed(line) }
-            return .value(.null)
-        case ASCII.dollar, UInt8(ascii: "="), UInt8(ascii: "!"):
-            let length = try number(line)
-            if length == -1, type == ASCII.dollar { return .value(.null) }
-            bulk = Bulk(
-                type: type,
-                length: try bounded(length, "bulk string", limits.maximumBulkBytes, line))
-            return .continues
-        case ASCII.asterisk, UInt8(ascii: "~"), UInt8(ascii: ">"), UInt8(ascii: "%"),
-            UInt8(ascii: "|"):
-            return try begin(type: type, line)
-        default: throw .unknownType(type)
-        }
-    }
-
-    private mutating func begin(type: UInt8, _ line: Range<Int>) throws(ReplyError) -> Step {
-        let count = try number(line)
-        if count == -1, type == ASCII.asterisk { return .value(.null) }
-        let isPaired = type == UInt8(ascii: "%") || type == UInt8(ascii: "|")
-        let limit = isPaired ? limits.maximumElements / 2 : limits.maximumElements
-        let elements = try bounded(count, "aggregate", limit, line)
-        if elements == 0 {
-            return type == UInt8(ascii: "|") ? .continues : .value(Self.value(of: type, []))
-        }
-        guard open.count < limits.maximumDepth else { throw .tooDeep(limit: limits.maximumDepth) }
-        // No memory is set aside for what was only announced.
-        open.append(Aggregate(type: type, remaining: isPaired ? elements * 2 : elements))
-        return .continues
-    }
-
-    private mutating func readBulk(_ bulk: Bulk) throws(ReplyError) -> Step {
-        let end = cursor + bulk.length
-        guard buffer.count >= end + 2 else { return .needsMoreBytes }
-        guard buffer[end] == ASCII.carriageReturn, buffer[end + 1] == ASCII.lineFeed else {
-            throw .unterminatedBulk
-        }
-        let range = cursor..<end
-        advance(to: end + 2)
-        self.bulk = nil
-        switch bulk.type {
-        case UInt8(ascii: "!"): return .value(.error(text(range)))
+        case UInt8(ascii: "!"): return .error(String(decoding: bytes, as: UTF8.self))
         case UInt8(ascii: "="):
-            guard range.count >= 4, buffer[range.lowerBound + 3] == UInt8(ascii: ":") else {
-                throw malformed(range)
+            guard bytes.count >= 4, bytes[3] == UInt8(ascii: ":") else {
+                throw .malformed(bytes.span)
             }
-            let format = text(range.prefix(3))
-            return .value(.verbatim(format: format, text: Array(buffer[range.dropFirst(4)])))
-        default: return .value(.bulk(Array(buffer[range])))
+            return .verbatim(
+                format: String(decoding: bytes[..<3], as: UTF8.self), text: Array(bytes[4...]))
+        default: return .bulk(bytes)
         }
-    }
-
-    private mutating func advance(to offset: Int) {
-        replyBytes += offset - cursor
-        cursor = offset
-        scanned = offset
     }
 
     /// Drops bytes that were read, when they are the larger part: each byte moves at most twice.
     private mutating func compact() {
         guard cursor > 0, cursor >= buffer.count - cursor else { return }
         buffer.removeFirst(cursor)
-        scanned -= cursor
         cursor = 0
         if buffer.isEmpty, buffer.capacity > 1024 * 1024 { buffer = [] }
-    }
-
-    private func checkReplySize(pending: Int) throws(ReplyError) {
-        guard replyBytes + pending <= limits.maximumReplyBytes else {
-            throw .tooLarge(
-                what: "reply", size: Int64(replyBytes + pending), limit: limits.maximumReplyBytes)
-        }
     }
 }

@@ -4,6 +4,7 @@ import KVClient
 import Platform
 import RESP
 import Raft
+import SwiftRaftJSON
 
 /// `kvcli bench`: how many commands the servers carry out, and how long each takes.
 struct BenchCommand: Equatable {
@@ -77,7 +78,7 @@ struct BenchCommand: Equatable {
                 }
             }
             if arguments.format == .json {
-                Console.write(JSON.array(reports).text + "\n", to: .standardOutput)
+                Console.write(JSON.array(reports).outputLine, to: .standardOutput)
             }
         } catch {
             failure = error
@@ -109,10 +110,10 @@ struct BenchCommand: Equatable {
                 to: .standardError)
         }
         if isTerminal { Console.write("\r".padded(to: 60) + "\r", to: .standardError) }
-        if let loss = result.firstLoss, result.lost == plan.clients || result.latencies.count == 0 {
+        if let loss = result.firstLoss, result.lost == plan.clients || result.count == 0 {
             throw Complaint("\(test.rawValue): all connections failed: \(loss)", .cannotConnect)
         }
-        if let error = result.firstError, result.errors == result.latencies.count {
+        if let error = result.firstError, result.errors == result.count {
             throw Complaint("\(test.rawValue): all requests failed: \(error)", .failure)
         }
         return result
@@ -207,29 +208,28 @@ extension BenchCommand {
     ]
 
     func text(_ test: Test, _ result: Load.Result) -> String {
-        let latencies = result.latencies
         let head =
             "\(test.rawValue): \(Int(result.perSecond).grouped)/s".padded(to: 24)
             + Self.quantiles.map { name, value in
-                "\(name) \(Self.milliseconds(latencies.nanoseconds(at: value)))"
+                "\(name) \(Self.milliseconds(result.nanoseconds(at: value)))"
             }.joined(separator: "  ") + " ms\n"
         var rows: [(bound: UInt64, count: Int)] = []
-        var lower: UInt64 = 0
+        var faster: Int = 0
         for power in [10_000, 100_000, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000]
             as [UInt64]
         {
             for factor in [1, 2, 5] as [UInt64] {
-                rows.append(
-                    (power * factor, latencies.count(above: lower, through: power * factor)))
-                lower = power * factor
+                let count = Int(result.latencies.count(through: power * factor))
+                rows.append((power * factor, count - faster))
+                faster = count
             }
         }
-        let isSeen = { (row: (bound: UInt64, count: Int)) in row.count * 1000 >= latencies.count }
+        let isSeen = { (row: (bound: UInt64, count: Int)) in row.count * 1000 >= result.count }
         guard let first = rows.firstIndex(where: isSeen), let last = rows.lastIndex(where: isSeen)
         else { return head }
         let most = rows.map(\.count).max() ?? 1
         let bars = rows[first...last].map { row in
-            let share = Double(row.count) * 100 / Double(latencies.count)
+            let share = Double(row.count) * 100 / Double(result.count)
             let bar = String(repeating: "#", count: row.count * 50 / max(most, 1))
             let bound = "\(Double(row.bound) / 1e6)".replacing(".0", with: "")
             return "  <= \(bound) ms".padded(to: 15)
@@ -243,20 +243,18 @@ extension BenchCommand {
 
     func json(_ test: Test, _ result: Load.Result) -> JSON {
         let latencies = Self.quantiles.map { name, value in
-            JSON.Member(
-                name: name,
-                value: .number(Self.milliseconds(result.latencies.nanoseconds(at: value))))
+            (name, JSON.verbatim(Self.milliseconds(result.nanoseconds(at: value))))
         }
         return .object([
-            .init(name: "test", value: .string(test.rawValue)),
-            .init(name: "requests", value: .integer(Int64(result.latencies.count))),
-            .init(name: "clients", value: .integer(Int64(clients))),
-            .init(name: "bytes", value: .integer(Int64(bytes))),
-            .init(name: "pipeline", value: .integer(Int64(pipeline))),
-            .init(name: "keys", value: .integer(Int64(keys))),
-            .init(name: "perSecond", value: .integer(Int64(result.perSecond))),
-            .init(name: "errors", value: .integer(Int64(result.errors))),
-            .init(name: "milliseconds", value: .object(latencies)),
+            ("test", .string(test.rawValue)),
+            ("requests", .integer(result.count)),
+            ("clients", .integer(clients)),
+            ("bytes", .integer(bytes)),
+            ("pipeline", .integer(pipeline)),
+            ("keys", .integer(keys)),
+            ("perSecond", .integer(Int64(result.perSecond))),
+            ("errors", .integer(result.errors)),
+            ("milliseconds", .object(latencies)),
         ])
     }
 

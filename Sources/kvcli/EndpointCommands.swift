@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import SwiftRaftJSON
+
 /// `kvcli endpoint …`: questions to every endpoint by itself.
 enum EndpointCommand: String, CaseIterable {
     case status, health, hash
@@ -16,7 +18,7 @@ enum EndpointCommand: String, CaseIterable {
     /// The reports as text.
     func render(_ reports: [EndpointReport], _ format: Arguments.Format) -> String {
         switch format {
-        case .json: JSON.array(reports.map(json)).text + "\n"
+        case .json: JSON.array(reports.map(json)).outputLine
         case .simple: Table(header: header, rows: reports.map(row)).text(isBoxed: false)
         case .table: Table(header: header, rows: reports.map(row)).text(isBoxed: true)
         }
@@ -103,38 +105,34 @@ enum EndpointCommand: String, CaseIterable {
     }
 
     private func json(_ report: EndpointReport) -> JSON {
-        func number(_ field: String) -> JSON { report.number(field).map { .integer($0) } ?? .null }
-        func text(_ text: String?) -> JSON { text.map { .string($0) } ?? .null }
+        func number(_ field: String) -> JSON { .integer(report.number(field)) }
         let members: [(String, JSON)] =
             switch self {
             case .status:
                 [
-                    ("id", number("raft_id")), ("role", text(report.raft["raft_role"])),
+                    ("id", number("raft_id")), ("role", .string(report.raft["raft_role"])),
                     ("term", number("raft_term")),
-                    ("leader", report.leader.map { .integer($0) } ?? .null),
+                    ("leader", .integer(report.leader)),
                     ("commitIndex", number("raft_commit_index")),
                     ("appliedIndex", number("raft_applied_index")),
                     ("lastIndex", number("raft_last_index")),
                     ("snapshotIndex", number("raft_snapshot_index")),
-                    ("keys", report.keys.map { .integer($0) } ?? .null),
-                    ("healthy", .boolean(report.isHealthy)), ("version", text(report.version)),
-                    ("clusterId", text(report.raft["raft_cluster_id"])),
+                    ("keys", .integer(report.keys)),
+                    ("healthy", .bool(report.isHealthy)), ("version", .string(report.version)),
+                    ("clusterId", .string(report.raft["raft_cluster_id"])),
                 ]
             case .health:
                 [
-                    ("healthy", .boolean(report.isHealthy)),
-                    ("milliseconds", report.milliseconds.map { .integer(Int64($0)) } ?? .null),
-                    ("problem", text(report.problem(named: false))),
+                    ("healthy", .bool(report.isHealthy)),
+                    ("milliseconds", .integer(report.milliseconds)),
+                    ("problem", .string(report.problem(named: false))),
                 ]
             case .hash:
                 [
-                    ("appliedIndex", report.hash.map { .integer($0.appliedIndex) } ?? .null),
-                    ("hash", text(report.hash?.text)),
+                    ("appliedIndex", .integer(report.hash?.appliedIndex)),
+                    ("hash", .string(report.hash?.text)),
                 ]
             }
-        return .object(
-            ([("endpoint", .string(report.endpoint))] + members).map {
-                JSON.Member(name: $0.0, value: $0.1)
-            })
+        return .object([("endpoint", .string(report.endpoint))] + members)
     }
 }

@@ -2,6 +2,7 @@
 
 import KVClient
 import RESP
+import SwiftRaftJSON
 
 /// `kvcli member …`: who is a member, and changes of that.
 struct MemberCommand: Equatable {
@@ -53,7 +54,7 @@ struct MemberCommand: Equatable {
         if verb == .list { return renderList(parts.map(\.fields), format) }
         guard let index = parts.first?.integer else { return nil }
         if format == .json {
-            return JSON.object([.init(name: "index", value: .integer(index))]).text + "\n"
+            return JSON.object([("index", .integer(index))]).outputLine
         }
         let text =
             switch verb {
@@ -75,14 +76,14 @@ struct MemberCommand: Equatable {
         if format == .json {
             let objects = rows.map { row in
                 JSON.object([
-                    .init(name: "id", value: .integer(Int64(row["id"] ?? "") ?? 0)),
-                    .init(name: "role", value: .string(row["role"] ?? "")),
-                    .init(name: "leads", value: .boolean(row["leads"] == "1")),
-                    .init(name: "peer", value: .string(row["peer"] ?? "")),
-                    .init(name: "client", value: .string(row["client"] ?? "")),
+                    ("id", .integer(Int64(row["id"] ?? "") ?? 0)),
+                    ("role", .string(row["role"] ?? "")),
+                    ("leads", .bool(row["leads"] == "1")),
+                    ("peer", .string(row["peer"] ?? "")),
+                    ("client", .string(row["client"] ?? "")),
                 ])
             }
-            return JSON.array(objects).text + "\n"
+            return JSON.array(objects).outputLine
         }
         let cells = rows.map { row in
             names.map { name in

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
+import SwiftRaftJSON
 
 /// Replies as text, the way redis-cli prints them.
 enum ReplyFormatter {
@@ -23,7 +24,7 @@ enum ReplyFormatter {
         case .text:
             let bytes = raw(value)
             return bytes.last == UInt8(ascii: "\n") ? bytes : bytes + [UInt8(ascii: "\n")]
-        case .json: return Array((JSON(value).text + "\n").utf8)
+        case .json: return Array(JSON(reply: value).outputLine.utf8)
         }
     }
 

@@ -3,6 +3,7 @@
 import KVClient
 import Platform
 import RESP
+import SwiftRaftJSON
 
 /// Runs commands and prints what comes of them.
 struct Runner {
@@ -77,10 +78,10 @@ struct Runner {
         }
         let text =
             switch arguments.format {
-            case .json: JSON.object([.init(name: "leader", value: .integer(leader))]).text
-            case .simple, .table: "member \(leader) is the leader"
+            case .json: JSON.object([("leader", .integer(leader))]).outputLine
+            case .simple, .table: "member \(leader) is the leader\n"
             }
-        try print(Array((text + "\n").utf8))
+        try print(Array(text.utf8))
         return .success
     }
 

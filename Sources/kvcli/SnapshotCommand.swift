@@ -2,6 +2,7 @@
 
 import Platform
 import Raft
+import SwiftRaftJSON
 
 /// `kvcli snapshot …`: backups.
 enum SnapshotCommand: Equatable {
@@ -87,23 +88,23 @@ extension Backup {
         case .json:
             let fields: [(String, JSON)] = [
                 ("clusterId", .string("\(cluster)")),
-                ("index", .integer(Int64(origin.last.index.rawValue))),
-                ("term", .integer(Int64(origin.last.term.rawValue))),
+                ("index", .integer(origin.last.index.rawValue)),
+                ("term", .integer(origin.last.term.rawValue)),
                 ("time", .string("\(Timestamp(milliseconds: origin.time.milliseconds))")),
                 (
                     "members",
                     .array(
                         origin.members.map { member in
                             .object([
-                                .init(name: "id", value: .integer(Int64(member.id.rawValue))),
-                                .init(name: "address", value: .string(member.address)),
+                                ("id", .integer(member.id.rawValue)),
+                                ("address", .string(member.address)),
                             ])
                         })
                 ),
-                ("machineVersion", .integer(Int64(origin.versions.machine.rawValue))),
-                ("bytes", .integer(Int64(snapshot.byteCount))), ("hash", .string(hash)),
+                ("machineVersion", .integer(origin.versions.machine.rawValue)),
+                ("bytes", .integer(snapshot.byteCount)), ("hash", .string(hash)),
             ]
-            return JSON.object(fields.map { .init(name: $0.0, value: $0.1) }).text + "\n"
+            return JSON.object(fields).outputLine
         }
     }
 

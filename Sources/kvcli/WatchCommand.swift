@@ -3,6 +3,7 @@
 import KVClient
 import Platform
 import RESP
+import SwiftRaftJSON
 
 /// `kvcli watch`: what becomes of keys, as it happens, each change once and in order.
 struct WatchCommand: Equatable {
@@ -36,7 +37,7 @@ struct WatchCommand: Equatable {
 
     private func tell(_ change: KeyChange, _ format: Arguments.Format) {
         guard !program.isEmpty else {
-            Console.show(format == .json ? change.json.text + "\n" : change.line)
+            Console.show(format == .json ? change.json.outputLine : change.line)
             return
         }
         do throws(SystemError) {
@@ -85,13 +86,10 @@ struct KeyChange {
     }
 
     var json: JSON {
-        .object([
-            .init(name: "event", value: .string(event)),
-            .init(name: "revision", value: revision.map { .string($0) } ?? .null),
-            .init(name: "key", value: key.map { JSON(.bulk($0)) } ?? .null),
-            .init(name: "value", value: value.map { JSON(.bulk($0)) } ?? .null),
-            .init(name: "expires", value: deadline.map { .integer($0) } ?? .null),
-        ])
+        [
+            "event": .string(event), "revision": .string(revision), "key": .bytes(key),
+            "value": .bytes(value), "expires": .integer(deadline),
+        ]
     }
 
     /// For a program that is started for it.

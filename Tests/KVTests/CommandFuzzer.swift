@@ -3,17 +3,15 @@
 import KVStateMachine
 import Raft
 
-@testable import kvcli
-
-/// Makes up commands by the syntax that kvcli shows for them, so that no new one is left out: mostly such as make sense,
+/// Makes up commands by the syntax in the command table, so that no new one is left out: mostly such as make sense,
 /// with numbers from the edges.
 struct CommandFuzzer {
     var random: SplitMix64
 
     init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
-    private static let entries = CommandTable(CommandTable.servers).entries.compactMap { entry in
-        CommandID(named: entry.name[0].bytes).map { (entry: entry, spec: $0.spec) }
+    private static let entries = CommandSpec.all.filter(\.isListed).flatMap { spec in
+        spec.forms.map { (entry: $0, spec: spec) }
     }
 
     /// Fill a store with a small and a large value of each type.

@@ -33,8 +33,9 @@ import Testing
                 + "|limit|:0|*0|$-1")
         #expect(
             client.call("COMMAND DOCS get")
-                == "*2|$3|get|*8|$7|summary|$22|Get the value of a key|$5|since|$5|1.0.0|$5|group"
-                + "|$6|string|$10|complexity|$4|O(1)")
+                == "*2|$3|get|*10|$7|summary|$22|Get the value of a key|$5|since|$5|1.0.0|$5|group"
+                + "|$6|string|$10|complexity|$4|O(1)|$9|arguments|*1|*4|$4|name|$3|key|$4|type|$6|string"
+        )
         let count = CommandSpec.all.filter(\.isListed).count
         #expect(client.call("COMMAND COUNT") == ":\(count)")
         #expect(client.call("COMMAND").hasPrefix("*\(count)|*10|$3|get|"))

@@ -61,10 +61,9 @@ import Testing
         ("Cluster", .cluster),
     ]
 
-    /// One table row: the forms of a command, as kvcli knows them, and its entry in the table.
+    /// One table row.
     private static func row(_ spec: CommandSpec) -> String {
-        let name = "\(spec.name)".uppercased()
-        let forms = CommandTable.all.entries.filter { $0.name[0] == name }.map { "`\($0.usage)`" }
+        let forms = spec.forms.map { "`\($0.usage)`" }
         let cells = [
             forms.joined(separator: "<br>"), "\(spec.summary)",
             spec.flags.words.map { "\($0)" }.joined(separator: " "),

@@ -2,6 +2,8 @@
 
 import Linearizability
 import Platform
+import RESP
+import Raft
 import Testing
 
 @testable import kvcli
@@ -158,28 +160,39 @@ import Testing
         #expect(written.count > 20 && written.isSubset(of: removed))
     }
 
-    @Test func `replies are counted however the bytes arrive`() {
-        let bytes = Array("+OK\r\n$3\r\na\r\n\r\n$-1\r\n:-5\r\n-ERR no\r\n$0\r\n\r\n_\r\n".utf8)
+    @Test func `replies are counted however the bytes arrive`() throws {
+        let bytes = Array(
+            "+OK\r\n$3\r\na\r\n\r\n$-1\r\n:-5\r\n-ERR no\r\n$0\r\n\r\n_\r\n*2\r\n*0\r\n:1\r\n".utf8)
         for size in 1...bytes.count {
             var counter = ReplyCounter()
-            let count = stride(from: 0, to: bytes.count, by: size).reduce(0) { sum, start in
+            let count = try stride(from: 0, to: bytes.count, by: size).reduce(0) { sum, start in
                 let part = Array(bytes[start..<min(start + size, bytes.count)])
-                return sum + counter.count(part.span.bytes)
+                return try sum + counter.count(part.span.bytes)
             }
-            #expect(count == 7 && counter.errors == 1 && counter.firstError == "ERR no")
+            #expect(count == 8 && counter.errors == 1 && counter.firstError == "ERR no")
         }
     }
 
-    @Test func `times are known to within 4 %`() {
-        var histogram = LatencyHistogram()
-        for time in 1...100_000 as ClosedRange<UInt64> { histogram.add(nanoseconds: time * 1000) }
-        for part in [0.001, 0.5, 0.99, 0.999, 1] {
-            let ratio = Double(histogram.nanoseconds(at: part)) / (part * 1e8)
-            #expect(ratio >= 1 && ratio < 1.04, "\(part)")
+    @Test func `percentiles are rounded up by less than 3 %, and the maximum is exact`() {
+        var result = Load.Result()
+        for time in 1...10_001 as ClosedRange<UInt64> { result.record(1, after: time * 10_000) }
+        for part in [0.1, 0.5, 0.99, 0.999] {
+            let ratio = Double(result.nanoseconds(at: part)) / (part * 1e8)
+            #expect(ratio >= 1 && ratio < 1.03, "\(part)")
         }
-        let half = histogram.count(above: 0, through: 50_000_000)
-        #expect((49_000...52_000).contains(half))
-        #expect(half + histogram.count(above: 50_000_000, through: 1_000_000_000) == 100_000)
+        #expect(result.nanoseconds(at: 1) == 100_010_000)
+        for bound in [10_000, 200_000, 5_000_000, 50_000_000] as [UInt64] {
+            #expect(result.latencies.count(through: bound) == bound / 10_000)
+        }
+    }
+
+    @Test func `a histogram's default buckets include their upper bounds`() {
+        var histogram = DurationHistogram()
+        for bound in DurationHistogram.bounds {
+            histogram.add(Interval(nanoseconds: bound))
+            histogram.add(Interval(nanoseconds: bound + 1), count: 2)
+        }
+        #expect(histogram.counts == [1] + Array(repeating: 3, count: 16) + [2])
     }
 }
 

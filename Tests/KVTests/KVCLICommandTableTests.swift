@@ -6,17 +6,6 @@ import Testing
 @testable import kvcli
 
 @Suite struct `kvcli's knowledge of commands` {
-    @Test func `every command of kvd is known, with as many arguments as it needs`() {
-        for spec in CommandSpec.all where spec.isListed {
-            let name = "\(spec.name)".uppercased()
-            let entries = CommandTable.all.entries.filter { $0.name[0] == name }
-            #expect(!entries.isEmpty, "\(name) is missing")
-            let least = entries.map { $0.name.count + $0.syntax.leastCount }.min() ?? 0
-            #expect(least == abs(spec.arity) || entries[0].name.count > 1, "\(name)")
-            #expect(least >= abs(spec.arity), "\(name)")
-        }
-    }
-
     @Test(arguments: [
         ("get", " key"), ("get ", "key"), ("get k", ""), ("get k x", ""), ("GET k ", ""),
         ("expire k 1", " [NX | XX | GT | LT]"), ("expire k 1 nx", ""),

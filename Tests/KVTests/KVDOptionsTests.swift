@@ -302,10 +302,6 @@ import Testing
         #expect(Timestamp(milliseconds: milliseconds).description == text)
     }
 
-    @Test func `text in a log of JSON is escaped`() {
-        #expect(JSONText.quoted("a\"b\\c\n\u{1}é") == "\"a\\\"b\\\\c\\n\\u0001é\"")
-    }
-
     @Test func `a log line has a fixed message and escaped fields`() {
         let record = LogRecord(
             "it failed",

@@ -72,11 +72,6 @@ import Testing
         #expect(web.ask("GET /v1/kv?limit=0").hasPrefix("400"))
     }
 
-    @Test func `is text with the escapes that JSON wants, and no others`() {
-        let quoted = JSONText.quoted("a\"\\\n\r\t\u{0}\u{1F} ]ä")
-        #expect(quoted == #""a\"\\\n\r\t\u0000\u001f ]ä""#)
-    }
-
     @Test func `is a long listing in chunks, key by key`() {
         let client = web.gateway.connect()
         let tail = String(repeating: "\u{1}", count: 10_000)

@@ -54,6 +54,8 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     private var core: ClientCore
     /// By endpoint; another one where another member has its place.
     private var resolvers: [Int: Resolver] = [:]
+    /// The number of connection attempts, by endpoint.
+    private var attempts: [Int: Int] = [:]
     private var sockets: [LaneSocket?]
     /// Looked up only.
     private var completions: [UInt64: Completion] = [:]
@@ -191,7 +193,9 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
                 sockets[lane]?.end()
                 let socket = LaneSocket(lane, self)
                 sockets[lane] = socket
-                socket.connect(resolver(endpoint))
+                let attempt: Int = attempts[endpoint, default: 0]
+                attempts[endpoint] = attempt + 1
+                socket.connect(resolver(endpoint), attempt: attempt)
             case .close(let lane): end(lane)
             case .finish(let id, let result):
                 completions.removeValue(forKey: id)?(result)
@@ -202,8 +206,8 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
 
     private func resolver(_ endpoint: Int) -> Resolver {
         let name = core.endpoints[endpoint]
-        if let resolver = resolvers[endpoint], resolver.endpoint == name { return resolver }
-        let resolver = Resolver(name, loop)
+        if let resolver = resolvers[endpoint], resolver.name == name { return resolver }
+        let resolver = Resolver(name, on: loop)
         resolvers[endpoint] = resolver
         return resolver
     }

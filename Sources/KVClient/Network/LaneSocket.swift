@@ -24,15 +24,20 @@ final class LaneSocket: IOHandler {
     }
 
     /// Tries all addresses that the endpoint has, one after the other.
-    func connect(_ resolver: Resolver) {
-        endpoint = resolver.endpoint
+    /// - Parameter attempt: Counts the attempts at this endpoint. Each one starts with another address.
+    func connect(_ resolver: Resolver, attempt: Int) {
+        endpoint = resolver.name
         resolver.resolve { [self] result in
             guard !hasEnded else { return }
             switch result {
             case .success(let found):
-                addresses = found[...]
+                // Servers that listen on loopback mostly use only IPv4.
+                let sorted: [SocketAddress] =
+                    found.filter { $0.family == .ipv4 } + found.filter { $0.family == .ipv6 }
+                let first: Int = attempt % max(1, sorted.count)
+                addresses = sorted[first...] + sorted[..<first]
                 connectToNext(reason: "the host has no address")
-            case .failure(let error): fail(reason: error.reason)
+            case .failure(let error): fail(reason: error.description)
             }
         }
     }

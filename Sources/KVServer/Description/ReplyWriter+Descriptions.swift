@@ -28,20 +28,6 @@ extension ReplyWriter {
         for flag in flags { simpleString(flag, to: &out) }
     }
 
-    /// Appends a command's name and its entry in `COMMAND DOCS`.
-    func append(documentationOf spec: CommandSpec, to out: inout [UInt8]) {
-        bulk(spec.name.description, to: &out)
-        let fields = [
-            ("summary", spec.summary.description), ("since", spec.since.description),
-            ("group", spec.group.rawValue), ("complexity", spec.complexity.description),
-        ]
-        beginMap(fields.count, to: &out)
-        for (name, text) in fields {
-            bulk(name, to: &out)
-            bulk(text, to: &out)
-        }
-    }
-
     /// One of the two steps of a key specification: finding the start, and finding the keys from there.
     private struct SearchStep {
         let type: String

@@ -8,6 +8,10 @@ extension CommandSpec {
         .write(
             213, "bitfield", -2, [.denyoom, .expands], .string, since: "3.2.0",
             "Get, set and increment integer fields within a string",
+            syntax: """
+                key [GET type offset | SET type offset value | INCRBY type offset increment \
+                | OVERFLOW WRAP|SAT|FAIL ...]
+                """,
             complexity: "O(1) for each operation.", from: 5,
             check: { call throws(KVError) in
                 _ = call.next()
@@ -31,7 +35,7 @@ extension CommandSpec {
         },
         .read(
             214, "bitfield_ro", -2, .fast, .string, since: "6.0.0",
-            "Get integer fields within a string",
+            "Get integer fields within a string", syntax: "key [GET type offset ...]",
             complexity: "O(1) for each operation.", from: 5,
             check: { call throws(KVError) in
                 _ = call.next()

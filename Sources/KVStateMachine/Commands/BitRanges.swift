@@ -8,6 +8,7 @@ extension CommandSpec {
         .read(
             210, "bitcount", -2, [], .string, since: "2.6.0",
             "Count the set bits of a string, or of a range of it",
+            syntax: "key [start end [BYTE|BIT]]",
             complexity: valueCost, from: 5,
             check: afterKey { call throws(KVError) in _ = try BitRange(&call, isClosed: true) }
         ) { store, call throws(KVError) in
@@ -21,6 +22,7 @@ extension CommandSpec {
         .read(
             211, "bitpos", -3, [], .string, since: "2.8.7",
             "Find the first set or clear bit of a string",
+            syntax: "key 0|1 [start [end [BYTE|BIT]]]",
             complexity: valueCost, from: 5,
             check: afterKey { call throws(KVError) in
                 _ = try call.soughtBit()
@@ -42,6 +44,7 @@ extension CommandSpec {
         .longWrite(
             212, "bitop", -4, [.denyoom, .expands], .string, since: "2.6.0",
             "Combine strings with AND, OR, XOR or NOT and store the result",
+            syntax: "AND|OR|XOR|NOT destination key [key ...]",
             keys: .from(2, through: -1),
             complexity: "O(N) where N is the length of the longest value.", from: 5,
             check: { call throws(KVError) in

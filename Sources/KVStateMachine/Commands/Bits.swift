@@ -7,7 +7,7 @@ extension CommandSpec {
     static let bits: [CommandSpec] = [
         .write(
             166, "setbit", 4, [.denyoom, .expands], .string, since: "2.2.0",
-            "Set or clear a bit of a string and return the old bit",
+            "Set or clear a bit of a string and return the old bit", syntax: "key offset 0|1",
             complexity: "O(1), O(N) where N is the length of a value that grows.", from: 4,
             check: afterKey { call throws(KVError) in
                 _ = try call.bitOffset()
@@ -30,6 +30,7 @@ extension CommandSpec {
         },
         .read(
             167, "getbit", 3, .fast, .string, since: "2.2.0", "Get a bit of a key's value",
+            syntax: "key offset",
             from: 4, check: afterKey { call throws(KVError) in _ = try call.bitOffset() }
         ) { store, call throws(KVError) in
             let (key, offset) = (call.key(), try call.bitOffset())

@@ -17,6 +17,7 @@ extension CommandSpec {
         .write(
             192, "blmove", 6, [.denyoom, .noscript, .blocking], .list, since: "6.2.0",
             "Pop an element from one list and push it to another, or block",
+            syntax: "source destination LEFT|RIGHT LEFT|RIGHT timeout",
             keys: .two, complexity: "O(1)", from: 3,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
@@ -31,6 +32,7 @@ extension CommandSpec {
         .write(
             193, "brpoplpush", 4, [.denyoom, .noscript, .blocking], .list, since: "2.2.0",
             "Pop the last element of one list and prepend it to another, or block",
+            syntax: "source destination timeout",
             keys: .two, complexity: "O(1)", from: 3,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
@@ -58,6 +60,7 @@ extension CommandSpec {
     ) -> CommandSpec {
         .write(
             number, name, -3, flags.union([.noscript, .blocking]), group, since: since, summary,
+            syntax: "key [key ...] timeout",
             keys: .allButLast, complexity: "O(N) where N is the number of keys.", from: 3,
             check: { call throws(KVError) in
                 var last = call.next()

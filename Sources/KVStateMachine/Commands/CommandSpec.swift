@@ -19,6 +19,8 @@ package struct CommandSpec: Sendable {
     /// The version of Redis that had it first.
     package let since: StaticString
     package let summary: StaticString
+    /// The arguments after the name, in the notation of ``CommandSyntax``, with one line per subcommand.
+    let syntax: StaticString
     package let complexity: StaticString
     /// The machine version that has to be in force: members that run less don't know the command.
     package let version: MachineVersion
@@ -158,44 +160,47 @@ extension CommandSpec {
     /// - Parameters:
     ///   - number: One that no other command has or had.
     ///   - since: The version of Redis that had it first.
+    ///   - syntax: The arguments after the name: see ``CommandSyntax``.
     ///   - complexity: If it is not that of the number of keys.
     ///   - version: One more than the highest that a released program runs.
     static func read(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
-        _ group: Group, since: StaticString, _ summary: StaticString, keys: KeyPositions = .one,
-        complexity: StaticString? = nil, from version: MachineVersion = .first,
+        _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
+        keys: KeyPositions = .one, complexity: StaticString? = nil,
+        from version: MachineVersion = .first,
         check: @escaping Check = { _ in .small }, run: @escaping Read
     ) -> CommandSpec {
         CommandSpec(
             number: number, name: name, arity: arity, flags: flags.union(.readonly), keys: keys,
-            group: group, since: since, summary: summary,
+            group: group, since: since, summary: summary, syntax: syntax,
             complexity: complexity ?? keys.complexity, version: version, action: .read(check, run))
     }
 
-    /// An entry for a command that changes something; see ``read(_:_:_:_:_:since:_:keys:complexity:from:check:run:)``.
+    /// An entry for a command that changes something; see ``read(_:_:_:_:_:since:_:syntax:keys:complexity:from:check:run:)``.
     static func write(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
-        _ group: Group, since: StaticString, _ summary: StaticString, keys: KeyPositions = .one,
-        complexity: StaticString? = nil, from version: MachineVersion = .first,
+        _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
+        keys: KeyPositions = .one, complexity: StaticString? = nil,
+        from version: MachineVersion = .first,
         check: @escaping Check = { _ in .small }, run: @escaping Write
     ) -> CommandSpec {
         CommandSpec(
             number: number, name: name, arity: arity, flags: flags.union(.write), keys: keys,
-            group: group, since: since, summary: summary,
+            group: group, since: since, summary: summary, syntax: syntax,
             complexity: complexity ?? keys.complexity, version: version, action: .write(check, run))
     }
 
     /// An entry for a command that changes something and may take long; see
-    /// ``read(_:_:_:_:_:since:_:keys:complexity:from:check:run:)``.
+    /// ``read(_:_:_:_:_:since:_:syntax:keys:complexity:from:check:run:)``.
     static func longWrite(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
-        _ group: Group, since: StaticString, _ summary: StaticString, keys: KeyPositions = .one,
-        complexity: StaticString, from version: MachineVersion,
+        _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
+        keys: KeyPositions = .one, complexity: StaticString, from version: MachineVersion,
         check: @escaping Check = { _ in .small }, begin: @escaping Begin
     ) -> CommandSpec {
         CommandSpec(
             number: number, name: name, arity: arity, flags: flags.union(.write), keys: keys,
-            group: group, since: since, summary: summary, complexity: complexity,
+            group: group, since: since, summary: summary, syntax: syntax, complexity: complexity,
             version: version, action: .longWrite(check, begin))
     }
 

@@ -5,7 +5,8 @@ internal import Raft
 extension CommandSpec {
     static let copies: [CommandSpec] = [
         .write(
-            170, "rename", 3, [], .generic, since: "1.0.0", "Rename a key", keys: .two,
+            170, "rename", 3, [], .generic, since: "1.0.0", "Rename a key", syntax: "key new-key",
+            keys: .two,
             complexity: "O(1)", from: 3
         ) { store, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
@@ -17,7 +18,8 @@ extension CommandSpec {
         },
         .write(
             171, "renamenx", 3, .fast, .generic, since: "1.0.0",
-            "Rename a key if the new name is not in use", keys: .two, complexity: "O(1)", from: 3
+            "Rename a key if the new name is not in use", syntax: "key new-key", keys: .two,
+            complexity: "O(1)", from: 3
         ) { store, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
             guard store.find(source) != nil else { throw .noKey }
@@ -28,6 +30,7 @@ extension CommandSpec {
         },
         .write(
             172, "copy", -3, [.denyoom, .expands], .generic, since: "6.2.0", "Copy a key",
+            syntax: "source destination [DB database] [REPLACE]",
             keys: .two,
             complexity: "O(1), O(N) for a string with N bytes.", from: 3,
             check: { call throws(KVError) in

@@ -8,7 +8,8 @@ extension CommandSpec {
     static let dataLimits: [CommandSpec] = [
         .write(
             312, "kv.datalimit", -2, [.admin, .noscript], .server, since: "1.0.0",
-            "Record a limit on data in bytes, or 0 for none: bytes [member]", keys: .none,
+            "Record a limit on data in bytes, or 0 for none: bytes [member]", syntax: "",
+            keys: .none,
             from: KVStore.dataLimitVersion
         ) { store, call throws(KVError) in
             let bytes = Int(max(0, try call.integer()))

@@ -6,6 +6,7 @@ extension CommandSpec {
     static let databases: [CommandSpec] = [
         .write(
             31, "move", 3, .fast, .generic, since: "1.0.0", "Move a key to another database",
+            syntax: "key database",
             from: 2,
             check: { call throws(KVError) in
                 _ = call.next()
@@ -18,7 +19,8 @@ extension CommandSpec {
         }.spanning,
         .write(
             32, "swapdb", 3, [.fast, .dangerous], .server, since: "4.0.0",
-            "Swap the keys of two databases", keys: .none, complexity: "O(1)", from: 2,
+            "Swap the keys of two databases", syntax: "database database", keys: .none,
+            complexity: "O(1)", from: 2,
             check: { call throws(KVError) in
                 _ = try call.swapped()
                 return .small
@@ -42,7 +44,8 @@ extension CommandSpec {
         _ remove: @escaping @Sendable (inout KVStore, UInt8) -> Void
     ) -> CommandSpec {
         .write(
-            number, name, -1, .dangerous, .server, since: "1.0.0", summary, keys: .none,
+            number, name, -1, .dangerous, .server, since: "1.0.0", summary,
+            syntax: "[ASYNC | SYNC]", keys: .none,
             complexity: "O(N) where N is the number of keys that exist.",
             check: { call throws(KVError) in
                 guard call.isEmpty || call.take("ASYNC") || call.take("SYNC"), call.isEmpty else {

@@ -7,6 +7,11 @@ extension CommandSpec {
         .read(
             180, "object", -2, [], .generic, since: "2.2.3",
             "Get the encoding that Redis would use for a key",
+            syntax: """
+                ENCODING key
+                REFCOUNT key
+                IDLETIME key
+                """,
             keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: 3,
             check: { call throws(KVError) in
                 _ = try call.question()
@@ -23,7 +28,7 @@ extension CommandSpec {
         },
         .read(
             181, "memory", -2, [], .server, since: "4.0.0",
-            "Get the number of bytes that a key counts as",
+            "Get the number of bytes that a key counts as", syntax: "USAGE key [SAMPLES count]",
             keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: 4,
             check: { call throws(KVError) in
                 _ = try call.measuredKey()

@@ -5,38 +5,44 @@ internal import Raft
 extension CommandSpec {
     static let expiry: [CommandSpec] = [
         .write(
-            20, "persist", 2, .fast, .generic, since: "2.2.0", "Remove the time to live of a key"
+            20, "persist", 2, .fast, .generic, since: "2.2.0", "Remove the time to live of a key",
+            syntax: "key"
         ) { $0.persist($1.key()) },
         .read(
             21, "ttl", 2, .fast, .generic, since: "1.0.0",
-            "Get the time to live of a key in seconds"
+            "Get the time to live of a key in seconds", syntax: "key"
         ) {
             let left = $0.timeToLive(of: $1.key(), at: $1.now)
             return .reply(.integer(left < 0 ? left : left / 1000 + (left % 1000 >= 500 ? 1 : 0)))
         },
         .read(
             22, "pttl", 2, .fast, .generic, since: "2.6.0",
-            "Get the time to live of a key in milliseconds"
+            "Get the time to live of a key in milliseconds", syntax: "key"
         ) { .reply(.integer($0.timeToLive(of: $1.key(), at: $1.now))) },
         expiryTime(153, "expiretime", "Get the Unix time in seconds at which a key expires", 1000),
         expiryTime(
             154, "pexpiretime", "Get the Unix time in milliseconds at which a key expires", 1),
-        expire(23, "expire", .seconds, since: "1.0.0", "Set the time to live of a key in seconds"),
+        expire(
+            23, "expire", .seconds, since: "1.0.0", "Set the time to live of a key in seconds",
+            syntax: "key seconds [NX | XX | GT | LT]"),
         expire(
             24, "pexpire", .milliseconds, since: "2.6.0",
-            "Set the time to live of a key in milliseconds"),
+            "Set the time to live of a key in milliseconds",
+            syntax: "key milliseconds [NX | XX | GT | LT]"),
         expire(
             25, "expireat", .unixSeconds, since: "1.2.0",
-            "Set the Unix time in seconds at which a key expires"),
+            "Set the Unix time in seconds at which a key expires",
+            syntax: "key unix-seconds [NX | XX | GT | LT]"),
         expire(
             26, "pexpireat", .unixMilliseconds, since: "2.6.0",
-            "Set the Unix time in milliseconds at which a key expires"),
+            "Set the Unix time in milliseconds at which a key expires",
+            syntax: "key unix-milliseconds [NX | XX | GT | LT]"),
     ]
 
     private static func expiryTime(
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ unit: Int64
     ) -> CommandSpec {
-        .read(number, name, 2, .fast, .generic, since: "7.0.0", summary, from: 3) {
+        .read(number, name, 2, .fast, .generic, since: "7.0.0", summary, syntax: "key", from: 3) {
             guard let entry = $0.entry(of: $1.key()) else { return .reply(.integer(-2)) }
             guard entry.hasDeadline else { return .reply(.integer(-1)) }
             return .reply(.integer(entry.deadline / unit + (entry.deadline % unit >= 500 ? 1 : 0)))
@@ -45,10 +51,10 @@ extension CommandSpec {
 
     private static func expire(
         _ number: UInt16, _ name: StaticString, _ unit: CommandCall.TimeUnit, since: StaticString,
-        _ summary: StaticString
+        _ summary: StaticString, syntax: StaticString
     ) -> CommandSpec {
         .write(
-            number, name, -3, .fast, .generic, since: since, summary,
+            number, name, -3, .fast, .generic, since: since, summary, syntax: syntax,
             check: afterKey { call throws(KVError) in
                 _ = try call.deadline(unit)
                 _ = try DeadlineCondition(&call)

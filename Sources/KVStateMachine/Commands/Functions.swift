@@ -7,14 +7,24 @@ extension CommandSpec {
     static let functions: [CommandSpec] = [
         run(
             305, "fcall", since: "7.0.0", "Call a function",
+            syntax: "function key-count [key ...] [argument ...]",
             from: KVStore.functionVersion, registered),
         run(
             306, "fcall_ro", mayWrite: false, since: "7.0.0",
-            "Call a function that has the flag no-writes", from: KVStore.functionVersion, registered
+            "Call a function that has the flag no-writes",
+            syntax: "function key-count [key ...] [argument ...]", from: KVStore.functionVersion,
+            registered
         ),
         .longWrite(
             307, "function", -2, .noscript, .scripting, since: "7.0.0",
             "Manage function libraries",
+            syntax: """
+                LOAD [REPLACE] code
+                LIST [LIBRARYNAME pattern] [WITHCODE]
+                STATS
+                DELETE library
+                FLUSH [ASYNC | SYNC]
+                """,
             keys: .none,
             complexity: "O(N) where N is the length of the text or the number of functions.",
             from: KVStore.functionVersion,

@@ -30,133 +30,217 @@ extension CommandSpec {
         gateway(
             .once, "kv.once", -4, [.write, .denyoom], .generic, since: "1.0.0",
             "Execute a write exactly once, identified by a session and a number",
-            carried),
+            syntax: "session number [ACK number] [BLOCK] command [argument ...]",
+            complexity: carried),
         gateway(
             .idem, "kv.idem", -3, [.write, .denyoom], .generic, since: "1.0.0",
             "Execute a write exactly once, identified by an idempotency token",
-            carried),
+            syntax: "token [PX milliseconds] command [argument ...]",
+            complexity: carried),
         gateway(
             .session, "kv.session", -2, [.write, .fast], .generic, since: "1.0.0",
-            "Open, keep alive or close a session for KV.ONCE"
+            "Open, keep alive or close a session for KV.ONCE",
+            syntax: """
+                NEW [TTL seconds]
+                KEEPALIVE session
+                CLOSE session
+                """
         ),
 
         gateway(
             .multi, "multi", 1, collecting, .transactions, since: "1.2.0",
-            "Begin a transaction: collect the commands that follow until EXEC"),
+            "Begin a transaction: collect the commands that follow until EXEC", syntax: ""),
         gateway(
             .discard, "discard", 1, collecting, .transactions, since: "2.0.0",
-            "Discard the commands queued since MULTI"),
+            "Discard the commands queued since MULTI", syntax: ""),
         gateway(
             .watch, "watch", -2, [.noscript, .stale, .fast, .allowBusy], .transactions,
             since: "2.2.0", "Abort the next EXEC if one of the keys changes",
+            syntax: "key [key ...]",
             keys: .all),
         gateway(
             .unwatch, "unwatch", 1, collecting, .transactions, since: "2.2.0",
-            "Stop watching all keys"),
+            "Stop watching all keys", syntax: ""),
         gateway(
             .revision, "kv.revision", -2, [.readonly, .noscript, .fast], .transactions,
             since: "1.0.0",
             "Get the revision of a key, or make a transaction conditional on it",
+            syntax: "key [revision]",
             keys: .one),
 
         gateway(
             .subscribe, "subscribe", -2, listening, .pubsub, since: "2.0.0",
-            "Subscribe to channels",
-            "O(N) where N is the number of channels."),
+            "Subscribe to channels", syntax: "channel [channel ...]",
+            complexity: "O(N) where N is the number of channels."),
         gateway(
             .unsubscribe, "unsubscribe", -1, listening, .pubsub, since: "2.0.0",
-            "Unsubscribe from the given channels, or from all",
-            "O(N) where N is the number of channels."),
+            "Unsubscribe from the given channels, or from all", syntax: "[channel ...]",
+            complexity: "O(N) where N is the number of channels."),
         gateway(
             .psubscribe, "psubscribe", -2, listening, .pubsub, since: "2.0.0",
-            "Subscribe to channels that match patterns",
-            "O(N) where N is the number of patterns."),
+            "Subscribe to channels that match patterns", syntax: "pattern [pattern ...]",
+            complexity: "O(N) where N is the number of patterns."),
         gateway(
             .punsubscribe, "punsubscribe", -1, listening, .pubsub, since: "2.0.0",
-            "Unsubscribe from the given patterns, or from all",
-            "O(N) where N is the number of patterns."),
+            "Unsubscribe from the given patterns, or from all", syntax: "[pattern ...]",
+            complexity: "O(N) where N is the number of patterns."),
         gateway(
             .pubsub, "pubsub", -2, [.pubsub, .loading, .stale], .pubsub, since: "2.8.0",
-            "Describe the subscriptions on this member", subcommand),
+            "Describe the subscriptions on this member",
+            syntax: """
+                CHANNELS [pattern]
+                NUMSUB [channel ...]
+                NUMPAT
+                """, complexity: subcommand),
 
         gateway(
             .follow, "kv.watch", -1, listening, .pubsub, since: "1.0.0",
             "Stream the changes of all keys, or of those with a prefix",
-            "O(1) for each change."),
+            syntax: "[PREFIX prefix] [SINCE revision|NOW]",
+            complexity: "O(1) for each change."),
 
         gateway(
-            .ping, "ping", -1, .fast, .connection, since: "1.0.0", "Check that the connection works"
+            .ping, "ping", -1, .fast, .connection, since: "1.0.0",
+            "Check that the connection works", syntax: "[message]"
         ),
-        gateway(.echo, "echo", 2, local, .connection, since: "1.0.0", "Get the argument back"),
+        gateway(
+            .echo, "echo", 2, local, .connection, since: "1.0.0", "Get the argument back",
+            syntax: "message"),
         gateway(
             .hello, "hello", -1, always, .connection, since: "6.0.0",
-            "Choose the version of the protocol"),
+            "Choose the version of the protocol",
+            syntax: "[2|3 [AUTH user password] [SETNAME name]]"),
         gateway(
             .auth, "auth", -2, always, .connection, since: "1.0.0",
-            "Authenticate the connection"),
+            "Authenticate the connection", syntax: "[user] password"),
         gateway(
             .client, "client", -2, [.noscript, .loading, .stale], .connection, since: "2.4.0",
-            "Inspect and name connections", subcommand),
+            "Inspect and name connections",
+            syntax: """
+                ID
+                INFO
+                LIST
+                GETNAME
+                SETNAME name
+                SETINFO LIB-NAME|LIB-VER text
+                NO-EVICT ON|OFF
+                NO-TOUCH ON|OFF
+                UNBLOCK id [TIMEOUT | ERROR]
+                """, complexity: subcommand),
         gateway(
             .select, "select", 2, local, .connection, since: "1.0.0",
-            "Select the database, 0 to 15"),
+            "Select the database, 0 to 15", syntax: "database"),
         gateway(
             .readonly, "readonly", -1, local, .cluster, since: "3.0.0",
-            "Turn on stale reads, optionally with a maximum age"
+            "Turn on stale reads, optionally with a maximum age", syntax: "[MAXAGE milliseconds]"
         ),
         gateway(
             .readwrite, "readwrite", 1, local, .cluster, since: "3.0.0",
-            "Turn off stale reads"),
+            "Turn off stale reads", syntax: ""),
         gateway(
             .reset, "reset", 1, always, .connection, since: "6.2.0",
-            "Reset the connection to its initial state"),
-        gateway(.quit, "quit", -1, always, .connection, since: "1.0.0", "Close the connection"),
+            "Reset the connection to its initial state", syntax: ""),
+        gateway(
+            .quit, "quit", -1, always, .connection, since: "1.0.0", "Close the connection",
+            syntax: ""),
 
         gateway(
             .command, "command", -1, [.loading, .stale], .server, since: "2.8.13",
-            "Describe commands", "O(N) where N is the number of commands."),
+            "Describe commands",
+            syntax: """
+                COUNT
+                LIST
+                INFO [name ...]
+                DOCS [name ...]
+                GETKEYS command [argument ...]
+                """, complexity: "O(N) where N is the number of commands."),
         gateway(
             .config, "config", -2, [.noscript, .loading, .stale, .admin], .server,
-            since: "2.0.0", "Get or set the configuration of this member", subcommand),
+            since: "2.0.0", "Get or set the configuration of this member",
+            syntax: """
+                GET pattern [pattern ...]
+                SET name value
+                RESETSTAT
+                """, complexity: subcommand),
         gateway(
             .info, "info", -1, [.loading, .stale, .dangerous], .server, since: "1.0.0",
-            "Get information and statistics about this member"),
+            "Get information and statistics about this member", syntax: "[section ...]"),
         gateway(
             .time, "time", 1, local, .server, since: "2.6.0",
-            "Get the cluster time"),
+            "Get the cluster time", syntax: ""),
         gateway(
             .hash, "kv.hash", 1, [.readonly, .stale, .fast], .server, since: "1.0.0",
-            "Get this member's applied index and the hash of its state there"),
+            "Get this member's applied index and the hash of its state there", syntax: ""),
         gateway(
             .age, "kv.age", 1, [.readonly, .stale, .fast], .server, since: "1.0.0",
-            "Get the milliseconds since this member's state was last known to be current"),
+            "Get the milliseconds since this member's state was last known to be current",
+            syntax: ""),
         gateway(
             .snapshot, "kv.snapshot", -1, [.noscript, .loading, .admin], .server, since: "1.0.0",
             "Start a snapshot on this member, or read a part of one",
-            subcommand),
+            syntax: "[READ index offset count]",
+            complexity: subcommand),
         gateway(
             .moveLeader, "kv.moveleader", -1, [.noscript, .admin], .server, since: "1.0.0",
-            "Transfer leadership and return the id of the new leader"),
+            "Transfer leadership and return the id of the new leader", syntax: "[member]"),
         gateway(
             .member, "kv.member", -2, [.noscript, .admin], .server, since: "1.0.0",
             "List or change the members of the cluster",
-            subcommand),
+            syntax: """
+                LIST
+                ADD address [LEARNER]
+                REMOVE member
+                PROMOTE member
+                DEMOTE member
+                MOVE member address
+                """,
+            complexity: subcommand),
         gateway(
             .acl, "acl", -2, [.admin, .noscript], .server, since: "6.0.0",
             "Manage users and their permissions",
-            subcommand),
+            syntax: """
+                SETUSER name [rule ...]
+                DELUSER name [name ...]
+                GETUSER name
+                LIST
+                USERS
+                WHOAMI
+                CAT [category]
+                DRYRUN name command [argument ...]
+                GENPASS [bits]
+                LOG [count|RESET]
+                """,
+            complexity: subcommand),
         gateway(
             .sentinel, "sentinel", -2, [.noscript, .loading, .stale], .server, since: "2.8.4",
-            "Answer Redis Sentinel queries for the master named kvd", subcommand),
+            "Answer Redis Sentinel queries for the master named kvd",
+            syntax: """
+                MASTERS
+                MASTER name
+                REPLICAS name
+                SENTINELS name
+                GET-MASTER-ADDR-BY-NAME name
+                MYID
+                """, complexity: subcommand),
         gateway(
             .cluster, "cluster", -2, [.loading, .stale], .cluster, since: "3.0.0",
-            "Describe the members as one shard of a Redis Cluster", subcommand),
+            "Describe the members as one shard of a Redis Cluster",
+            syntax: """
+                INFO
+                NODES
+                SLOTS
+                SHARDS
+                MYID
+                KEYSLOT key
+                """, complexity: subcommand),
         gateway(
             .role, "role", 1, [.admin, .noscript, .loading, .stale, .fast], .server,
             since: "2.8.12",
-            "Get the replication role"),
-        gateway(.browser, "post", -1, [.loading, .stale, .noAuth], .server, since: "", ""),
-        gateway(.browser, "host:", -1, [.loading, .stale, .noAuth], .server, since: "", ""),
+            "Get the replication role", syntax: ""),
+        gateway(
+            .browser, "post", -1, [.loading, .stale, .noAuth], .server, since: "", "", syntax: ""),
+        gateway(
+            .browser, "host:", -1, [.loading, .stale, .noAuth], .server, since: "", "", syntax: ""),
     ]
 
     /// Whether the command is one that clients may know of.
@@ -175,12 +259,13 @@ extension CommandSpec {
 
     private static func gateway(
         _ command: GatewayCommand, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
-        _ group: Group, since: StaticString, _ summary: StaticString,
-        _ complexity: StaticString? = nil, keys: KeyPositions = .none
+        _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
+        complexity: StaticString? = nil, keys: KeyPositions = .none
     ) -> CommandSpec {
         CommandSpec(
             number: 0, name: name, arity: arity, flags: flags, keys: keys, group: group,
-            since: since, summary: summary, complexity: complexity ?? keys.complexity,
+            since: since, summary: summary, syntax: syntax,
+            complexity: complexity ?? keys.complexity,
             version: .first,
             action: .gateway(command))
     }

@@ -8,6 +8,7 @@ extension CommandSpec {
         .write(
             220, "geoadd", -5, .denyoom, .sortedSet, since: "3.2.0",
             "Add members with coordinates to a geospatial index",
+            syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
             keys: .elements(of: 3),
             complexity: "O(N*log(M)) where N is the number of places, and M that of all.", from: 5,
             check: { call throws(KVError) in
@@ -37,7 +38,8 @@ extension CommandSpec {
         places(222, "geohash", "Get the geohashes of members", missing: .null) { .bytes($0.name) },
         .read(
             223, "geodist", -4, [], .sortedSet, since: "3.2.0",
-            "Get the distance between two members of a geospatial index", complexity: "O(log(N))",
+            "Get the distance between two members of a geospatial index",
+            syntax: "key member member [M|KM|FT|MI]", complexity: "O(log(N))",
             from: 5,
             check: { call throws(KVError) in
                 (_, _, _) = (call.next(), call.next(), call.next())
@@ -54,15 +56,46 @@ extension CommandSpec {
             let distance = GeoPoint(score: one).distance(to: GeoPoint(score: other))
             return .reply(.distance(distance / unit))
         },
-        search(224, "geosearch", -7, "6.2.0", .search),
-        search(225, "georadius_ro", -6, "3.2.10", .radius),
-        search(226, "georadiusbymember_ro", -5, "3.2.10", .radiusByMember),
+        search(
+            224, "geosearch", -7, "6.2.0", .search,
+            syntax: """
+                key <FROMMEMBER member | FROMLONLAT longitude latitude> \
+                <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> [ASC | DESC] \
+                [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]
+                """),
+        search(
+            225, "georadius_ro", -6, "3.2.10", .radius,
+            syntax: """
+                key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] \
+                [COUNT count [ANY]] [ASC | DESC]
+                """),
+        search(
+            226, "georadiusbymember_ro", -5, "3.2.10", .radiusByMember,
+            syntax: """
+                key member radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] \
+                [ASC | DESC]
+                """),
         // With STORE they would write, and never be answered beside the log: for that there is GEOSEARCHSTORE.
-        search(227, "georadius", -6, "3.2.0", .radius),
-        search(228, "georadiusbymember", -5, "3.2.0", .radiusByMember),
+        search(
+            227, "georadius", -6, "3.2.0", .radius,
+            syntax: """
+                key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] \
+                [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]
+                """),
+        search(
+            228, "georadiusbymember", -5, "3.2.0", .radiusByMember,
+            syntax: """
+                key member radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] \
+                [ASC | DESC] [STORE key | STOREDIST key]
+                """),
         .longWrite(
             229, "geosearchstore", -8, [.denyoom, .expands], .sortedSet, since: "6.2.0",
-            "Store the members of a sorted set that are in an area", keys: .two, complexity: cost,
+            "Store the members of a sorted set that are in an area",
+            syntax: """
+                destination source <FROMMEMBER member | FROMLONLAT longitude latitude> \
+                <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> [ASC | DESC] \
+                [COUNT count [ANY]] [STOREDIST]
+                """, keys: .two, complexity: cost,
             from: 5,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
@@ -86,7 +119,7 @@ extension CommandSpec {
         _ reply: @escaping @Sendable (GeoPoint) -> KVReply
     ) -> CommandSpec {
         .read(
-            number, name, -2, [], .sortedSet, since: "3.2.0", summary,
+            number, name, -2, [], .sortedSet, since: "3.2.0", summary, syntax: "key [member ...]",
             keys: .elements(of: 1), from: 5, check: answersValues
         ) { store, call throws(KVError) in
             let members = try store.elements(of: call.key(), .sortedSet)
@@ -101,11 +134,12 @@ extension CommandSpec {
 
     private static func search(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ since: StaticString,
-        _ form: GeoSearch.Form
+        _ form: GeoSearch.Form, syntax: StaticString
     ) -> CommandSpec {
         .read(
             number, name, arity, [], .sortedSet, since: since,
-            "Get the members of a sorted set that are in an area", complexity: cost, from: 5,
+            "Get the members of a sorted set that are in an area", syntax: syntax, complexity: cost,
+            from: 5,
             check: { call throws(KVError) in
                 _ = call.next()
                 return try GeoSearch(&call, form).limit.map { .elements($0) } ?? .values

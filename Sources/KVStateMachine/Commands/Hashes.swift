@@ -6,20 +6,25 @@ extension CommandSpec {
     static let hashes: [CommandSpec] = [
         .write(
             40, "hset", -4, [.denyoom, .fast], .hash, since: "2.0.0",
-            "Set fields of a hash", keys: .elements(of: 2), from: 3, check: checkFields
+            "Set fields of a hash",
+            syntax: "key field value [field value ...]", keys: .elements(of: 2), from: 3,
+            check: checkFields
         ) { store, call throws(KVError) in .integer(try store.setFields(&call)) },
         .read(
             41, "hget", 3, .fast, .hash, since: "2.0.0", "Get the value of a field of a hash",
+            syntax: "key field",
             from: 3, check: answersElement
         ) { store, call throws(KVError) in
             try store.elements(of: call.key(), .hash).value(of: call.next())
         },
         .write(
             42, "hdel", -3, .fast, .hash, since: "2.0.0", "Delete fields of a hash",
+            syntax: "key field [field ...]",
             keys: .elements(of: 1), from: 3
         ) { store, call throws(KVError) in try store.removeElements(&call, .hash) },
         .read(
             43, "hmget", -3, .fast, .hash, since: "2.0.0", "Get the values of fields of a hash",
+            syntax: "key field [field ...]",
             keys: .elements(of: 1), from: 3, check: answersSome
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .hash)
@@ -35,7 +40,9 @@ extension CommandSpec {
         },
         .write(
             44, "hmset", -4, [.denyoom, .fast], .hash, since: "2.0.0",
-            "Set fields of a hash", keys: .elements(of: 2), from: 3, check: checkFields
+            "Set fields of a hash",
+            syntax: "key field value [field value ...]", keys: .elements(of: 2), from: 3,
+            check: checkFields
         ) { store, call throws(KVError) in
             _ = try store.setFields(&call)
             return .ok
@@ -43,6 +50,7 @@ extension CommandSpec {
         all(45, "hgetall", "Get all fields of a hash with their values", .both, as: .map),
         .read(
             46, "hexists", 3, .fast, .hash, since: "2.0.0", "Check whether a hash has a field",
+            syntax: "key field",
             from: 3
         ) { store, call throws(KVError) in
             let found = try store.elements(of: call.key(), .hash).find(call.next())
@@ -50,6 +58,7 @@ extension CommandSpec {
         },
         .read(
             47, "hlen", 2, .fast, .hash, since: "2.0.0", "Get the number of fields of a hash",
+            syntax: "key",
             from: 3
         ) { store, call throws(KVError) in
             .reply(.integer(Int64(try store.elements(of: call.key(), .hash).count)))
@@ -58,17 +67,18 @@ extension CommandSpec {
         all(49, "hvals", "Get all values of a hash", .value),
         .write(
             50, "hincrby", 4, [.denyoom, .fast], .hash, since: "2.0.0",
-            "Add to the number stored at a field of a hash", from: 3,
+            "Add to the number stored at a field of a hash", syntax: "key field increment", from: 3,
             check: afterField { call throws(KVError) in _ = try call.integer() }
         ) { store, call throws(KVError) in try store.incrementField(&call) },
         .write(
             51, "hincrbyfloat", 4, [.denyoom, .fast, .expands], .hash, since: "2.6.0",
-            "Add to the decimal number stored at a field of a hash", from: 3,
+            "Add to the decimal number stored at a field of a hash", syntax: "key field increment",
+            from: 3,
             check: afterField { call throws(KVError) in _ = try call.decimal() }
         ) { store, call throws(KVError) in try store.incrementFieldByDecimal(&call) },
         .write(
             52, "hsetnx", 4, [.denyoom, .fast], .hash, since: "2.0.0",
-            "Set a field of a hash if it does not exist", from: 3
+            "Set a field of a hash if it does not exist", syntax: "key field value", from: 3
         ) { store, call throws(KVError) in
             let (key, field, value) = (call.key(), call.next(), call.next())
             return try store.change(key, .hash) { tree throws(KVError) in
@@ -79,7 +89,7 @@ extension CommandSpec {
         },
         .read(
             53, "hstrlen", 3, .fast, .hash, since: "3.2.0",
-            "Get the length of a field's value in bytes", from: 3
+            "Get the length of a field's value in bytes", syntax: "key field", from: 3
         ) { store, call throws(KVError) in
             let found = try store.elements(of: call.key(), .hash).find(call.next())
             return .reply(.integer(Int64(found?.value.count ?? 0)))
@@ -87,6 +97,7 @@ extension CommandSpec {
         .read(
             54, "hscan", -3, [], .hash, since: "2.8.0",
             "Iterate over the fields of a hash with a cursor",
+            syntax: "key cursor [MATCH pattern] [COUNT count]",
             complexity: "O(N) where N is the number of fields asked for.", from: 3,
             check: ScanOptions.checkElements
         ) { store, call throws(KVError) in
@@ -96,6 +107,7 @@ extension CommandSpec {
         },
         .read(
             55, "hrandfield", -2, [], .hash, since: "6.2.0", "Get random fields of a hash",
+            syntax: "key [count [WITHVALUES]]",
             complexity: "O(N) where N is the number of fields asked for.", from: 3,
             check: RandomOptions.check
         ) { store, call throws(KVError) in try store.randomElements(&call, .hash) },
@@ -125,7 +137,7 @@ extension CommandSpec {
         as grouping: KVGrouping? = nil
     ) -> CommandSpec {
         .read(
-            number, name, 2, [], .hash, since: "2.0.0", summary,
+            number, name, 2, [], .hash, since: "2.0.0", summary, syntax: "key",
             complexity: "O(N) where N is the number of fields.", from: 3, check: answersValues
         ) { store, call throws(KVError) in
             .elements(

@@ -6,7 +6,7 @@ extension CommandSpec {
     static let hyperLogLogs: [CommandSpec] = [
         .longWrite(
             215, "pfadd", -2, [.denyoom, .fast, .expands], .string, since: "2.8.9",
-            "Add elements to a HyperLogLog",
+            "Add elements to a HyperLogLog", syntax: "key [element ...]",
             complexity: "O(N) where N is the number of elements.", from: 5
         ) { store, call throws(KVError) in
             let key = call.key()
@@ -16,7 +16,7 @@ extension CommandSpec {
         }.pausingBetweenArguments,
         .read(
             216, "pfcount", -2, [], .string, since: "2.8.9",
-            "Estimate the number of distinct elements in HyperLogLogs",
+            "Estimate the number of distinct elements in HyperLogLogs", syntax: "key [key ...]",
             keys: .together, from: 5
         ) { store, call throws(KVError) in
             var merged = MergedLogs(call.keys(), store.semantics(of: call))
@@ -31,7 +31,7 @@ extension CommandSpec {
         },
         .longWrite(
             217, "pfmerge", -2, [.denyoom, .expands], .string, since: "2.8.9",
-            "Merge HyperLogLogs into one", keys: .together,
+            "Merge HyperLogLogs into one", syntax: "destination [source ...]", keys: .together,
             complexity: "O(N) where N is the number of keys.", from: 5
         ) { store, call in
             var all = call

@@ -4,14 +4,21 @@ internal import Raft
 
 extension CommandSpec {
     static let keys: [CommandSpec] = [
-        .write(15, "del", -2, [], .generic, since: "1.0.0", "Delete keys", keys: .all) {
+        .write(
+            15, "del", -2, [], .generic, since: "1.0.0", "Delete keys", syntax: "key [key ...]",
+            keys: .all
+        ) {
             $0.delete(&$1)
         }.notingOwnChanges,
-        .write(16, "unlink", -2, .fast, .generic, since: "4.0.0", "Delete keys", keys: .all) {
+        .write(
+            16, "unlink", -2, .fast, .generic, since: "4.0.0", "Delete keys",
+            syntax: "key [key ...]", keys: .all
+        ) {
             $0.delete(&$1)
         }.notingOwnChanges,
         .read(
             17, "exists", -2, .fast, .generic, since: "1.0.0", "Count how many of the keys exist",
+            syntax: "key [key ...]",
             keys: .all
         ) {
             var count: Int64 = 0
@@ -19,14 +26,16 @@ extension CommandSpec {
             return .reply(.integer(count))
         },
         .read(
-            18, "type", 2, .fast, .generic, since: "1.0.0", "Get the type of a key's value"
+            18, "type", 2, .fast, .generic, since: "1.0.0", "Get the type of a key's value",
+            syntax: "key"
         ) { .reply(.type($0.entry(of: $1.key())?.type ?? .none)) },
         .read(
-            19, "dbsize", 1, .fast, .server, since: "1.0.0", "Get the number of keys", keys: .none
+            19, "dbsize", 1, .fast, .server, since: "1.0.0", "Get the number of keys", syntax: "",
+            keys: .none
         ) { store, _ in .reply(.integer(Int64(store.chargedCount))) },
         .read(
             150, "keys", 2, .dangerous, .generic, since: "1.0.0",
-            "Get all keys that match a pattern",
+            "Get all keys that match a pattern", syntax: "pattern",
             keys: .none, complexity: "O(N) where N is the number of keys that exist.", from: 3,
             check: answersValues
         ) { store, call in
@@ -51,11 +60,13 @@ extension CommandSpec {
             }
         },
         .read(
-            151, "randomkey", 1, [], .generic, since: "1.0.0", "Get a random key", keys: .none,
+            151, "randomkey", 1, [], .generic, since: "1.0.0", "Get a random key", syntax: "",
+            keys: .none,
             complexity: "O(1)", from: 3
         ) { store, call in store.randomKey(call) },
         .read(
             152, "touch", -2, .fast, .generic, since: "3.2.1", "Count how many of the keys exist",
+            syntax: "key [key ...]",
             keys: .all, from: 3
         ) {
             var count: Int64 = 0
@@ -64,7 +75,8 @@ extension CommandSpec {
         },
         .read(
             33, "scan", -2, [], .generic, since: "2.8.0",
-            "Iterate over the keys with a cursor", keys: .none,
+            "Iterate over the keys with a cursor",
+            syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]", keys: .none,
             complexity: "O(N) where N is the number of keys asked for.", from: 2,
             check: ScanOptions.check
         ) { store, call throws(KVError) in

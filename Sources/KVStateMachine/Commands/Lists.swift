@@ -20,13 +20,14 @@ extension CommandSpec {
         pop(65, "rpop", "Remove the last elements of a list and get them", .last),
         .read(
             66, "llen", 2, .fast, .list, since: "1.0.0", "Get the number of elements of a list",
+            syntax: "key",
             from: 3
         ) { store, call throws(KVError) in
             .reply(.integer(Int64(try store.elements(of: call.key(), .list).count)))
         },
         .read(
             67, "lrange", 4, [], .list, since: "1.0.0",
-            "Get a range of elements of a list",
+            "Get a range of elements of a list", syntax: "key start stop",
             complexity: "O(N) where N is the number of elements asked for.", from: 3,
             check: checkRange
         ) { store, call throws(KVError) in
@@ -38,6 +39,7 @@ extension CommandSpec {
         },
         .read(
             68, "lindex", 3, [], .list, since: "1.0.0", "Get the element at an index of a list",
+            syntax: "key index",
             complexity: "O(log(N)) where N is the number of elements.", from: 3,
             check: { call throws(KVError) in
                 _ = call.next()
@@ -52,7 +54,7 @@ extension CommandSpec {
         },
         .write(
             69, "lset", 4, .denyoom, .list, since: "1.0.0",
-            "Replace the element at an index of a list",
+            "Replace the element at an index of a list", syntax: "key index element",
             complexity: "O(log(N)) where N is the number of elements.", from: 3,
             check: afterKey { call throws(KVError) in _ = try call.integer() }
         ) { store, call throws(KVError) in
@@ -69,6 +71,7 @@ extension CommandSpec {
         },
         .longWrite(
             70, "lrem", 4, [], .list, since: "1.0.0", "Remove elements of a list that have a value",
+            syntax: "key count element",
             complexity: "O(N) where N is the number of elements.", from: 3,
             check: afterKey { call throws(KVError) in _ = try call.integer() }
         ) { store, call throws(KVError) in
@@ -79,7 +82,7 @@ extension CommandSpec {
         },
         .write(
             71, "ltrim", 4, [], .list, since: "1.0.0",
-            "Trim a list to a range of indexes",
+            "Trim a list to a range of indexes", syntax: "key start stop",
             complexity: "O(log(N)) where N is the number of elements.", from: 3,
             check: afterKey { call throws(KVError) in
                 _ = try call.integer()
@@ -97,6 +100,7 @@ extension CommandSpec {
         .longWrite(
             72, "linsert", 5, .denyoom, .list, since: "2.2.0",
             "Add an element before or after another one of a list",
+            syntax: "key BEFORE|AFTER pivot element",
             complexity: "O(N) where N is the number of elements before the other one.", from: 3,
             check: afterKey { call throws(KVError) in
                 guard call.take("BEFORE") || call.take("AFTER") else { throw .syntax }
@@ -122,6 +126,7 @@ extension CommandSpec {
         .read(
             73, "lpos", -3, [], .list, since: "6.0.6",
             "Get the indexes of matching elements of a list",
+            syntax: "key element [RANK rank] [COUNT count] [MAXLEN length]",
             complexity: "O(N) where N is the number of elements.", from: 3,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
@@ -137,7 +142,8 @@ extension CommandSpec {
         },
         .write(
             74, "lmove", 5, .denyoom, .list, since: "6.2.0",
-            "Pop an element from one list and push it to another", keys: .two,
+            "Pop an element from one list and push it to another",
+            syntax: "source destination LEFT|RIGHT LEFT|RIGHT", keys: .two,
             complexity: "O(1)", from: 3,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
@@ -150,7 +156,8 @@ extension CommandSpec {
         },
         .write(
             75, "rpoplpush", 3, .denyoom, .list, since: "1.2.0",
-            "Pop the last element of one list and prepend it to another", keys: .two,
+            "Pop the last element of one list and prepend it to another",
+            syntax: "source destination", keys: .two,
             complexity: "O(1)", from: 3, check: answersElement
         ) { store, call throws(KVError) in
             try store.move(from: call.key(), .last, to: call.key(), .first)
@@ -172,6 +179,7 @@ extension CommandSpec {
     ) -> CommandSpec {
         .write(
             number, name, -3, [.denyoom, .fast], .list, since: since, summary,
+            syntax: "key element [element ...]",
             keys: .elements(of: 1, answersLast: true), from: 3, run: run)
     }
 
@@ -179,7 +187,7 @@ extension CommandSpec {
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ end: ListEnd
     ) -> CommandSpec {
         .write(
-            number, name, -2, .fast, .list, since: "1.0.0", summary,
+            number, name, -2, .fast, .list, since: "1.0.0", summary, syntax: "key [count]",
             complexity: "O(N) where N is the number of elements asked for.", from: 3,
             check: { call throws(KVError) in
                 _ = call.next()

@@ -6,7 +6,8 @@ extension CommandSpec {
     static let messages: [CommandSpec] = [
         .write(
             250, "publish", 3, [.pubsub, .fast], .pubsub, since: "2.0.0",
-            "Send a message to the subscribers of a channel on all members", keys: .none,
+            "Send a message to the subscribers of a channel on all members",
+            syntax: "channel message", keys: .none,
             complexity: "O(N+M) where N is the number of subscribers and M that of patterns.",
             from: 2
         ) { store, call throws(KVError) in

@@ -4,23 +4,29 @@ internal import Raft
 
 extension CommandSpec {
     static let multiplePops: [CommandSpec] = [
-        pop(76, "lmpop", .list, "Pop elements from the first non-empty list"),
-        pop(112, "zmpop", .sortedSet, "Pop members from the first non-empty sorted set"),
+        pop(
+            76, "lmpop", .list, "Pop elements from the first non-empty list",
+            syntax: "key-count key [key ...] LEFT|RIGHT [COUNT count]"),
+        pop(
+            112, "zmpop", .sortedSet, "Pop members from the first non-empty sorted set",
+            syntax: "key-count key [key ...] MIN|MAX [COUNT count]"),
         pop(
             196, "blmpop", .list, waits: true,
-            "Pop elements from the first non-empty list, or block"),
+            "Pop elements from the first non-empty list, or block",
+            syntax: "timeout key-count key [key ...] LEFT|RIGHT [COUNT count]"),
         pop(
             197, "bzmpop", .sortedSet, waits: true,
-            "Pop members from the first non-empty sorted set, or block"),
+            "Pop members from the first non-empty sorted set, or block",
+            syntax: "timeout key-count key [key ...] MIN|MAX [COUNT count]"),
     ]
 
     private static func pop(
         _ number: UInt16, _ name: StaticString, _ type: KVType, waits: Bool = false,
-        _ summary: StaticString
+        _ summary: StaticString, syntax: StaticString
     ) -> CommandSpec {
         .write(
             number, name, waits ? -5 : -4, waits ? [.noscript, .blocking] : [],
-            type == .list ? .list : .sortedSet, since: "7.0.0", summary,
+            type == .list ? .list : .sortedSet, since: "7.0.0", summary, syntax: syntax,
             keys: .counted(from: waits ? 3 : 2),
             complexity:
                 "O(N+M*log(L)) where N is the number of keys and M that of elements removed.",

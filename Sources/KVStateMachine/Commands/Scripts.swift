@@ -5,19 +5,29 @@ package import Raft
 
 extension CommandSpec {
     static let scripts: [CommandSpec] = [
-        run(300, "eval", since: "2.6.0", "Run a Lua script", sent),
+        run(
+            300, "eval", since: "2.6.0", "Run a Lua script",
+            syntax: "script key-count [key ...] [argument ...]", sent),
         run(
             301, "evalsha", since: "2.6.0", "Run a cached script by its SHA-1",
+            syntax: "sha1 key-count [key ...] [argument ...]",
             named),
         run(
             302, "eval_ro", mayWrite: false, since: "7.0.0", "Run a read-only Lua script",
+            syntax: "script key-count [key ...] [argument ...]",
             sent),
         run(
             303, "evalsha_ro", mayWrite: false, since: "7.0.0",
-            "Run a cached read-only script by its SHA-1", named),
+            "Run a cached read-only script by its SHA-1",
+            syntax: "sha1 key-count [key ...] [argument ...]", named),
         .write(
             304, "script", -2, .noscript, .scripting, since: "2.6.0",
             "Manage the script cache",
+            syntax: """
+                LOAD script
+                EXISTS sha1 [sha1 ...]
+                FLUSH [ASYNC | SYNC]
+                """,
             keys: .none,
             complexity: "O(N) where N is the length of the text or the number asked for.",
             from: KVStore.scriptVersion,
@@ -64,12 +74,14 @@ extension CommandSpec {
     /// An entry for a command that runs a script or a function.
     static func run(
         _ number: UInt16, _ name: StaticString, mayWrite: Bool = true, since: StaticString,
-        _ summary: StaticString, from version: MachineVersion = KVStore.scriptVersion,
+        _ summary: StaticString, syntax: StaticString,
+        from version: MachineVersion = KVStore.scriptVersion,
         _ find: @escaping Find
     ) -> CommandSpec {
         .longWrite(
             number, name, -3, mayWrite ? [.noscript, .denyoom, .expands] : .noscript, .scripting,
-            since: since, summary, keys: .none, complexity: "Depends on the script.",
+            since: since, summary, syntax: syntax, keys: .none,
+            complexity: "Depends on the script.",
             from: version,
             check: { call throws(KVError) in
                 guard call.next().count <= ScriptCache.longestText else { throw .scriptTooLong }

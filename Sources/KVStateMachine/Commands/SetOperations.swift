@@ -16,7 +16,8 @@ extension CommandSpec {
             .difference),
         .read(
             96, "sintercard", -3, [], .set, since: "7.0.0",
-            "Count the members of the intersection of sets", keys: .none, complexity: cost, from: 3,
+            "Count the members of the intersection of sets",
+            syntax: "key-count key [key ...] [LIMIT limit]", keys: .none, complexity: cost, from: 3,
             check: { call throws(KVError) in
                 _ = try call.countedKeys()
                 _ = try call.countLimit()
@@ -36,7 +37,8 @@ extension CommandSpec {
         _ operation: Combination.Operation
     ) -> CommandSpec {
         .read(
-            number, name, -2, [], .set, since: "1.0.0", summary, keys: .together,
+            number, name, -2, [], .set, since: "1.0.0", summary, syntax: "key [key ...]",
+            keys: .together,
             complexity: cost, from: 3, check: answersValues
         ) { store, call throws(KVError) in
             let keys = call.keys()
@@ -50,7 +52,8 @@ extension CommandSpec {
         _ operation: Combination.Operation
     ) -> CommandSpec {
         .longWrite(
-            number, name, -3, [.denyoom, .expands], .set, since: "1.0.0", summary, keys: .together,
+            number, name, -3, [.denyoom, .expands], .set, since: "1.0.0", summary,
+            syntax: "destination key [key ...]", keys: .together,
             complexity: cost, from: 3
         ) { store, call throws(KVError) in
             let (target, keys) = (call.next().bytes, call.keys())

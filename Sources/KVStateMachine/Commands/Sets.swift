@@ -6,6 +6,7 @@ extension CommandSpec {
     static let sets: [CommandSpec] = [
         .write(
             80, "sadd", -3, [.denyoom, .fast], .set, since: "1.0.0", "Add members to a set",
+            syntax: "key member [member ...]",
             keys: .elements(of: 1), from: 3
         ) { store, call throws(KVError) in
             try store.change(call.key(), .set) { tree throws(KVError) in
@@ -16,16 +17,18 @@ extension CommandSpec {
         },
         .write(
             81, "srem", -3, .fast, .set, since: "1.0.0", "Remove members from a set",
+            syntax: "key member [member ...]",
             keys: .elements(of: 1), from: 3
         ) { store, call throws(KVError) in try store.removeElements(&call, .set) },
         .read(
-            82, "smembers", 2, [], .set, since: "1.0.0", "Get all members of a set",
+            82, "smembers", 2, [], .set, since: "1.0.0", "Get all members of a set", syntax: "key",
             complexity: "O(N) where N is the number of members.", from: 3, check: answersValues
         ) { store, call throws(KVError) in
             .elements(ElementAnswer(try store.elements(of: call.key(), .set), .name, as: .set))
         },
         .read(
             83, "sismember", 3, .fast, .set, since: "1.0.0", "Check whether a set has a member",
+            syntax: "key member",
             from: 3
         ) { store, call throws(KVError) in
             let isMember = try store.elements(of: call.key(), .set).find(call.next()) != nil
@@ -33,7 +36,7 @@ extension CommandSpec {
         },
         .read(
             84, "smismember", -3, .fast, .set, since: "6.2.0",
-            "Check whether a set has each of several members",
+            "Check whether a set has each of several members", syntax: "key member [member ...]",
             keys: .elements(of: 1), from: 3
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .set)
@@ -45,12 +48,14 @@ extension CommandSpec {
         },
         .read(
             85, "scard", 2, .fast, .set, since: "1.0.0", "Get the number of members of a set",
+            syntax: "key",
             from: 3
         ) { store, call throws(KVError) in
             .reply(.integer(Int64(try store.elements(of: call.key(), .set).count)))
         },
         .write(
             86, "spop", -2, .fast, .set, since: "1.0.0", "Remove random members and get them",
+            syntax: "key [count]",
             complexity: "O(N) where N is the number of members asked for.", from: 3,
             check: { call throws(KVError) in
                 _ = call.next()
@@ -59,16 +64,19 @@ extension CommandSpec {
         ) { store, call throws(KVError) in try store.popRandom(&call) },
         .read(
             87, "srandmember", -2, [], .set, since: "1.0.0", "Get random members of a set",
+            syntax: "key [count]",
             complexity: "O(N) where N is the number of members asked for.", from: 3,
             check: RandomOptions.check
         ) { store, call throws(KVError) in try store.randomElements(&call, .set) },
         .write(
             88, "smove", 4, .fast, .set, since: "1.0.0", "Move a member to another set",
+            syntax: "source destination member",
             keys: .two, complexity: "O(1)", from: 3
         ) { store, call throws(KVError) in try store.moveMember(&call) },
         .read(
             89, "sscan", -3, [], .set, since: "2.8.0",
             "Iterate over the members of a set with a cursor",
+            syntax: "key cursor [MATCH pattern] [COUNT count]",
             complexity: "O(N) where N is the number of members asked for.", from: 3,
             check: ScanOptions.checkElements
         ) { store, call throws(KVError) in

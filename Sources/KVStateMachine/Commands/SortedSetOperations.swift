@@ -5,22 +5,43 @@ internal import Raft
 extension CommandSpec {
     static let sortedSetOperations: [CommandSpec] = [
         store(
-            140, "zunionstore", "2.0.0", "Store the union of sorted sets", .union
+            140, "zunionstore", "2.0.0", "Store the union of sorted sets",
+            syntax: """
+                destination key-count key [key ...] [WEIGHTS weight [weight ...]] \
+                [AGGREGATE SUM|MIN|MAX]
+                """, .union
         ),
         store(
             141, "zinterstore", "2.0.0", "Store the intersection of sorted sets",
+            syntax: """
+                destination key-count key [key ...] [WEIGHTS weight [weight ...]] \
+                [AGGREGATE SUM|MIN|MAX]
+                """,
             .intersection),
         store(
             142, "zdiffstore", "6.2.0",
-            "Store the difference between the first sorted set and the others", .difference),
-        combine(143, "zunion", "Get the union of sorted sets", .union),
-        combine(144, "zinter", "Get the intersection of sorted sets", .intersection),
+            "Store the difference between the first sorted set and the others",
+            syntax: "destination key-count key [key ...]", .difference),
+        combine(
+            143, "zunion", "Get the union of sorted sets",
+            syntax: """
+                key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] \
+                [WITHSCORES]
+                """, .union),
+        combine(
+            144, "zinter", "Get the intersection of sorted sets",
+            syntax: """
+                key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] \
+                [WITHSCORES]
+                """, .intersection),
         combine(
             145, "zdiff", "Get the difference between the first sorted set and the others",
+            syntax: "key-count key [key ...] [WITHSCORES]",
             .difference),
         .read(
             146, "zintercard", -3, [], .sortedSet, since: "7.0.0",
-            "Count the members of the intersection of sorted sets", keys: .none, complexity: cost,
+            "Count the members of the intersection of sorted sets",
+            syntax: "key-count key [key ...] [LIMIT limit]", keys: .none, complexity: cost,
             from: 4,
             check: { call throws(KVError) in
                 _ = try call.inputKeys()
@@ -41,10 +62,12 @@ extension CommandSpec {
 
     private static func store(
         _ number: UInt16, _ name: StaticString, _ since: StaticString, _ summary: StaticString,
+        syntax: StaticString,
         _ operation: Combination.Operation
     ) -> CommandSpec {
         .longWrite(
             number, name, -4, [.denyoom, .expands], .sortedSet, since: since, summary,
+            syntax: syntax,
             complexity: cost,
             from: 3,
             check: { call throws(KVError) in
@@ -62,11 +85,11 @@ extension CommandSpec {
     }
 
     private static func combine(
-        _ number: UInt16, _ name: StaticString, _ summary: StaticString,
+        _ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString,
         _ operation: Combination.Operation
     ) -> CommandSpec {
         .read(
-            number, name, -3, [], .sortedSet, since: "6.2.0", summary, keys: .none,
+            number, name, -3, [], .sortedSet, since: "6.2.0", summary, syntax: syntax, keys: .none,
             complexity: cost, from: 3,
             check: { call throws(KVError) in
                 _ = try ScoreOptions(&call, operation, answers: true)

@@ -6,38 +6,50 @@ extension CommandSpec {
     static let sortedSetRanges: [CommandSpec] = [
         range(
             120, "zrange", -4, "1.2.0", "Get members in a range of ranks, scores or names",
+            syntax: "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
             .init(), .all),
         range(
             121, "zrevrange", -4, "1.2.0",
             "Get members in a range of ranks, highest score first",
+            syntax: "key start stop [WITHSCORES]",
             .init(isReversed: true), .scores),
         range(
             122, "zrangebyscore", -4, "1.0.5", "Get members in a range of scores",
+            syntax: "key min max [WITHSCORES] [LIMIT offset count]",
             .init(.score), [.scores, .limit]),
         range(
             123, "zrevrangebyscore", -4, "2.2.0",
-            "Get members in a range of scores, highest first", .init(.score, isReversed: true),
+            "Get members in a range of scores, highest first",
+            syntax: "key max min [WITHSCORES] [LIMIT offset count]",
+            .init(.score, isReversed: true),
             [.scores, .limit]),
         range(
             124, "zrangebylex", -4, "2.8.9",
-            "Get members in a lexicographical range", .init(.name), .limit),
+            "Get members in a lexicographical range",
+            syntax: "key min max [LIMIT offset count]", .init(.name), .limit),
         range(
             125, "zrevrangebylex", -4, "2.8.9",
             "Get members in a lexicographical range, in reverse order",
+            syntax: "key max min [LIMIT offset count]",
             .init(.name, isReversed: true), .limit),
         count(126, "zcount", "2.0.0", "Count the members in a range of scores", .score),
         count(
             127, "zlexcount", "2.8.9",
             "Count the members in a lexicographical range", .name),
-        remove(128, "zremrangebyrank", "2.0.0", "Remove members in a range of ranks", .place),
         remove(
-            129, "zremrangebyscore", "1.2.0", "Remove members in a range of scores", .score),
+            128, "zremrangebyrank", "2.0.0", "Remove members in a range of ranks",
+            syntax: "key start stop", .place),
+        remove(
+            129, "zremrangebyscore", "1.2.0", "Remove members in a range of scores",
+            syntax: "key min max", .score),
         remove(
             130, "zremrangebylex", "2.8.9",
-            "Remove members in a lexicographical range", .name),
+            "Remove members in a lexicographical range", syntax: "key min max", .name),
         .longWrite(
             131, "zrangestore", -5, [.denyoom, .expands], .sortedSet, since: "6.2.0",
-            "Store members in a range of ranks, scores or names", keys: .two, complexity: cost,
+            "Store members in a range of ranks, scores or names",
+            syntax: "destination source start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
+            keys: .two, complexity: cost,
             from: 3,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
@@ -57,10 +69,12 @@ extension CommandSpec {
 
     private static func range(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ since: StaticString,
-        _ summary: StaticString, _ order: MemberRange.Order, _ options: MemberRange.Options
+        _ summary: StaticString, syntax: StaticString, _ order: MemberRange.Order,
+        _ options: MemberRange.Options
     ) -> CommandSpec {
         .read(
-            number, name, arity, [], .sortedSet, since: since, summary, complexity: cost, from: 3,
+            number, name, arity, [], .sortedSet, since: since, summary, syntax: syntax,
+            complexity: cost, from: 3,
             check: { call throws(KVError) in
                 _ = call.next()
                 return try MemberRange(&call, order, options).answerSize
@@ -81,7 +95,7 @@ extension CommandSpec {
         _ kind: MemberRange.Kind
     ) -> CommandSpec {
         .read(
-            number, name, 4, .fast, .sortedSet, since: since, summary,
+            number, name, 4, .fast, .sortedSet, since: since, summary, syntax: "key min max",
             complexity: "O(log(N)) where N is the number of members.", from: 3,
             check: afterKey { call throws(KVError) in _ = try MemberRange(&call, .init(kind), []) }
         ) { store, call throws(KVError) in
@@ -94,10 +108,11 @@ extension CommandSpec {
 
     private static func remove(
         _ number: UInt16, _ name: StaticString, _ since: StaticString, _ summary: StaticString,
+        syntax: StaticString,
         _ kind: MemberRange.Kind
     ) -> CommandSpec {
         .longWrite(
-            number, name, 4, [], .sortedSet, since: since, summary,
+            number, name, 4, [], .sortedSet, since: since, summary, syntax: syntax,
             complexity:
                 "O(log(N)*M) where N is the number of members, and M that of those removed.",
             from: 3,

@@ -6,7 +6,9 @@ extension CommandSpec {
     static let sortedSets: [CommandSpec] = [
         .write(
             100, "zadd", -4, [.denyoom, .fast], .sortedSet, since: "1.2.0",
-            "Add members to a sorted set, or change their scores", keys: .elements(of: 2), from: 3,
+            "Add members to a sorted set, or change their scores",
+            syntax: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
+            keys: .elements(of: 2), from: 3,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try AddOptions(&call).validated(call)
@@ -19,16 +21,19 @@ extension CommandSpec {
         ) { store, call throws(KVError) in try store.addMembers(&call) },
         .write(
             101, "zrem", -3, .fast, .sortedSet, since: "1.2.0", "Remove members from a sorted set",
+            syntax: "key member [member ...]",
             keys: .elements(of: 1), from: 3
         ) { store, call throws(KVError) in try store.removeElements(&call, .sortedSet) },
         .read(
             102, "zscore", 3, .fast, .sortedSet, since: "1.2.0", "Get the score of a member",
+            syntax: "key member",
             from: 3
         ) { store, call throws(KVError) in
             .reply(try store.elements(of: call.key(), .sortedSet).scoreReply(of: call.next()))
         },
         .read(
             103, "zmscore", -3, .fast, .sortedSet, since: "6.2.0", "Get the scores of members",
+            syntax: "key member [member ...]",
             keys: .elements(of: 1), from: 3
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .sortedSet)
@@ -38,13 +43,13 @@ extension CommandSpec {
         },
         .read(
             104, "zcard", 2, .fast, .sortedSet, since: "1.2.0",
-            "Get the number of members of a sorted set", from: 3
+            "Get the number of members of a sorted set", syntax: "key", from: 3
         ) { store, call throws(KVError) in
             .reply(.integer(Int64(try store.elements(of: call.key(), .sortedSet).count)))
         },
         .write(
             105, "zincrby", 4, [.denyoom, .fast], .sortedSet, since: "1.2.0",
-            "Add to the score of a member", from: 3,
+            "Add to the score of a member", syntax: "key increment member", from: 3,
             check: afterKey { call throws(KVError) in _ = try call.double() }
         ) { store, call throws(KVError) in
             let (key, increment, member) = (call.key(), try call.double(), call.next())
@@ -62,6 +67,7 @@ extension CommandSpec {
         .read(
             110, "zscan", -3, [], .sortedSet, since: "2.8.0",
             "Iterate over the members of a sorted set with a cursor",
+            syntax: "key cursor [MATCH pattern] [COUNT count]",
             complexity: "O(N) where N is the number of members asked for.", from: 3,
             check: ScanOptions.checkElements
         ) { store, call throws(KVError) in
@@ -71,7 +77,7 @@ extension CommandSpec {
         },
         .read(
             111, "zrandmember", -2, [], .sortedSet, since: "6.2.0",
-            "Get random members of a sorted set",
+            "Get random members of a sorted set", syntax: "key [count [WITHSCORES]]",
             complexity: "O(N) where N is the number of members asked for.", from: 3,
             check: RandomOptions.check
         ) { store, call throws(KVError) in try store.randomElements(&call, .sortedSet) },
@@ -81,7 +87,7 @@ extension CommandSpec {
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ isReversed: Bool
     ) -> CommandSpec {
         .read(
-            number, name, 3, .fast, .sortedSet, since: "2.0.0", summary,
+            number, name, 3, .fast, .sortedSet, since: "2.0.0", summary, syntax: "key member",
             complexity: "O(log(N)) where N is the number of members.", from: 3
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .sortedSet)
@@ -97,7 +103,7 @@ extension CommandSpec {
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ end: ListEnd
     ) -> CommandSpec {
         .write(
-            number, name, -2, .fast, .sortedSet, since: "5.0.0", summary,
+            number, name, -2, .fast, .sortedSet, since: "5.0.0", summary, syntax: "key [count]",
             complexity: "O(log(N)*M) where M is the number of members asked for.", from: 3,
             check: { call throws(KVError) in
                 _ = call.next()

@@ -7,6 +7,10 @@ extension CommandSpec {
         .longWrite(
             182, "sort", -2, [.denyoom, .expands], .generic, since: "1.0.0",
             "Sort the elements of a list, a set or a sorted set, and get or store them",
+            syntax: """
+                key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] \
+                [STORE destination]
+                """,
             complexity: cost, from: 4, check: check(storing: true)
         ) { store, call throws(KVError) in
             let key = call.key()
@@ -16,7 +20,9 @@ extension CommandSpec {
         }.notingOwnChanges,
         .read(
             183, "sort_ro", -2, [], .generic, since: "7.0.0",
-            "Sort the elements of a list, a set or a sorted set", complexity: cost, from: 4,
+            "Sort the elements of a list, a set or a sorted set",
+            syntax: "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
+            complexity: cost, from: 4,
             check: check(storing: false)
         ) { store, call throws(KVError) in
             let key = call.key()

@@ -7,6 +7,10 @@ extension CommandSpec {
         .longWrite(
             413, "xclaim", -6, [.fast, .expands], .stream, since: "5.0.0",
             "Transfer pending entries to another consumer",
+            syntax: """
+                key group consumer min-idle-milliseconds id [id ...] [IDLE milliseconds] \
+                [TIME unix-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]
+                """,
             complexity: "O(log(N)) for each id, where N is the number of entries.",
             from: KVStore.streamVersion,
             check: { call throws(KVError) in .elements(try ClaimRequest(&call).ids.count) }
@@ -22,6 +26,7 @@ extension CommandSpec {
         .longWrite(
             414, "xautoclaim", -6, [.fast, .expands], .stream, since: "6.2.0",
             "Transfer idle pending entries to another consumer",
+            syntax: "key group consumer min-idle-milliseconds start [COUNT count] [JUSTID]",
             complexity: "O(log(N)) for each entry looked at, where N is their number.",
             from: KVStore.streamVersion,
             check: { call throws(KVError) in

@@ -7,6 +7,13 @@ extension CommandSpec {
         .longWrite(
             409, "xgroup", -2, .denyoom, .stream, since: "5.0.0",
             "Manage the consumer groups of a stream",
+            syntax: """
+                CREATE key group id|$ [MKSTREAM] [ENTRIESREAD count]
+                SETID key group id|$ [ENTRIESREAD count]
+                DESTROY key group
+                CREATECONSUMER key group consumer
+                DELCONSUMER key group consumer
+                """,
             keys: KeyPositions(first: 2, last: 2, step: 1),
             complexity:
                 "O(log(N)), for DELCONSUMER for each of the entries that the consumer has.",
@@ -34,7 +41,7 @@ extension CommandSpec {
         },
         .write(
             410, "xack", -4, .fast, .stream, since: "5.0.0",
-            "Acknowledge entries of a consumer group",
+            "Acknowledge entries of a consumer group", syntax: "key group id [id ...]",
             keys: .elements(of: 1, behind: 1), from: KVStore.streamVersion,
             check: afterKey { call throws(KVError) in
                 _ = call.next()
@@ -52,6 +59,7 @@ extension CommandSpec {
         .read(
             411, "xpending", -3, [], .stream, since: "5.0.0",
             "Get the unacknowledged entries of a consumer group",
+            syntax: "key group [[IDLE milliseconds] start end count [consumer]]",
             complexity: "O(N) where N is the number of consumers, or of entries looked at.",
             from: KVStore.streamVersion,
             check: { call throws(KVError) in
@@ -70,6 +78,11 @@ extension CommandSpec {
         .read(
             412, "xinfo", -2, [], .stream, since: "5.0.0",
             "Describe a stream, its groups or their consumers",
+            syntax: """
+                STREAM key [FULL [COUNT count]]
+                GROUPS key
+                CONSUMERS key group
+                """,
             keys: KeyPositions(first: 2, last: 2, step: 1),
             complexity: "O(N) where N is the number of things told of.",
             from: KVStore.streamVersion,

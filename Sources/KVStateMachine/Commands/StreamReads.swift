@@ -7,6 +7,7 @@ extension CommandSpec {
         .read(
             407, "xread", -4, [.blocking, .movablekeys], .stream, since: "5.0.0",
             "Read new entries from streams, or block until there are some",
+            syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
             keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
             check: { call throws(KVError) in try StreamRequest(&call).answerSize }
         ) { store, call throws(KVError) in
@@ -26,6 +27,10 @@ extension CommandSpec {
         .longWrite(
             408, "xreadgroup", -7, [.blocking, .movablekeys, .expands], .stream, since: "5.0.0",
             "Read entries as a consumer of a group, or block until there are some",
+            syntax: """
+                GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key \
+                [key ...] >|id [id ...]
+                """,
             keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
             check: { call throws(KVError) in try StreamRequest(&call).answerSize }
         ) { store, call throws(KVError) in

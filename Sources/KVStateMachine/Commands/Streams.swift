@@ -7,6 +7,10 @@ extension CommandSpec {
         .write(
             400, "xadd", -5, [.denyoom, .fast], .stream, since: "5.0.0",
             "Append an entry to a stream",
+            syntax: """
+                key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value \
+                [field value ...]
+                """,
             complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
             check: { call throws(KVError) in
                 _ = call.next()
@@ -29,17 +33,21 @@ extension CommandSpec {
         },
         .read(
             401, "xlen", 2, .fast, .stream, since: "5.0.0",
-            "Get the number of entries of a stream", from: KVStore.streamVersion
+            "Get the number of entries of a stream", syntax: "key", from: KVStore.streamVersion
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .stream)
             return .reply(.integer(Int64(elements.entries().count)))
         },
-        range(402, "xrange", "Get the entries of a stream from one id to another"),
+        range(
+            402, "xrange", "Get the entries of a stream from one id to another",
+            syntax: "key start end [COUNT count]"),
         range(
             403, "xrevrange", "Get the entries of a stream from one id down to another",
+            syntax: "key end start [COUNT count]",
             isReversed: true),
         .write(
             404, "xdel", -3, .fast, .stream, since: "5.0.0", "Delete entries of a stream",
+            syntax: "key id [id ...]",
             keys: .elements(of: 1), from: KVStore.streamVersion,
             check: afterKey { call throws(KVError) in _ = try call.entryIDs() }
         ) { store, call throws(KVError) in
@@ -51,6 +59,7 @@ extension CommandSpec {
         .write(
             405, "xtrim", -4, [], .stream, since: "5.0.0",
             "Remove the oldest entries of a stream",
+            syntax: "key MAXLEN|MINID [=|~] threshold [LIMIT count]",
             complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
             check: afterKey { call throws(KVError) in
                 _ = try StreamOptions(&call, ofAddition: false)
@@ -65,6 +74,7 @@ extension CommandSpec {
         .write(
             406, "xsetid", -3, [.denyoom, .fast], .stream, since: "5.0.0",
             "Set the last id of a stream",
+            syntax: "key last-id [ENTRIESADDED count] [MAXDELETEDID id]",
             complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
             check: afterKey { call throws(KVError) in _ = try StreamState(&call) }
         ) { store, call throws(KVError) in
@@ -78,10 +88,11 @@ extension CommandSpec {
     ]
 
     private static func range(
-        _ number: UInt16, _ name: StaticString, _ summary: StaticString, isReversed: Bool = false
+        _ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString,
+        isReversed: Bool = false
     ) -> CommandSpec {
         .read(
-            number, name, -4, [], .stream, since: "5.0.0", summary,
+            number, name, -4, [], .stream, since: "5.0.0", summary, syntax: syntax,
             complexity: "O(log(N)+M) where N is the number of entries, and M that of those meant.",
             from: KVStore.streamVersion,
             check: { call throws(KVError) in

@@ -9,13 +9,17 @@ extension CommandSpec {
         getRange(161, "substr", since: "1.0.0"),
         .write(
             162, "setrange", 4, [.denyoom, .expands], .string, since: "2.2.0",
-            "Overwrite a part of a key's value",
+            "Overwrite a part of a key's value", syntax: "key offset value",
             complexity: "O(N) where N is the length of what is written, or of a value that grows.",
             from: 3, check: afterKey { call throws(KVError) in _ = try call.offset() }
         ) { store, call throws(KVError) in try store.setRange(&call) },
         .write(
             163, "getex", -2, .fast, .string, since: "6.2.0",
-            "Get the value of a key and set its time to live", from: 3,
+            "Get the value of a key and set its time to live",
+            syntax: """
+                key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds \
+                | PERSIST]
+                """, from: 3,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try SetArguments.Expiry(ofGet: &call)
@@ -39,12 +43,13 @@ extension CommandSpec {
         },
         .longWrite(
             164, "msetnx", -3, .denyoom, .string, since: "1.0.1",
-            "Set the values of keys if none of them exists", keys: .pairsTogether,
+            "Set the values of keys if none of them exists", syntax: "key value [key value ...]",
+            keys: .pairsTogether,
             complexity: "O(N) where N is the number of keys.", from: 3
         ) { NewValues(KeptArguments($1)) }.pausingBetweenArguments,
         .write(
             165, "incrbyfloat", 3, [.denyoom, .fast, .expands], .string, since: "2.6.0",
-            "Add to the decimal number stored at a key", from: 3,
+            "Add to the decimal number stored at a key", syntax: "key increment", from: 3,
             check: afterKey { call throws(KVError) in _ = try call.decimal() }
         ) { store, call throws(KVError) in
             let (key, increment) = (call.key(), try call.decimal())
@@ -66,6 +71,7 @@ extension CommandSpec {
     ) -> CommandSpec {
         .read(
             number, name, 4, [], .string, since: since, "Get a part of a key's value",
+            syntax: "key start end",
             complexity: "O(N) where N is the length of that part.", from: 3,
             check: { call throws(KVError) in
                 _ = call.next()

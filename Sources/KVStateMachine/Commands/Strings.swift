@@ -5,37 +5,44 @@ internal import Raft
 extension CommandSpec {
     static let strings: [CommandSpec] = [
         .read(
-            1, "get", 2, .fast, .string, since: "1.0.0", "Get the value of a key",
+            1, "get", 2, .fast, .string, since: "1.0.0", "Get the value of a key", syntax: "key",
             check: answersValues
         ) { $0.value(of: $1.key()) },
         .write(
             2, "set", -3, .denyoom, .string, since: "1.0.0", "Set the value of a key",
+            syntax: """
+                key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds \
+                | PXAT unix-milliseconds | KEEPTTL]
+                """,
             check: SetArguments.check
         ) { store, call throws(KVError) in try store.set(&call) },
         .write(
             3, "setnx", 3, [.denyoom, .fast], .string, since: "1.0.0",
-            "Set the value of a key that does not exist"
+            "Set the value of a key that does not exist", syntax: "key value"
         ) {
             let reply = $0.set($1.key(), $1.next(), SetArguments(condition: .ifAbsent))
             return .integer(reply == .ok ? 1 : 0)
         },
         .write(
             4, "setex", 4, .denyoom, .string, since: "2.0.0",
-            "Set the value of a key and its time to live in seconds",
+            "Set the value of a key and its time to live in seconds", syntax: "key seconds value",
             check: afterKey { call throws(KVError) in _ = try call.expiry(.seconds) }
         ) { store, call throws(KVError) in try store.set(&call, expiresIn: .seconds) },
         .write(
             5, "psetex", 4, .denyoom, .string, since: "2.6.0",
             "Set the value of a key and its time to live in milliseconds",
+            syntax: "key milliseconds value",
             check: afterKey { call throws(KVError) in _ = try call.expiry(.milliseconds) }
         ) { store, call throws(KVError) in try store.set(&call, expiresIn: .milliseconds) },
         .write(
             6, "getset", 3, [.denyoom, .fast], .string, since: "1.0.0",
-            "Set the value of a key and return the old value", check: answersValues
+            "Set the value of a key and return the old value", syntax: "key value",
+            check: answersValues
         ) { $0.set($1.key(), $1.next(), SetArguments(returnsOldValue: true)) },
         .write(
             29, "getdel", 2, .fast, .string, since: "6.2.0",
-            "Get the value of a key and delete the key", from: 2, check: answersValues
+            "Get the value of a key and delete the key", syntax: "key", from: 2,
+            check: answersValues
         ) {
             let key = $1.key()
             guard let position = $0.find(key) else { return .null }
@@ -45,11 +52,13 @@ extension CommandSpec {
             return value
         },
         .read(
-            7, "mget", -2, .fast, .string, since: "1.0.0", "Get the values of keys", keys: .all,
+            7, "mget", -2, .fast, .string, since: "1.0.0", "Get the values of keys",
+            syntax: "key [key ...]", keys: .all,
             check: answersValues
         ) { store, call throws(KVError) in try store.values(&call) },
         .write(
             8, "mset", -3, .denyoom, .string, since: "1.0.1", "Set the values of keys",
+            syntax: "key value [key value ...]",
             keys: .pairs
         ) { store, call throws(KVError) in
             while !call.isEmpty {
@@ -62,11 +71,11 @@ extension CommandSpec {
         },
         .write(
             9, "append", 3, [.denyoom, .fast], .string, since: "2.0.0",
-            "Append to the value of a key"
+            "Append to the value of a key", syntax: "key value"
         ) { store, call throws(KVError) in try store.append(call.key(), call.next()) },
         .read(
             10, "strlen", 2, .fast, .string, since: "2.2.0",
-            "Get the length of a key's value in bytes"
+            "Get the length of a key's value in bytes", syntax: "key"
         ) {
             guard let entry = $0.entry(of: $1.key()) else { return .reply(.integer(0)) }
             return .reply(
@@ -74,20 +83,20 @@ extension CommandSpec {
         },
         .write(
             11, "incr", 2, [.denyoom, .fast], .string, since: "1.0.0",
-            "Add one to the number stored at a key"
+            "Add one to the number stored at a key", syntax: "key"
         ) { store, call throws(KVError) in try store.increment(call.key(), by: 1) },
         .write(
             12, "decr", 2, [.denyoom, .fast], .string, since: "1.0.0",
-            "Subtract one from the number stored at a key"
+            "Subtract one from the number stored at a key", syntax: "key"
         ) { store, call throws(KVError) in try store.increment(call.key(), by: -1) },
         .write(
             13, "incrby", 3, [.denyoom, .fast], .string, since: "1.0.0",
-            "Add to the number stored at a key",
+            "Add to the number stored at a key", syntax: "key increment",
             check: afterKey { call throws(KVError) in _ = try call.integer() }
         ) { store, call throws(KVError) in try store.increment(call.key(), by: call.integer()) },
         .write(
             14, "decrby", 3, [.denyoom, .fast], .string, since: "1.0.0",
-            "Subtract from the number stored at a key",
+            "Subtract from the number stored at a key", syntax: "key decrement",
             check: afterKey { call throws(KVError) in _ = try call.opposite() }
         ) { store, call throws(KVError) in try store.increment(call.key(), by: call.opposite()) },
     ]

@@ -70,7 +70,7 @@ extension CommandSpec {
         CommandSpec(
             number: 30, name: "exec", arity: 1, flags: [.write, .noscript], keys: .none,
             group: .transactions, since: "1.2.0",
-            summary: "Execute the commands queued since MULTI atomically",
+            summary: "Execute the commands queued since MULTI atomically", syntax: "",
             complexity: "That of the commands.", version: 2, action: .transaction)
     ]
 }

@@ -7,7 +7,8 @@ extension CommandSpec {
     static let users: [CommandSpec] = [
         .write(
             310, "kv.setuser", -2, [.admin, .noscript], .server, since: "1.0.0",
-            "Add rules to a user", keys: .none, complexity: "O(N) where N is the number of users.",
+            "Add rules to a user", syntax: "", keys: .none,
+            complexity: "O(N) where N is the number of users.",
             from: KVStore.userVersion, check: checkLength
         ) { store, call throws(KVError) in
             let name = call.next().bytes
@@ -18,6 +19,7 @@ extension CommandSpec {
         }.spanning.ofMembers,
         .write(
             311, "kv.deluser", -2, [.admin, .noscript], .server, since: "1.0.0", "Remove users",
+            syntax: "",
             keys: .none, complexity: "O(N) where N is the number of users.",
             from: KVStore.userVersion, check: checkLength
         ) { store, call throws(KVError) in

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 /// Writes figures in the text format of Prometheus (version 0.0.4).
 struct MetricsWriter {
@@ -58,7 +59,7 @@ struct MetricsWriter {
     private mutating func line(_ name: String, _ labels: [Label], _ value: String) {
         text += name.utf8
         if !labels.isEmpty {
-            let pairs = labels.map { "\($0.name)=\(JSONText.quoted($0.value))" }
+            let pairs = labels.map { "\($0.name)=\(JSONEscaping.minimal.quoted($0.value))" }
             text += "{\(pairs.joined(separator: ","))}".utf8
         }
         text += " \(value)\n".utf8

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import HTTP
+internal import SwiftRaftJSON
 
 /// Why a request was not fulfilled, for people and programs.
 package struct WebError: Error, Equatable {
@@ -60,9 +61,10 @@ package struct WebError: Error, Equatable {
 
     /// The body of the response.
     var json: String {
-        JSON.object([
-            ("error", .string(code)), ("message", .string(message)),
-            ("outcome", isDoubtful ? "unknown" : "not executed"),
-        ]).text + "\n"
+        let body: JSON = [
+            "error": .string(code), "message": .string(message),
+            "outcome": .string(isDoubtful ? "unknown" : "not executed"),
+        ]
+        return body.text() + "\n"
     }
 }

@@ -2,6 +2,7 @@
 
 internal import HTTP
 internal import Raft
+internal import SwiftRaftJSON
 
 extension WebSession {
     /// Answers what ``takeQuestion()`` asked for.
@@ -9,7 +10,7 @@ extension WebSession {
         guard let exchange, !progress.isAnswered, case .question(let question) = exchange.route
         else { return }
         switch question {
-        case .cluster: respond(.ok, "application/json", report.cluster.text + "\n")
+        case .cluster: respond(.ok, "application/json", report.cluster.text() + "\n")
         case .metrics: respond(.ok, MetricsWriter.type, report.metrics)
         case .snapshot:
             if !exchange.head.takesChunks {

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import RESP
+internal import SwiftRaftJSON
+
 /// What `KV.MEMBER` and `KV.MOVELEADER` answer, as it comes: a number, or a list that begins with one or two.
 struct ChangeOutcome {
     private var numbers: [Int64] = []
@@ -26,6 +29,6 @@ struct ChangeOutcome {
     /// `{"leader": 2}`, or `{"index": 17}` and the id of who was added.
     var json: JSON {
         let names = isList ? ["index", "id"] : ["leader"]
-        return .object(zip(names, numbers).map { ($0, .number("\($1)")) })
+        return .object(zip(names, numbers).map { ($0, .integer($1)) })
     }
 }

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import RESP
+internal import SwiftRaftJSON
+
 /// Understands what `KV.WATCH` tells.
 struct EventReader {
     /// What of the event has come: `change`, what, revision, key, value, when it expires.
@@ -37,9 +40,9 @@ struct EventReader {
             // What is no text, or too long, is there to be fetched.
             if event.name == "set" || event.name == "key" {
                 event.members.append(
-                    ("value", JSON(words[4].flatMap { String(validating: $0, as: UTF8.self) })))
+                    ("value", .string(words[4].flatMap { String(validating: $0, as: UTF8.self) })))
             }
-            if let deadline = text(5) { event.members.append(("expires", .number(deadline))) }
+            if let deadline = text(5) { event.members.append(("expires", .verbatim(deadline))) }
         }
         return event
     }
@@ -63,13 +66,13 @@ struct KeyEvent {
     /// As an `EventSource` reads it.
     var serverSent: String {
         (revision.map { "id: \($0)\n" } ?? (isFirst ? "id\n" : ""))
-            + "event: \(name)\ndata: \(JSON.object(members).text)\n\n"
+            + "event: \(name)\ndata: \(JSON.object(members).text())\n\n"
     }
 
     /// As a message of a WebSocket.
     var json: JSON {
         var told: [(name: String, value: JSON)] = [("event", .string(name))]
-        if revision != nil || isFirst { told.append(("revision", JSON(revision))) }
+        if revision != nil || isFirst { told.append(("revision", .string(revision))) }
         return .object(told + members)
     }
 }

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import RESP
+internal import SwiftRaftJSON
+
 /// Turns what `SCAN` answers, as it comes, into what `GET /v1/kv` does: some keys, and where to go on.
 struct KeyListing {
     /// What has not been sent yet.
@@ -26,7 +29,7 @@ struct KeyListing {
         case .status, .error, .integer, .null, .bytes: break
         }
         guard keysLeft == 0 else { return false }
-        text += "],\"next\":\(JSON(cursor == "0" ? nil : cursor).text)}\n".utf8
+        text += "],\"next\":\(JSON.string(cursor == "0" ? nil : cursor).text())}\n".utf8
         return true
     }
 

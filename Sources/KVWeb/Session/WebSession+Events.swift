@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import HTTP
+internal import RESP
+internal import SwiftRaftJSON
 
 // Changes of keys as they happen: as Server-Sent Events, or as messages of a WebSocket.
 extension WebSession {
@@ -28,7 +30,7 @@ extension WebSession {
             if socket == nil {
                 output.append { $0 += event.serverSent.utf8 }
             } else {
-                say(.text(event.json.text))
+                say(.text(event.json.text()))
             }
         }
     }

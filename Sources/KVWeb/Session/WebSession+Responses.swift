@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import HTTP
+internal import RESP
+internal import SwiftRaftJSON
 
 // From replies to responses.
 extension WebSession {
@@ -47,7 +49,7 @@ extension WebSession {
         case (_, .keys):
             respond(.ok, "application/json", self.exchange?.listing.text ?? [])
         case (_, .outcome):
-            respond(.ok, "application/json", (self.exchange?.outcome.json.text ?? "") + "\n")
+            respond(.ok, "application/json", (self.exchange?.outcome.json.text() ?? "") + "\n")
         case (.null, .value): fail(Self.absent)
         case (.status, .stored): respond(.noContent)
         case (.null, .stored):

@@ -21,7 +21,7 @@ package struct WebSession: ~Copyable {
     var unread: [UInt8] = []
     var exchange: WebExchange?
     var progress = WebExchange.Progress.over
-    private var replies = ReplyReader()
+    private var replies = ReplyReader(limits: ReplyLimits(maximumLineBytes: .max))
     /// Understands the client once it speaks WebSocket.
     var socket: WebSocketParser?
     /// What the gateway was told last of who the client is.
@@ -187,7 +187,10 @@ package struct WebSession: ~Copyable {
         var taken = 0
         while taken < bytes.count, takesReplies {
             let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[taken...])
-            let next = unsafe replies.next(rest, most: WebOutput.limit)
+            guard let next = try? unsafe replies.next(rest, most: WebOutput.limit) else {
+                breakOff()
+                return bytes.count
+            }
             taken += next.taken
             switch next.part {
             case .bytes(let range):

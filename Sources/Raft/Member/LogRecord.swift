@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftJSON
+
 /// One event for a log: a fixed message that can be searched for, and named fields with the values.
 package struct LogRecord: Equatable, Sendable, CustomStringConvertible {
     /// Names and values, in order. A field whose value is nil is left out.
@@ -61,24 +63,9 @@ package struct LogRecord: Equatable, Sendable, CustomStringConvertible {
         values.map(\.description).joined(separator: ",")
     }
 
-    /// A string in JSON's syntax.
-    private static func quoted(_ text: String) -> String {
-        let parts = text.unicodeScalars.map {
-            $0 == "\"" || $0 == "\\" ? "\\\($0)" : escape($0) ?? String($0)
-        }
-        return "\"\(parts.joined())\""
-    }
+    private static func quoted(_ text: String) -> String { JSONEscaping.terminal.quoted(text) }
 
     private static func escape(_ scalar: Unicode.Scalar) -> String? {
-        switch scalar.value {
-        case 0x0A: return "\\n"
-        case 0x0D: return "\\r"
-        case 0x09: return "\\t"
-        // Control characters, then line separators and characters that are invisible or reorder text.
-        case 0..<0x20, 0x7F...0x9F, 0x200B...0x200F, 0x2028...0x202E, 0x2060...0x2069, 0xFEFF:
-            let digits = String(scalar.value, radix: 16)
-            return "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-        default: return nil
-        }
+        scalar == "\"" || scalar == "\\" ? nil : JSONEscaping.terminal.escape(scalar)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 // What can be left out of a case, one kind after the other.
 extension CaseShrinker {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 extension MemberID: JSONConvertible {
     init(json: JSON) throws(JSONError) {
@@ -104,7 +105,7 @@ extension FileError.Reason: JSONConvertible {
 
     /// Reads a name, or the system's number of another error.
     init(json: JSON) throws(JSONError) {
-        if case .number = json.content {
+        if case .integer = json.content {
             self = .other(try Int32(json: json))
             return
         }

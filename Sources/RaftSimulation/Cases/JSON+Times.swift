@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 extension Interval: JSONConvertible {
     private static var units: [(name: String, nanoseconds: UInt64)] {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftJSON
+
 /// What can stand in a stored case.
 protocol JSONConvertible: SendableMetatype {
     /// Reads a value.
@@ -39,7 +41,7 @@ extension Bool: JSONConvertible {
         self = value
     }
 
-    var json: JSON { JSON(.bool(self)) }
+    var json: JSON { .bool(self) }
 }
 
 extension String: JSONConvertible {
@@ -50,12 +52,12 @@ extension String: JSONConvertible {
         self = value
     }
 
-    var json: JSON { JSON(.string(self)) }
+    var json: JSON { .string(self) }
 }
 
 extension JSONConvertible where Self: FixedWidthInteger {
     init(json: JSON) throws(JSONError) {
-        guard case .number(let magnitude, let isNegative) = json.content else {
+        guard case .integer(let magnitude, let isNegative) = json.content else {
             throw json.error("expected an integer, got \(json.kind)")
         }
         let value: Self? =
@@ -73,9 +75,7 @@ extension JSONConvertible where Self: FixedWidthInteger {
         self = value
     }
 
-    var json: JSON {
-        JSON(.number(magnitude: UInt64(magnitude), isNegative: self < 0))
-    }
+    var json: JSON { .integer(self) }
 }
 
 extension Int: JSONConvertible {}
@@ -92,13 +92,13 @@ extension Array: JSONConvertible where Element: JSONConvertible {
         for value in values { append(try Element(json: value)) }
     }
 
-    var json: JSON { JSON(.array(map(\.json))) }
+    var json: JSON { .array(map(\.json)) }
 }
 
 /// Reads the members of an object by name; every member must be asked for.
 struct JSONObject {
     private let value: JSON
-    private var unread: [JSONMember]
+    private var unread: [JSON.Member]
 
     init(_ json: JSON) throws(JSONError) {
         guard case .object(let members) = json.content else {
@@ -130,13 +130,11 @@ struct JSONObject {
     /// Refuses what nobody asked for.
     func finish() throws(JSONError) {
         guard let member = unread.first else { return }
-        throw JSONError("unknown field \"\(member.name)\"", at: member.place)
+        throw JSONError("unknown field \"\(member.name)\"", at: member.position)
     }
 }
 
 /// Makes an object, leaving out what is nil.
 func jsonObject(_ members: [(String, (any JSONConvertible)?)]) -> JSON {
-    JSON(
-        .object(
-            members.compactMap { name, value in value.map { JSONMember(name, $0.json) } }))
+    .object(members.compactMap { name, value in value.map { (name, $0.json) } })
 }

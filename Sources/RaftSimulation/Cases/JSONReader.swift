@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import SwiftRaftJSON
+
 extension JSON {
     /// How deep lists and objects may nest: garbage must not exhaust the stack.
     package static let maximumDepth = 32
@@ -29,7 +31,7 @@ struct JSONReader {
 
     init(_ text: [UInt8]) { self.text = text }
 
-    var place: JSONPlace { JSONPlace(line: line, column: position - lineStart + 1) }
+    var place: JSON.Position { JSON.Position(line: line, column: position - lineStart + 1) }
 
     func error(_ message: String) -> JSONError { JSONError(message, at: place) }
 
@@ -101,8 +103,8 @@ struct JSONReader {
         }
     }
 
-    private mutating func readObject(_ depth: Int) throws(JSONError) -> [JSONMember] {
-        var members: [JSONMember] = []
+    private mutating func readObject(_ depth: Int) throws(JSONError) -> [JSON.Member] {
+        var members: [JSON.Member] = []
         var names: Set<String> = []
         position += 1
         skipSpace()
@@ -120,7 +122,7 @@ struct JSONReader {
             skipSpace()
             try expect(UInt8(ascii: ":"), "':'")
             skipSpace()
-            members.append(JSONMember(name, try readValue(depth: depth + 1), at: start))
+            members.append(JSON.Member(name, try readValue(depth: depth + 1), at: start))
             skipSpace()
             if take(UInt8(ascii: "}")) { return members }
             try expect(UInt8(ascii: ","), "',' or '}'")
@@ -146,7 +148,7 @@ struct JSONReader {
         if let next, [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(next) {
             throw error("number is not an integer")
         }
-        return .number(magnitude: magnitude, isNegative: isNegative && magnitude > 0)
+        return .integer(magnitude: magnitude, isNegative: isNegative && magnitude > 0)
     }
 
     mutating func take(_ byte: UInt8) -> Bool {

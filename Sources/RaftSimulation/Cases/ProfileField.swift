@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 /// A field of a profile, as stored cases name it.
 struct ProfileField: Sendable {
@@ -72,9 +73,7 @@ extension SimulationProfile: JSONConvertible {
     }
 
     var json: JSON {
-        JSON(
-            .object(
-                fieldsOfItsOwn.map { JSONMember($0.name, $0.json(self)) }))
+        .object(fieldsOfItsOwn.map { ($0.name, $0.json(self)) })
     }
 
     /// The fields that differ from those of ``init()``.

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 extension SimulationCase {
     /// The case in words: the world, then the faults by date.
     var words: String {
         var text = "\(measure)\n"
         for field in profile.fieldsOfItsOwn where !field.isMeasuredApart {
-            text += "  \(field.name) = \(field.json(profile).line)\n"
+            text += "  \(field.name) = \(field.json(profile).text(spaced: true))\n"
         }
         for range in Self.omissions(omittedCalls) {
             let calls =

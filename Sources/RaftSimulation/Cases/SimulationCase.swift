@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Raft
+internal import SwiftRaftJSON
 
 /// A stored simulation run: everything that determines it except the code and the workload.
 ///
@@ -81,7 +82,7 @@ extension SimulationCase {
             ("format", Self.format), ("note", note.isEmpty ? nil : note), ("property", property),
             ("seed", seed), ("profile", profile), ("schedule", schedule),
             ("omittedCalls", omittedCalls.isEmpty ? nil : Self.omissions(omittedCalls)),
-        ]).text
+        ]).indentedText
     }
 
     private static func calls(_ ranges: [OmittedCalls]) -> [ClientCall] {

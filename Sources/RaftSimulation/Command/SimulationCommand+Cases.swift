@@ -2,6 +2,7 @@
 
 internal import Platform
 internal import Raft
+internal import SwiftRaftJSON
 
 /// A run that the command line names, by seed or by file.
 struct NamedCase<Machine: StateMachine & ~Copyable> {

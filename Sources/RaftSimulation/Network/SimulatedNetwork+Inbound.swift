@@ -61,7 +61,7 @@ extension SimulatedNetwork {
                 if let answer { write(answer: answer, on: connection, at: now, into: &heap) }
                 noteCaughtDamage(connection.bytes)
                 remove(connection, endpoint, at: now, into: &heap)
-                let claim = member.map { ", which says it is member \($0)" } ?? ""
+                let claim = member.map { ", which claims to be member \($0)" } ?? ""
                 let text = "refused a connection from \(host(connection))\(claim): \(refusal)"
                 return reportOnce(endpoint, member, TransportRefusal(refusal.cause, text))
             case .abort(let peer, let reason):

@@ -37,7 +37,7 @@ extension SimulatedNetwork {
         case .closeRefused(let refusal):
             closeByDialer(index, endpoint, at: now, into: &heap)
             let peer = endpoint.dialers[index].link.peer
-            let text = "no connection to member \(peer): \(refusal.text)"
+            let text = "cannot connect to member \(peer): \(refusal.text)"
             reportOnce(endpoint, peer, TransportRefusal(refusal.cause, text))
         }
         planDeadline(endpoint, at: now, into: &heap)

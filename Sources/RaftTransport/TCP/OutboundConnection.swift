@@ -4,9 +4,7 @@ import Platform
 import Raft
 
 /// The socket, and the queue, of an ``OutboundLink``; belongs to the event loop's thread.
-///
-/// Sendable only so that a look-up can bring its result back to the loop.
-final class OutboundConnection: IOHandler, @unchecked Sendable {
+final class OutboundConnection: IOHandler {
     private let target: PeerTarget
     private unowned let endpoint: TCPEndpoint
     private var link: OutboundLink
@@ -15,6 +13,7 @@ final class OutboundConnection: IOHandler, @unchecked Sendable {
     private var output: OutputQueue
     private var answer: [UInt8] = []
     private var connection: (socket: Socket, registration: Registration)?
+    private var resolver: Resolver?
     private var dialCount: UInt64 = 0
     private var isScheduled = false
     private var awaitsRoom = false
@@ -48,7 +47,11 @@ final class OutboundConnection: IOHandler, @unchecked Sendable {
     /// The peer has connected to this member.
     func peerCame() { perform(link.peerCame(at: endpoint.now)) }
 
-    func stop() { perform(link.stop()) }
+    func stop() {
+        resolver?.cancel()
+        resolver = nil
+        perform(link.stop())
+    }
 
     /// Queues a frame, if it fits; it leaves with ``flush()``.
     func send(_ frame: Frame) {
@@ -173,8 +176,9 @@ extension OutboundConnection {
         switch target.location {
         case .numeric(let address): connect(to: address)
         case .name(let name):
-            let isAsked = endpoint.resolve(name) { self.resolved($0) }
-            if !isAsked { perform(link.ended(at: endpoint.now)) }
+            let resolver: Resolver = self.resolver ?? Resolver(name, on: endpoint.loop)
+            self.resolver = resolver
+            if !resolver.isBusy { resolver.resolve { self.resolved($0) } }
         }
     }
 

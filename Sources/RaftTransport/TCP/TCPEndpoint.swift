@@ -24,7 +24,6 @@ final class TCPEndpoint: @unchecked Sendable {
     var inbound: [InboundConnection] = []
 
     private var deliver: (@Sendable ([TransportEvent]) -> Void)?
-    private var resolver: Resolver?
     /// Whom frames can be sent to, and where: the members, and guests.
     private var targets: [PeerTarget] = []
     /// Where the members are said to be. Who is connected is answered where it says that it is.
@@ -98,8 +97,6 @@ final class TCPEndpoint: @unchecked Sendable {
         events = []
         (targets, members, peers, guests) = ([], [], [], [])
         deliver = nil
-        resolver?.stop()
-        resolver = nil
         if let turnTakers {
             loop.remove(turnTakers.collector)
             loop.remove(turnTakers.flusher)
@@ -209,17 +206,6 @@ final class TCPEndpoint: @unchecked Sendable {
             return
         }
         outbound[2 * index + Int(frame.channel.rawValue)].send(frame)
-    }
-
-    /// Looks a name up for a connection, which is told on the loop's thread.
-    func resolve(
-        _ name: String,
-        completion: @escaping @Sendable (Result<[SocketAddress], AddressError>) -> Void
-    ) -> Bool {
-        let resolver = self.resolver ?? Resolver(capacity: max(1, outbound.count))
-        self.resolver = resolver
-        let loop = loop
-        return resolver.resolve(name) { result in loop.perform { completion(result) } }
     }
 
     /// Lets the kernel notice a peer that vanished: 2 s of silence, then a probe a second, three times.

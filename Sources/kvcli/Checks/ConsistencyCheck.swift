@@ -5,6 +5,7 @@ import Linearizability
 import Platform
 import RESP
 import Raft
+import SwiftRaftJSON
 
 /// `kvcli check consistency`: reads and writes a few keys through all members at once, and looks for an order of it all
 /// that explains every answer.
@@ -60,13 +61,12 @@ struct ConsistencyCheck: Equatable {
             unknown: result.unknown)
         if arguments.format == .json {
             let report = JSON.object([
-                .init(
-                    name: "consistent", value: verdict.isConsistent.map { .boolean($0) } ?? .null),
-                .init(name: "operations", value: .integer(Int64(result.count))),
-                .init(name: "unknown", value: .integer(Int64(result.unknown))),
-                .init(name: "text", value: .string(text)),
+                ("consistent", .bool(verdict.isConsistent)),
+                ("operations", .integer(result.count)),
+                ("unknown", .integer(result.unknown)),
+                ("text", .string(text)),
             ])
-            Console.write(report.text + "\n", to: .standardOutput)
+            Console.write(report.outputLine, to: .standardOutput)
         } else {
             Console.show(text)
         }

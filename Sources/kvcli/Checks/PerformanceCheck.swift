@@ -2,6 +2,7 @@
 
 import Platform
 import RESP
+import SwiftRaftJSON
 
 /// `kvcli check perf`: writes as fast as the cluster takes it, and finds out what it waits for.
 struct PerformanceCheck: Equatable {
@@ -74,7 +75,7 @@ struct PerformanceCheck: Equatable {
         let after = await metrics(addresses, arguments)
         await arguments.remove([key])
         if Task.isCancelled { return .interrupted }
-        guard result.latencies.count > result.errors else {
+        guard result.count > result.errors else {
             throw Complaint(
                 "no write succeeded: \(result.firstError ?? result.firstLoss ?? "no reply arrived")",
                 .failure)
@@ -94,7 +95,7 @@ struct PerformanceCheck: Equatable {
         }
         Console.show(
             arguments.format == .json
-                ? json(members, result).text + "\n" : text(members, result, arguments.format),
+                ? json(members, result).outputLine : text(members, result, arguments.format),
             to: .standardOutput)
         return .success
     }
@@ -142,7 +143,7 @@ struct PerformanceCheck: Equatable {
         let table = Table(
             header: ["ID", "MEMBER", "ROLE", "DISK", "LOG WRITE P99", "BUSY", "CPUS"],
             rows: rows)
-        let latency = { BenchCommand.milliseconds(result.latencies.nanoseconds(at: $0)) }
+        let latency = { BenchCommand.milliseconds(result.nanoseconds(at: $0)) }
         let (what, share) = Self.bottleneck(members)
         let slow = members.filter { $0.disk >= share * 0.9 }.map(\.id).joined(separator: ", ")
         let explanation =
@@ -190,19 +191,18 @@ struct PerformanceCheck: Equatable {
     private func json(_ members: [Member], _ result: Load.Result) -> JSON {
         let rows = members.map { member in
             JSON.object([
-                .init(name: "id", value: .string(member.id)),
-                .init(name: "member", value: .string(member.endpoint)),
-                .init(name: "leader", value: .boolean(member.isLeader)),
-                .init(name: "disk", value: .number(BenchCommand.rounded(member.disk, 2))),
-                .init(name: "work", value: .number(BenchCommand.rounded(member.work, 2))),
-                .init(
-                    name: "processors", value: .number(BenchCommand.rounded(member.processors, 2))),
+                ("id", .string(member.id)),
+                ("member", .string(member.endpoint)),
+                ("leader", .bool(member.isLeader)),
+                ("disk", .verbatim(BenchCommand.rounded(member.disk, 2))),
+                ("work", .verbatim(BenchCommand.rounded(member.work, 2))),
+                ("processors", .verbatim(BenchCommand.rounded(member.processors, 2))),
             ])
         }
         return .object([
-            .init(name: "perSecond", value: .integer(Int64(result.perSecond))),
-            .init(name: "bottleneck", value: .string(Self.bottleneck(members).what.rawValue)),
-            .init(name: "members", value: .array(rows)),
+            ("perSecond", .integer(Int64(result.perSecond))),
+            ("bottleneck", .string(Self.bottleneck(members).what.rawValue)),
+            ("members", .array(rows)),
         ])
     }
 

@@ -5,38 +5,19 @@ import RESP
 
 /// The commands that can be typed, and what each takes.
 struct CommandTable {
-    struct Entry {
-        /// The command, and a subcommand if it has some.
-        let name: [String]
-        let syntax: CommandSyntax
+    let entries: [CommandForm]
 
-        /// As it would be typed.
-        var usage: String { (name + [syntax.description]).joined(separator: " ").trimmed }
-    }
+    /// kvd's commands and those of the interactive prompt.
+    static let all = CommandTable(adding: Help.prompt)
 
-    let entries: [Entry]
+    /// The commands that a shell can complete.
+    static let shell = CommandTable(adding: Help.shell)
 
-    /// Those of the servers, and behind them what a prompt knows by itself.
-    static let all = CommandTable(servers, and: Help.prompt)
-
-    /// Those that a shell can complete.
-    static let shell = CommandTable(servers, and: Help.shell)
-
-    /// - Parameters:
-    ///   - servers: One a line; the words in capitals that it begins with are its name.
-    ///   - own: The same, in small letters.
-    init(_ servers: String, and own: [String] = []) {
-        func entry(_ line: String, _ isName: (String) -> Bool) -> Entry {
-            let words = line.split(separator: " ").map(String.init)
-            let name = words.prefix { word in
-                isName(word) && word.allSatisfy { $0.isLetter || ".-_".contains($0) }
-            }
-            let syntax = words.dropFirst(name.count).joined(separator: " ")
-            return Entry(name: Array(name), syntax: CommandSyntax(syntax))
-        }
+    /// - Parameter own: The usage lines of kvcli's own commands, whose names are in lower case.
+    private init(adding own: [String]) {
         entries =
-            servers.split(separator: "\n").map { entry(String($0)) { $0 == $0.uppercased() } }
-            + own.map { entry($0) { $0 == $0.lowercased() } }
+            CommandSpec.all.filter(\.isListed).flatMap(\.forms)
+            + own.map { CommandForm($0) { $0 == $0.lowercased() } }
     }
 
     /// The words of the last command in a text; nil within quotes.

@@ -2,6 +2,7 @@
 
 import Platform
 import RESP
+import Raft
 
 /// Sends commands as fast as they are answered, over connections that each have some under way.
 ///
@@ -29,15 +30,28 @@ final class Load: @unchecked Sendable {
     }
 
     struct Result: Sendable {
-        var latencies = LatencyHistogram()
+        private(set) var latencies = DurationHistogram.fine()
+        /// The number of commands that were answered.
+        private(set) var count: Int = 0
+        private var slowest: UInt64 = 0
         var errors = 0
         var firstError: String?
         /// Clients whose connections broke, or did not come about, and why the first did.
         var lost = 0
         var firstLoss: String?
         var nanoseconds: UInt64 = 0
-        var perSecond: Double {
-            Double(latencies.count) / max(Double(nanoseconds) / 1e9, 0.000_001)
+        var perSecond: Double { Double(count) / max(Double(nanoseconds) / 1e9, 0.000_001) }
+
+        /// Records commands that were answered after the same time.
+        mutating func record(_ commands: Int, after nanoseconds: UInt64) {
+            latencies.add(Interval(nanoseconds: nanoseconds), count: commands)
+            count += commands
+            slowest = max(slowest, nanoseconds)
+        }
+
+        /// The latency at a quantile from 0 to 1, rounded up by at most 2.5 %.
+        func nanoseconds(at quantile: Double) -> UInt64 {
+            min(latencies.upperBound(ofQuantile: quantile), slowest)
         }
     }
 
@@ -111,9 +125,9 @@ final class Load: @unchecked Sendable {
 
     /// Commands have been answered, so long after they were sent.
     func answered(_ count: Int, after nanoseconds: UInt64) {
-        result.latencies.add(nanoseconds: nanoseconds, times: count)
+        result.record(count, after: nanoseconds)
         result.nanoseconds = loop.now - start
-        let total = result.latencies.count
+        let total = result.count
         done.withLock { $0 = total }
     }
 
@@ -199,7 +213,10 @@ private final class LoadClient: IOHandler {
     }
 
     private func take(_ socket: Socket) throws(SystemError) {
-        var count = inbox.withReadableBytes { replies.count($0) }
+        var count: Int
+        do { count = try inbox.withReadableBytes { try replies.count($0) } } catch {
+            return end(loss: "\(place.name) does not speak the Redis protocol: \(error)")
+        }
         inbox.removeAll()
         let early = min(count, preamble)
         preamble -= early

@@ -1,67 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Counts replies that are no aggregates without keeping them: a load should cost the servers more than the client.
-struct ReplyCounter {
-    private enum Place {
-        case type
-        /// In the line that a reply begins with; `length` is that of the bytes behind it.
-        case line(isBulk: Bool, length: Int, isNegative: Bool)
-        case error
-        /// So many bytes are still to come.
-        case bytes(Int)
-    }
+import RESP
 
-    private var place = Place.type
-    private var text: [UInt8] = []
-    private(set) var errors = 0
-    /// What the first error said.
+/// Counts replies without keeping them, so that a load costs the client less than the servers.
+struct ReplyCounter {
+    private var reader = ReplyReader()
+    /// The number of elements that the current reply still lacks.
+    private var missing: Int = 1
+    private(set) var errors: Int = 0
+    /// The text of the first error.
     private(set) var firstError: String?
 
-    /// How many replies end within the bytes.
-    mutating func count(_ bytes: borrowing RawSpan) -> Int {
-        var (index, found) = (0, 0)
-        while index < bytes.byteCount {
-            let byte = bytes.unsafeLoad(fromByteOffset: index, as: UInt8.self)
-            index += 1
-            switch place {
-            case .type:
-                place =
-                    byte == UInt8(ascii: "-")
-                    ? .error
-                    : .line(isBulk: byte == UInt8(ascii: "$"), length: 0, isNegative: false)
-            case .line(let isBulk, let length, let isNegative):
-                if byte == UInt8(ascii: "\n") {
-                    if isBulk, !isNegative {
-                        place = .bytes(length + 2)
-                    } else {
-                        place = .type
-                        found += 1
-                    }
-                } else if isBulk, byte == UInt8(ascii: "-") {
-                    place = .line(isBulk: true, length: length, isNegative: true)
-                } else if isBulk, byte != UInt8(ascii: "\r") {
-                    let digit = Int(byte &- UInt8(ascii: "0")) % 10
-                    place = .line(
-                        isBulk: true, length: min(length * 10 + digit, 1 << 40),
-                        isNegative: isNegative)
-                }
-            case .error:
-                if byte == UInt8(ascii: "\n") {
+    /// Returns the number of replies that end within the bytes.
+    mutating func count(_ bytes: borrowing RawSpan) throws(ReplyError) -> Int {
+        try bytes.withUnsafeBytes { bytes throws(ReplyError) -> Int in
+            var (offset, replies): (Int, Int) = (0, 0)
+            while offset < bytes.count {
+                let next = try reader.next(UnsafeRawBufferPointer(rebasing: bytes[offset...]))
+                offset += next.taken
+                switch next.part {
+                case nil, .value, .bytes: continue
+                case .status, .integer, .null, .valueEnd: break
+                case .list(let count): missing += count
+                case .error(let text):
                     errors += 1
-                    firstError = firstError ?? String(decoding: text.dropLast(), as: UTF8.self)
-                    text = []
-                    place = .type
-                    found += 1
-                } else if firstError == nil, text.count < 1000 {
-                    text.append(byte)
+                    firstError = firstError ?? text
                 }
-            case .bytes(let left):
-                let taken = min(left, bytes.byteCount - index + 1)
-                index += taken - 1
-                place = taken == left ? .type : .bytes(left - taken)
-                if taken == left { found += 1 }
+                missing -= 1
+                if missing == 0 { (missing, replies) = (1, replies + 1) }
             }
+            return replies
         }
-        return found
     }
 }

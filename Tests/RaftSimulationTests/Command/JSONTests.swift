@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
+import SwiftRaftJSON
 import Testing
 
 @testable import RaftSimulation
@@ -8,7 +9,7 @@ import Testing
 @Suite struct JSONTests {
     private func error(_ text: String) -> String {
         do throws(JSONError) {
-            return "\(try JSON(parsing: Array(text.utf8)).line) was read"
+            return "\(try JSON(parsing: Array(text.utf8)).text()) was read"
         } catch {
             return error.description
         }
@@ -17,17 +18,17 @@ import Testing
     @Test func `what is written is read back, whatever it holds`() throws {
         let value = JSON(
             .object([
-                JSONMember("null", JSON(.null)),
-                JSONMember("largest", UInt64.max.json),
-                JSONMember("least", Int64.min.json),
-                JSONMember("text", "quote \" backslash \\ line\nbell\u{7} umlaut ü emoji 🦆".json),
-                JSONMember("lists", JSON(.array([[Int]().json, [1, 2, 3].json]))),
-                JSONMember("flags", [true, false].json),
-                JSONMember("long", Array(repeating: "a word", count: 30).json),
+                JSON.Member("null", JSON(.null)),
+                JSON.Member("largest", UInt64.max.json),
+                JSON.Member("least", Int64.min.json),
+                JSON.Member("text", "quote \" backslash \\ line\nbell\u{7} umlaut ü emoji 🦆".json),
+                JSON.Member("lists", JSON(.array([[Int]().json, [1, 2, 3].json]))),
+                JSON.Member("flags", [true, false].json),
+                JSON.Member("long", Array(repeating: "a word", count: 30).json),
             ]))
-        #expect(try JSON(parsing: Array(value.text.utf8)) == value)
-        #expect(try JSON(parsing: Array(value.line.utf8)) == value)
-        #expect(value.text.split(separator: "\n").allSatisfy { $0.utf8.count <= 100 })
+        #expect(try JSON(parsing: Array(value.indentedText.utf8)) == value)
+        #expect(try JSON(parsing: Array(value.text().utf8)) == value)
+        #expect(value.indentedText.split(separator: "\n").allSatisfy { $0.utf8.count <= 100 })
     }
 
     @Test func `escapes are understood, surrogate pairs included`() throws {

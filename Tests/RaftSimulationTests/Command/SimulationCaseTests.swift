@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
+import SwiftRaftJSON
 import Testing
 
 @testable import RaftSimulation

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftJSON
 
 /// A recording as the page's script reads it: lists of numbers, each element a fixed count of them.
 ///
@@ -9,49 +10,57 @@ internal import Raft
 struct PageData {
     private let recording: SimulationRecording
     private var texts = TextTable()
-    private var json = JSONText()
 
     /// The recording as JSON.
     /// - Complexity: O(*n*) in the recording.
     static func json(of recording: SimulationRecording) -> String {
         var data = PageData(recording: recording)
-        data.write()
-        return data.json.text
+        return data.json().text(.script)
     }
 
     private init(recording: SimulationRecording) { self.recording = recording }
 
-    private mutating func write() {
-        let recording = recording
-        // The tables come last: they are filled on the way.
-        let lists = [
+    private mutating func json() -> JSON {
+        // These fill the table of texts, so they are computed first.
+        let lists: [(name: String, numbers: [Int64])] = [
             ("states", states()), ("progress", progress()), ("messages", messages()),
             ("disk", disk()), ("calls", calls()), ("faults", faults()), ("notes", notes()),
         ]
-        let texts = texts.texts
-        json.object { json in
-            json.key("members")
-            json.array { for id in recording.members { $0.number(id.rawValue) } }
-            json.key("begin")
-            json.number(recording.begin.nanoseconds)
-            json.key("end")
-            json.number(recording.end.nanoseconds)
-            json.key("failure")
-            json.failure(recording.failure)
-            json.key("omissions")
-            json.array { json in
-                for omission in recording.omissions { json.omission(omission) }
-            }
-            json.names("stateNames", SimulationRecording.State.allCases)
-            json.names("topics", SimulationRecording.Topic.allCases)
-            json.names("noteKinds", SimulationRecording.Note.Kind.allCases)
-            json.key("texts")
-            json.array { for text in texts { $0.string(text) } }
-            for (name, numbers) in lists {
-                json.key(name)
-                json.array { for number in numbers { $0.number(number) } }
-            }
-        }
+        let head: [(name: String, value: JSON)] = [
+            ("members", .array(recording.members.map { .integer($0.rawValue) })),
+            ("begin", .integer(recording.begin.nanoseconds)),
+            ("end", .integer(recording.end.nanoseconds)),
+            ("failure", recording.failure.map(Self.json) ?? .null),
+            ("omissions", .array(recording.omissions.map(Self.json))),
+            ("stateNames", Self.names(SimulationRecording.State.allCases)),
+            ("topics", Self.names(SimulationRecording.Topic.allCases)),
+            ("noteKinds", Self.names(SimulationRecording.Note.Kind.allCases)),
+            ("texts", .array(texts.texts.map { .string($0) })),
+        ]
+        return .object(head + lists.map { ($0.name, Self.array($0.numbers)) })
+    }
+
+    /// A list can hold millions of numbers, which take much less memory as text than as values.
+    private static func array(_ numbers: [Int64]) -> JSON {
+        .verbatim("[\(numbers.lazy.map { String($0) }.joined(separator: ","))]")
+    }
+
+    private static func names(_ cases: [some RawRepresentable<String>]) -> JSON {
+        .array(cases.map { .string($0.rawValue) })
+    }
+
+    private static func json(_ omission: SimulationRecording.Omission) -> JSON {
+        [
+            "what": .string(omission.what), "count": .integer(omission.count),
+            "before": .integer(omission.before.nanoseconds),
+        ]
+    }
+
+    private static func json(_ end: SimulationRecording.Failure) -> JSON {
+        [
+            "time": .integer(end.time.nanoseconds), "property": .string(end.failure.property),
+            "found": .string(end.failure.found), "expected": .string(end.failure.expected),
+        ]
     }
 
     // MARK: Numbers
@@ -216,37 +225,16 @@ struct PageData {
     }
 }
 
-extension JSONText {
-    mutating func names(
-        _ key: String, _ names: [some RawRepresentable<String>]
-    ) {
-        self.key(key)
-        array { for name in names { $0.string(name.rawValue) } }
-    }
+/// Numbers each distinct text.
+private struct TextTable {
+    private(set) var texts: [String] = []
+    /// Looked up only.
+    private var numbers: [String: Int] = [:]
 
-    mutating func omission(_ omission: SimulationRecording.Omission) {
-        object { json in
-            json.key("what")
-            json.string(omission.what)
-            json.key("count")
-            json.number(omission.count)
-            json.key("before")
-            json.number(omission.before.nanoseconds)
-        }
-    }
-
-    mutating func failure(_ failure: SimulationRecording.Failure?) {
-        guard let failure else { return null() }
-        object { json in
-            json.key("time")
-            json.number(failure.time.nanoseconds)
-            for (key, text) in [
-                ("property", failure.failure.property), ("found", failure.failure.found),
-                ("expected", failure.failure.expected),
-            ] {
-                json.key(key)
-                json.string(text)
-            }
-        }
+    mutating func number(of text: String) -> Int {
+        if let number = numbers[text] { return number }
+        numbers[text] = texts.count
+        texts.append(text)
+        return texts.count - 1
     }
 }
