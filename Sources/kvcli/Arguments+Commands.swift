@@ -246,8 +246,11 @@ extension Arguments {
         // A load rides out an election; a single command reports a failure at once.
         options.retries.rounds = protection == .session ? 4 : 1
         let isAlone = endpoints.count == 1
-        // Of the time there is, others may need a part.
-        options.patience = isAlone ? timeout : min(timeout / 2, .seconds(4))
+        // Leave time for other endpoints. But a member without a majority takes up to 3 seconds to
+        // say so: if the timeout allows it, wait for that reply.
+        let share: Duration =
+            timeout < .seconds(4) ? timeout / 2 : max(timeout / 2, .milliseconds(3250))
+        options.patience = isAlone ? timeout : min(share, .seconds(4))
         options.connectTimeout =
             isAlone ? timeout : min(timeout / 2, .seconds(2))
         return options

@@ -49,11 +49,21 @@ struct ClientCall: Sendable {
     var inDoubtSince: UInt64?
     /// How the last attempt failed.
     var lastError: ClientError?
-    /// The failure at a member that was reached. It is reported instead of a later failure to connect.
+    /// The failure at a member that was reached. See ``reported(_:)``.
     var refusal: ClientError?
 
     /// Whether an earlier attempt may take effect.
     var isInDoubt: Bool { inDoubtSince != nil }
+
+    /// The error for the caller. An earlier refusal explains more than a later endpoint that is down or silent.
+    func reported(_ last: ClientError) -> ClientError {
+        switch (last, refusal) {
+        case (.cannotConnect, let refusal?): refusal
+        case (.timeout, .notExecuted(let endpoint, let message)?):
+            .notExecuted(endpoint: endpoint, message: message)
+        case (_, _): last
+        }
+    }
 
     /// Whether its token may be forgotten before another attempt arrives: where tokens are many, one makes room when
     /// it is ten seconds old, and a member may take three for a command.

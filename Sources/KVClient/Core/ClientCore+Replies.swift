@@ -194,11 +194,7 @@ extension ClientCore {
         call.attempt += 1
         calls[id] = call
         guard case .tryNextEndpoint(let delay) = decision, !isFinal else {
-            if case .cannotConnect = judged, let refusal = call.refusal {
-                finish(id, .failure(refusal))
-            } else {
-                finish(id, .failure(judged))
-            }
+            finish(id, .failure(call.reported(judged)))
             return nil
         }
         return delay

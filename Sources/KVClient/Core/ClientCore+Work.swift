@@ -78,12 +78,12 @@ extension ClientCore {
         let opening = calls.values.first { $0.purpose == .openSession }
         switch call.lastError ?? (call.needsStamp ? opening?.lastError : nil) {
         case .cannotConnect(let endpoint, let reason)?:
-            return call.refusal ?? .cannotConnect(endpoint: endpoint, reason: reason)
+            return call.reported(.cannotConnect(endpoint: endpoint, reason: reason))
         case .notExecuted(let endpoint, let message)?:
             return .notExecuted(endpoint: endpoint, message: message)
         case .outcomeUnknown, .replyGone, .server, .protocolError, .timeout, .connectionLost,
             .cancelled, nil:
-            return lateError(of: call)
+            return call.reported(lateError(of: call))
         }
     }
 
