@@ -66,8 +66,9 @@ let package = Package(
         .target(name: "SHA1Digest", swiftSettings: strict),
 
         // The key-value store. It uses the framework's public API, and some `package` API too.
+        .systemLibrary(name: "CPages"),
         .target(
-            name: "KVStateMachine", dependencies: ["CChecksum", "Lua", "Raft"],
+            name: "KVStateMachine", dependencies: ["CChecksum", "CPages", "Lua", "Raft"],
             swiftSettings: strict),
         .target(name: "RESP", swiftSettings: strict),
         .target(name: "HTTP", swiftSettings: strict),

@@ -4,12 +4,15 @@ public import Raft
 
 extension KVStore {
     /// The machine versions that this program can run.
-    public static var machineVersions: ClosedRange<MachineVersion> { .first...boundedWorkVersion }
+    public static var machineVersions: ClosedRange<MachineVersion> { .first...memoryUsageVersion }
 
     /// The machine version that charges commands and scripts for all their work, and that corrects some replies and error texts.
     ///
     /// It adds no command. Under earlier versions, every reply and every stored value stays as it was.
     package static let boundedWorkVersion: MachineVersion = 9
+
+    /// The machine version from which `MEMORY USAGE` estimates real memory in scripts and transactions too.
+    package static let memoryUsageVersion: MachineVersion = 10
 
     /// Not if it reads: how long its answer may be is each member's own affair.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
@@ -219,7 +222,8 @@ extension KVStore {
             shards[key.hash].insert(key, value: value, deadline: deadline, revision: revision)
             return
         }
-        let entry = shards[key.hash].overwrite(at: position, key.hash, value, revision: revision)
+        let entry = shards[key.hash].overwrite(
+            at: position, key.hash, value, revision: revision, canExpire: deadline != nil)
         if entry.deadline != deadline ?? .max {
             shards[key.hash].setDeadline(of: entry, key.hash, to: deadline, revision: revision)
         }

@@ -174,9 +174,12 @@ extension KVStore {
         guard count <= UInt64(reader.remaining / Self.leastBytesPerKey) else {
             throw DecodingFailure("fewer than \(count) keys", at: start)
         }
-        shards = Shards(expecting: Int(count), secret)
+        shards = Shards(expecting: Int(count), secret, in: allocator)
         var last: RestoredKey?
         for _ in 0..<count { last = try restoreKey(from: &reader, after: last) }
+        // A shard with more than its share of the keys may have begun to grow.
+        var steps = Int.max
+        for shard in shards.indices { shards[shard].resizeTable(&steps) }
     }
 
     private struct RestoredKey {
@@ -197,28 +200,28 @@ extension KVStore {
         let deadline: Int64? = flags & 1 == 0 ? nil : try reader.read()
         let revision = try reader.read(UInt32.self)
         let key = try reader.readCountedRange()
-        let tree = type == .string ? nil : try PackedTree(restoring: &reader, type)
+        let tree = type == .string ? nil : try PackedTree(restoring: &reader, type, in: allocator)
         let value = tree == nil ? try reader.readCountedRange() : key
         guard key.count <= Self.maximumKeyBytes, value.count <= Self.maximumValueBytes else {
             throw DecodingFailure(
                 "a key and a value, not \(key.count) and \(value.count) bytes", at: start)
         }
-        let first = last?.range.lowerBound ?? start
-        let place: KeyPlace? = unsafe reader.withBytes(in: first..<reader.position) { bytes in
-            let bytes = unsafe ByteView(bytes)
-            let new = Key(bytes[key.lowerBound - first..<key.upperBound - first])
+        // The reader may be a window on a file, so no range may span a collection.
+        let place: KeyPlace? = unsafe reader.withBytes(in: key) { bytes in
+            let new = unsafe Key(ByteView(bytes))
             let place = secret.place(of: new)
-            if let last {
-                let old = bytes[0..<last.range.count]
-                guard last.place < place || last.place == place && old < new.bytes else {
-                    return nil
-                }
+            if let last, last.place >= place {
+                guard last.place == place,
+                    unsafe reader.withBytes(in: last.range, { unsafe ByteView($0) < new.bytes })
+                else { return nil }
             }
             if let tree {
                 shards[new.hash].store(tree, new, at: nil, deadline: deadline, revision: revision)
             } else {
-                let value = bytes[value.lowerBound - first..<value.upperBound - first]
-                shards[new.hash].insert(new, value: value, deadline: deadline, revision: revision)
+                unsafe reader.withBytes(in: value) {
+                    unsafe shards[new.hash].insert(
+                        new, value: ByteView($0), deadline: deadline, revision: revision)
+                }
             }
             return place
         }

@@ -32,9 +32,9 @@ extension KVStore {
         let tree: PackedTree
         if let entry = position?.entry {
             guard entry.type == type else { throw .wrongType }
-            tree = entry.openCollection(in: shards[key.hash].epoch)
+            tree = entry.openCollection(in: shards[key.hash].epoch, allocator)
         } else {
-            tree = PackedTree(type)
+            tree = PackedTree(type, in: allocator)
         }
         defer {
             if tree.isChanged {

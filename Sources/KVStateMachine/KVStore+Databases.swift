@@ -92,7 +92,7 @@ extension KVStore {
         let held = withDatabase(database) { $0.ownStatistics }
         guard held.keys > 0 else { return }
         news.note(.replaced, in: database)
-        var removed = Shards(secret)
+        var removed = Shards(secret, in: allocator)
         changeDatabase(database) { swap(&removed, &$0.shards) }
         // Little goes at once: else what waits could grow faster than it is freed.
         if held.allocatedBytes > Self.bytesFreedAtOnce || removed.isCaptured
@@ -107,7 +107,7 @@ extension KVStore {
     /// Lets two databases have each other's keys.
     mutating func swapDatabases(_ one: UInt8, _ other: UInt8) {
         guard one != other else { return }
-        var shards = Shards(secret)
+        var shards = Shards(secret, in: allocator)
         for number in [one, other, one] { changeDatabase(number) { swap(&shards, &$0.shards) } }
         // Else a key might be taken for another that the same entry has changed.
         for number in [one, other] {

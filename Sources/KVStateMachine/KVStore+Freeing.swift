@@ -22,10 +22,10 @@ struct FreeingPace {
 
 // Large values are removed at once and freed in slices: between commands, and between the slices of a command.
 extension KVStore {
-    /// Whether there is something to free, or a capture that was given up is in the way of the next.
+    /// Whether there is memory to free or to return to the system, or an abandoned snapshot to clear.
     public var hasLeftovers: Bool {
         !canBeginCapture || remains.contains { !$0.shards.isCaptured }
-            || !shards.removedNodes.isEmpty
+            || !shards.removedNodes.isEmpty || hasMemoryToReturn
             || databases.contains { !($0?.store.shards.removedNodes.isEmpty ?? true) }
     }
 
@@ -47,6 +47,7 @@ extension KVStore {
         if !canBeginCapture { clearCapture(steps) }
         let before = deferredBytes
         free(steps)
+        returnMemory(steps)
         return freeingPace.hasFreed(from: before, to: deferredBytes)
     }
 

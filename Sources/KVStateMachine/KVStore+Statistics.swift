@@ -15,7 +15,7 @@ extension KVStore {
         ///
         /// The same on all members at the same place in the log, whatever their allocators do.
         public var datasetBytes: Int { payloadBytes + 64 * keys + 16 * keysWithDeadline }
-        /// Bytes of memory: entries, tables, heaps.
+        /// Bytes of memory that the store uses: entries, collections, tables, and what is not freed yet.
         public var allocatedBytes = 0
         /// Keys that expired since this process created the store; not part of the state.
         public var expired = 0
@@ -75,12 +75,13 @@ extension KVStore {
     /// - Complexity: O(1).
     public var statistics: Statistics {
         var sum = ownStatistics
+        sum.allocatedBytes = allocator.usedBytes + shards.indexBytes
         for other in databases {
             guard let its = other?.store.ownStatistics else { continue }
             sum.keys += its.keys
             sum.keysWithDeadline += its.keysWithDeadline
             sum.payloadBytes += its.payloadBytes
-            sum.allocatedBytes += its.allocatedBytes
+            sum.allocatedBytes += other?.store.shards.indexBytes ?? 0
             sum.expired += its.expired
         }
         return sum

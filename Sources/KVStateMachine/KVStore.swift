@@ -36,6 +36,8 @@ public struct KVStore: StateMachine, ~Copyable {
     /// What decides where keys stand in their shards.
     private(set) var secret = PlaceSecret.none
     var shards: Shards
+    /// The memory of the entries and collections of all databases.
+    let allocator: SlabAllocator
     /// Which database it is.
     let number: UInt8
     /// The databases other than this one, by number, as far as they were ever changed.
@@ -56,6 +58,8 @@ public struct KVStore: StateMachine, ~Copyable {
     /// What was removed at once and takes its time to be freed; no part of the state.
     var remains: [RemovedShards] = []
     var freeingPace = FreeingPace()
+    /// The compaction pass that is under way. It is not part of the state.
+    var compaction: Compaction?
     /// The scripts that clients may name; those of database 0 are for all.
     var scripts = ScriptCache()
     /// The functions that clients may call; those of database 0 are for all.
@@ -90,10 +94,11 @@ public struct KVStore: StateMachine, ~Copyable {
     /// Creates an empty store.
     public init(_: Void = ()) {
         number = 0
-        shards = Shards(.none)
+        allocator = SlabAllocator()
+        shards = Shards(.none, in: allocator)
         lookups = Lookups()
         answerRoom = AnswerRoom()
-        loans = Loans()
+        loans = Loans(allocator)
         news = News()
         vacant = Database(KVStore(beside: self))
     }
@@ -102,7 +107,8 @@ public struct KVStore: StateMachine, ~Copyable {
     init(beside store: borrowing KVStore, number: UInt8 = 0) {
         self.number = number
         secret = store.secret
-        shards = Shards(store.secret)
+        allocator = store.allocator
+        shards = Shards(store.secret, in: allocator)
         lookups = store.lookups
         answerRoom = store.answerRoom
         loans = store.loans
@@ -123,7 +129,7 @@ public struct KVStore: StateMachine, ~Copyable {
     mutating func keep(_ secret: PlaceSecret) {
         precondition(index == .zero && databases.isEmpty, "a secret after entry \(index)")
         self.secret = secret
-        shards = Shards(secret)
+        shards = Shards(secret, in: allocator)
         vacant = Database(KVStore(beside: self))
     }
 

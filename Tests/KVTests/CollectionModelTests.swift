@@ -218,7 +218,7 @@ extension StoreBench {
 
 @Suite struct `A large sorted set that nobody else has` {
     @Test func `gives members up without a copy of any node`() {
-        let tree = PackedTree(.sortedSet)
+        let tree = PackedTree(.sortedSet, in: SlabAllocator())
         for number in 0..<5000 {
             "member \(number)".bytes.withUnsafeBytes {
                 tree.setScore(of: ByteView($0), from: nil, to: Double(number))
@@ -236,7 +236,7 @@ extension StoreBench {
 @Suite struct `A list of many short elements` {
     @Test func `gives them up one by one, at its ends and between, and a copy keeps them`() {
         var random = SplitMix64(seed: 1)
-        let tree = PackedTree(.list)
+        let tree = PackedTree(.list, in: SlabAllocator())
         // Some have a page of their own.
         var model = (0..<12_000).map {
             "\($0)".bytes + repeatElement(0, count: $0 % 999 == 0 ? 2000 : 0)
@@ -255,7 +255,7 @@ extension StoreBench {
 
     @Test func `joins no page that a copy has`() {
         var random = SplitMix64(seed: 1)
-        let tree = PackedTree(.list)
+        let tree = PackedTree(.list, in: SlabAllocator())
         for number in 0..<3000 { "\(number)".bytes.withUnsafeBytes { tree.append(ByteView($0)) } }
         while !tree.isEmpty {
             let copy = PackedTree(sharing: tree)

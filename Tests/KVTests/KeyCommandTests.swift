@@ -117,6 +117,6 @@ import Testing
             #expect(try kv.ask("OBJECT ENCODING \(key)") == .text(encoding))
         }
         #expect(try kv.ask("OBJECT ENCODING none") == .null)
-        #expect(try kv.ask("MEMORY USAGE text SAMPLES 0") == .integer(4 + 3 + 64))
+        #expect(try kv.ask("MEMORY USAGE text SAMPLES 0") == .integer(56))
     }
 }

@@ -264,7 +264,7 @@ private struct Changes {
 
 /// A shard whose keys get hashes that a test chooses.
 private final class ShardBench {
-    var shard = Shard(.none)
+    var shard = Shard(.none, in: SlabAllocator())
 
     func set(_ number: UInt64, _ pattern: HashPattern, _ value: String) {
         withKey(number, pattern) { key in

@@ -38,7 +38,7 @@ private enum Attack {
             let places = places(Attack.keys, PlaceSecret(secret))
             #expect(Set(places.map(\.shard)).count == 1)
             // As many homes as the table would have: chance puts seven keys in one, or eight.
-            let homes = Dictionary(grouping: places) { $0.home(bits: 12) }
+            let homes = Dictionary(grouping: places) { $0.home(among: 1 << 12) }
             #expect(homes.values.allSatisfy { $0.count < 12 })
             #expect(homes.count > 2000)
         }
@@ -59,7 +59,7 @@ private enum Attack {
 
     @Test func `keys that count upwards spread evenly over the homes of a shard`() {
         let keys = (0..<50_000).map { "user:\($0)".bytes }
-        let homes = Dictionary(grouping: places(keys, PlaceSecret(5))) { $0.home(bits: 6) }
+        let homes = Dictionary(grouping: places(keys, PlaceSecret(5))) { $0.home(among: 1 << 6) }
         #expect(homes.count == 64)
         #expect(homes.values.allSatisfy { (600...970).contains($0.count) })
     }

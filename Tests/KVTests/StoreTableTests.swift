@@ -8,11 +8,12 @@ import Testing
 /// A table whose keys get hashes that a test chooses.
 private final class TableBench {
     private var table = KeyTable(.none)
+    private let allocator = SlabAllocator()
     /// What the table should hold: the hash of every key.
     private(set) var hashes: [[UInt8]: UInt64] = [:]
     private(set) var hasMoved = false
 
-    deinit { table.forEach { _, entry in entry.free() } }
+    deinit { table.forEach { _, entry in entry.free(in: allocator) } }
 
     var count: Int { table.count }
     var allocatedBytes: Int { table.allocatedBytes }
@@ -28,7 +29,9 @@ private final class TableBench {
         hashes[key] = hash
         withKey(key, hash) { key in
             table.moveSome()
-            let entry = Entry(key: key.bytes, value: key.bytes, room: key.bytes.count, revision: 0)
+            let entry = Entry(
+                key: key.bytes, value: key.bytes, room: key.bytes.count, revision: 0,
+                canExpire: false, in: allocator)
             table.insert(entry, hash: key.hash)
         }
         hasMoved = hasMoved || table.isMoving
@@ -41,7 +44,7 @@ private final class TableBench {
             table.moveSome()
             guard let position = table.find(key) else { return false }
             table.remove(at: position)
-            position.entry.free()
+            position.entry.free(in: allocator)
             return true
         }
     }

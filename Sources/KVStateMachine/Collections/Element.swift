@@ -107,7 +107,7 @@ extension ByteView {
         // What follows the run does not count.
         if first.count < 8 { word &= ~(UInt64.max >> UInt64(8 * first.count)) }
         if word != key.word { return word < key.word }
-        return element(at: offset, type).name < key.name
+        return (type == .stream ? self[first] : element(at: offset, type).name) < key.name
     }
 
     /// The first element that does not come before a key.

@@ -3,58 +3,135 @@
 internal import Raft
 
 extension PackedTree {
-    /// Takes over a collection from a capture.
-    /// - Throws: If the bytes are not those of elements, in their order.
+    /// Reads a collection from a snapshot, and builds its tree bottom-up.
+    /// - Throws: If the bytes are not valid elements in their order.
     convenience init(
-        restoring reader: inout ByteReader, _ type: KVType
+        restoring reader: inout ByteReader, _ type: KVType, in allocator: SlabAllocator
     ) throws(DecodingFailure) {
-        self.init(type)
         let start = reader.position
         let count = try reader.read(UInt64.self)
         guard count > 0, count <= UInt64(reader.remaining) else {
             throw DecodingFailure("fewer than \(count) bytes of elements", at: start)
         }
+        var loader = ElementLoader(type, byteCount: Int(count), in: allocator)
         let range = try reader.skip(Int(count))
-        guard unsafe reader.withBytes(in: range, { unsafe append(ByteView($0)) }) else {
+        guard let root = loader.load(range, from: reader) else {
             throw DecodingFailure("elements of a \(type.name) in their order", at: start)
         }
+        guard type == .sortedSet else {
+            self.init(root: root, scores: nil)
+            return
+        }
+        guard let scores = Self.buildScoreIndex(of: root) else {
+            throw DecodingFailure("elements of a \(type.name) in their order", at: start)
+        }
+        self.init(root: root, scores: PackedTree(root: scores, scores: nil))
     }
 
-    /// Adds elements behind those that there are.
-    /// - Returns: Whether they are sound, and belong there.
-    private func append(_ bytes: ByteView) -> Bool {
-        var offset = 0
-        var last: ElementKey?
-        while offset < bytes.count {
-            guard let element = bytes.soundElement(at: offset, type) else { return false }
-            offset += element.bytes.count
-            if type == .list {
-                insert(element.bytes, at: count)
-                continue
+    /// Builds the index from name to score of a sorted set.
+    ///
+    /// A large set is sorted in eight ranges of hashes, one after the other, which takes about 5 bytes per member.
+    /// - Returns: The root, or nil if a name occurs twice.
+    private static func buildScoreIndex(of root: TreeNode) -> TreeNode? {
+        typealias Member = (word: UInt64, bytes: ByteView)
+        func name(_ member: Member) -> ByteView { member.bytes.element(at: 0, .sortedSet).name }
+        let count = root.extent.count
+        let rangeBits = count > 4096 ? 3 : 0
+        var builder = TreeBuilder(
+            .hash, byteCount: root.extent.bytes + count * Element.hashBytes, in: root.allocator)
+        var members: [Member] = []
+        members.reserveCapacity((count + count / 16) >> rangeBits)
+        for range in 0..<UInt64(1) << rangeBits {
+            members.removeAll(keepingCapacity: true)
+            Elements(root, scores: nil).visit { element in
+                let word = ElementKey(element.name).word
+                if word >> (64 - rangeBits) == range { members.append((word, element.bytes)) }
+                return true
             }
-            let key = element.key(type)
-            if let last {
-                guard last.word < key.word || last.word == key.word && last.name < key.name else {
-                    return false
+            members.sort { $0.word != $1.word ? $0.word < $1.word : name($0) < name($1) }
+            for index in members.indices {
+                if index + 8 < members.count { members[index + 8].bytes.prefetch() }
+                let element = members[index].bytes.element(at: 0, .sortedSet)
+                if index > 0, members[index - 1].word == members[index].word,
+                    name(members[index - 1]) == element.name
+                {
+                    return nil
                 }
-            }
-            last = key
-            if type == .sortedSet {
-                guard elements.score(of: element.name) == nil else { return false }
-                setScore(of: element.name, from: nil, to: element.score)
-            } else {
-                insert(element.bytes, at: count)
+                ElementKey(element.name).withElement(.hash, element.value) { builder.append($0) }
             }
         }
-        return true
+        return builder.finish()
+    }
+}
+
+/// Checks the elements of one collection and builds their tree, reading the snapshot in chunks.
+private struct ElementLoader {
+    private let type: KVType
+    private var builder: TreeBuilder
+    /// The bytes at the start of the next chunk that repeat the last loaded element, for the order check.
+    private var repeatedBytes = 0
+
+    private static let chunkBytes = 32 << 10
+    /// More than an element with a name and a value of the largest size.
+    private static let largestChunkBytes = 2 * KVStore.maximumValueBytes
+
+    init(_ type: KVType, byteCount: Int, in allocator: SlabAllocator) {
+        self.type = type
+        builder = TreeBuilder(type, byteCount: byteCount, in: allocator)
+    }
+
+    /// - Returns: The root, or nil if the elements are invalid.
+    mutating func load(_ range: Range<Int>, from reader: ByteReader) -> TreeNode? {
+        var (next, size) = (range.lowerBound, Self.chunkBytes)
+        while next < range.upperBound {
+            let chunk = next - repeatedBytes..<min(next + size, range.upperBound)
+            guard let loaded = unsafe reader.withBytes(in: chunk, { unsafe load(ByteView($0)) })
+            else { return nil }
+            // The next element is longer than the chunk, or is cut off.
+            if loaded == 0, chunk.upperBound == range.upperBound || size > Self.largestChunkBytes {
+                return nil
+            }
+            size = loaded == 0 ? 2 * size : Self.chunkBytes
+            next += loaded
+        }
+        return builder.finish()
+    }
+
+    /// Loads the complete elements of a chunk.
+    /// - Returns: The number of new bytes that they have, or nil if one is invalid or out of order.
+    private mutating func load(_ chunk: ByteView) -> Int? {
+        let start = repeatedBytes
+        var last = start > 0 ? chunk.element(at: 0, type).key(type) : nil
+        var offset = start
+        while chunk.hasWholeElement(at: offset, type) {
+            guard let element = chunk.soundElement(at: offset, type) else { return nil }
+            if type != .list {
+                let key = element.key(type)
+                if let last,
+                    last.word > key.word || last.word == key.word && !(last.name < key.name)
+                {
+                    return nil
+                }
+                last = key
+                repeatedBytes = element.bytes.count
+            }
+            builder.append(element.bytes)
+            offset += element.bytes.count
+        }
+        return offset - start
     }
 }
 
 extension ByteView {
-    /// The element that begins at an offset, if that is what the bytes are.
+    /// Whether the lengths at an offset describe an element that ends within these bytes.
+    fileprivate func hasWholeElement(at offset: Int, _ type: KVType) -> Bool {
+        guard let first = soundRun(at: offset) else { return false }
+        return !type.hasPairs || soundRun(at: first.upperBound) != nil
+    }
+
+    /// The whole element that begins at an offset, if it is valid.
     fileprivate func soundElement(at offset: Int, _ type: KVType) -> Element? {
-        guard let first = soundRun(at: offset) else { return nil }
-        if type.hasPairs, soundRun(at: first.upperBound) == nil { return nil }
+        let first = run(at: offset)
         if type == .set || type == .hash, first.count < Element.hashBytes { return nil }
         let element = element(at: offset, type)
         // There is one way to write it.

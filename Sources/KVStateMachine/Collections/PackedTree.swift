@@ -19,11 +19,18 @@ final class PackedTree {
     private(set) var countedBytes = 0
 
     /// Creates an empty collection.
-    init(_ type: KVType) { root = TreeNode(type) }
+    init(_ type: KVType, in allocator: SlabAllocator) { root = TreeNode(type, in: allocator) }
+
+    /// Takes over finished trees.
+    init(root: TreeNode, scores: PackedTree?) {
+        self.root = root
+        self.scores = scores
+    }
 
     /// Opens a small collection, as it lies in its entry.
-    init(_ type: KVType, page: ByteView, digest: ValueDigest) {
-        root = TreeNode(type, page: page, Extent(page: page, type, digest: digest), room: 128)
+    init(_ type: KVType, page: ByteView, digest: ValueDigest, in allocator: SlabAllocator) {
+        root = TreeNode(
+            type, page: page, Extent(page: page, type, digest: digest), room: 128, in: allocator)
     }
 
     /// Creates another collection with the same elements.
@@ -35,6 +42,7 @@ final class PackedTree {
     }
 
     var type: KVType { root.type }
+    var allocator: SlabAllocator { root.allocator }
     var count: Int { root.extent.count }
     var isEmpty: Bool { count == 0 }
 
@@ -68,7 +76,10 @@ extension PackedTree {
                 ? node.insert(element, its, at: place, most: TreeNode.lonePageBytes)
                 : Self.insert(element, its, at: place, in: node, &copied)
         }
-        if !more.isEmpty { root = TreeNode(type, above: ([root] + more).map(TreeNode.Branch.init)) }
+        if !more.isEmpty {
+            root = TreeNode(
+                type, above: ([root] + more).map(TreeNode.Branch.init)[...], in: allocator)
+        }
         finishChange(copied)
     }
 
@@ -80,7 +91,7 @@ extension PackedTree {
         let (index, start, _) = node.branch(holding: place - 1)
         let more = node.change(index, &copied) { below, copied in
             below.isPage
-                ? below.insert(element, its, at: place - start)
+                ? below.insert(element, its, at: place - start, most: below.type.pageBytes)
                 : insert(element, its, at: place - start, in: below, &copied)
         }
         guard more.isEmpty else { return node.insert(more, behind: index) }
@@ -173,7 +184,7 @@ extension PackedTree {
 
     private func removeAll() {
         drop(root)
-        root = TreeNode(type)
+        root = TreeNode(type, in: allocator)
         isChanged = true
     }
 
@@ -203,8 +214,8 @@ extension PackedTree {
         guard isSmall else { return }
         scores = nil
         guard !root.isPage else { return }
-        let page = TreeNode(type, capacity: root.extent.bytes)
-        elements.visitPages { page.append(TreeNode(type, page: $0, Extent(page: $0, type))) }
+        let page = TreeNode(type, capacity: root.extent.bytes, in: allocator)
+        elements.visitPages { page.append($0, Extent(page: $0, type)) }
         root = page
     }
 }
@@ -228,6 +239,19 @@ extension PackedTree {
     func takeRemoved() -> [TreeNode] {
         defer { removed = [] }
         return removed + (scores?.takeRemoved() ?? [])
+    }
+
+    /// Continues the current compaction pass in this collection.
+    /// - Parameter done: The number of elements that are done, followed by those of the score index.
+    /// - Returns: Whether all are done.
+    func compact(from done: inout Int, _ steps: inout Int) -> Bool {
+        if done < count {
+            done = isKnownUniquelyReferenced(&root) ? root.compact(from: done, &steps) : count
+        }
+        guard done >= count, let scores else { return done >= count }
+        var doneInScores = done - count
+        defer { done = count + doneInScores }
+        return scores.compact(from: &doneInScores, &steps)
     }
 
     /// Gives all nodes away: the collection is not used any more.
@@ -296,7 +320,7 @@ extension PackedTree {
         if let scores {
             key.withScore { _ = scores.put(name, $0) }
         } else if !isSmall {
-            let scores = PackedTree(.hash)
+            let scores = PackedTree(.hash, in: allocator)
             elements.visit {
                 scores.put($0.name, $0.value)
                 return true
@@ -340,46 +364,5 @@ extension PackedTree {
         var name: [UInt8] = []
         remove(at: place) { name = $0.name.bytes }
         return name
-    }
-
-    /// Stops the process if the order of the elements, or what nodes know of what is below them, is wrong.
-    /// - Returns: How many bytes there are.
-    func checkInvariants() -> Int {
-        precondition(!isSmall, "\(byteCount) bytes lie outside of their entry")
-        precondition(countedBytes == byteCount, "\(byteCount) bytes counted as \(countedBytes)")
-        precondition(elements.recount == root.extent, "a collection is not what it is summed up as")
-        elements.checkOrder()
-        if let scores {
-            precondition(scores.count == count, "\(scores.count) scores of \(count) members")
-            scores.elements.checkOrder()
-            elements.visit { element in
-                let score = scores.elements.find(element.name)?.score
-                precondition(
-                    score == element.score,
-                    "a member has the scores \(element.score) and \(score as Any)")
-                return true
-            }
-        } else {
-            precondition(
-                type != .sortedSet, "\(count) members of a large sorted set without an index")
-        }
-        return byteCount
-    }
-}
-
-extension Elements {
-    fileprivate func checkOrder() {
-        guard type != .list else { return }
-        var last: ElementKey?
-        visit { element in
-            let key = element.key(type)
-            if let last {
-                precondition(
-                    last.word < key.word || last.word == key.word && last.name < key.name,
-                    "elements are out of order")
-            }
-            last = key
-            return true
-        }
     }
 }

@@ -142,14 +142,14 @@ extension Element {
 // MARK: - Looking
 
 extension Elements {
-    func find(_ name: [UInt8]) -> Element? {
-        unsafe name.withUnsafeBytes { unsafe find(ByteView($0)) }
+    fileprivate func search(_ name: [UInt8]) -> (place: Int, found: Element?) {
+        unsafe name.withUnsafeBytes { unsafe search(type.key(of: ByteView($0))) }
     }
 
+    func find(_ name: [UInt8]) -> Element? { search(name).found }
+
     /// Where the first element is whose name is not less.
-    func place(of name: [UInt8]) -> Int {
-        unsafe name.withUnsafeBytes { unsafe search(type.key(of: ByteView($0))).place }
-    }
+    func place(of name: [UInt8]) -> Int { search(name).place }
 
     /// The places of elements from a name to another one, that not included.
     private func places(from first: [UInt8], to end: [UInt8]) -> Range<Int> {
@@ -322,8 +322,9 @@ extension PackedTree {
     /// Notes that nobody of a group has an entry.
     /// - Returns: Whether somebody had it.
     func removeDelivery(of id: EntryID, to group: UInt64) -> Bool {
-        guard let consumer = elements.delivery(of: id, to: group)?.consumer else { return false }
-        remove(StreamElement.delivery.name(group, id: id))
+        let (place, found) = elements.search(StreamElement.delivery.name(group, id: id))
+        guard let consumer = found?.delivery.consumer else { return false }
+        remove(at: place)
         remove(StreamElement.pending.name(group, consumer, id: id))
         return true
     }

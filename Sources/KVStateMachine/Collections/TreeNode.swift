@@ -5,84 +5,64 @@
 /// A capture, a copy of the key or somebody who reads may have the same node: then it must not change, and who would
 /// change it takes a ``copy()``.
 @safe final class TreeNode {
-    /// A node below, and what the one above knows of it.
-    struct Branch {
-        var node: TreeNode
-        /// That of the first key below: see ``ElementKey/word``.
-        private(set) var word: UInt64
-        private(set) var extent: Extent
-        /// Where its elements or its branches were last. Never read: only to be fetched side by side with the node itself.
-        fileprivate var contents: ByteView
-
-        init(_ node: TreeNode) {
-            self.node = node
-            (word, extent, contents) = node.summary
-        }
-
-        /// Learns what has become of the node.
-        @inline(__always)
-        mutating func refresh() { (word, extent, contents) = node.withoutCounting { $0.summary } }
-    }
-
-    /// The most bytes of a page below a node, unless it has one element only: finding something there takes half of that.
-    static let pageBytes = 1024
-    /// The same for one that is all of a collection.
+    /// The size limit of a page that holds a whole collection. See ``KVType/pageBytes`` for other pages.
     static let lonePageBytes = 2048
     /// The most nodes below one.
     static let fanout = 32
 
-    let type: KVType
+    /// The heap memory of a node, with the branch that leads to it.
+    private static let overheadBytes = 96 + MemoryLayout<Branch>.stride
+
+    // In this order the properties take 85 bytes, which fit a malloc chunk of 96.
+    let allocator: SlabAllocator
     // Nobody is called while one of these changes who could look at it: to check that takes longer than the change.
     @safe @exclusivity(unchecked) private(set) var extent = Extent()
     /// Empty if the node is a page.
     @safe @exclusivity(unchecked) private(set) var branches: [Branch] = []
-    @exclusivity(unchecked) private var memory: UnsafeMutableRawPointer
-    @safe @exclusivity(unchecked) private var capacity: Int
-    @safe @exclusivity(unchecked) private var used = 0
+    @safe @exclusivity(unchecked) private var buffer = PageBuffer()
     /// An element a little before the one that was changed last, and where it begins: from its end a page can't be read.
-    @safe @exclusivity(unchecked) private var bookmark: (place: Int32, offset: Int32) = (0, 0)
+    @safe @exclusivity(unchecked) private var bookmark: (place: UInt16, offset: UInt16) = (0, 0)
+    let type: KVType
 
     /// Creates an empty page.
-    init(_ type: KVType, capacity: Int = 0) {
+    init(_ type: KVType, capacity: Int = 0, in allocator: SlabAllocator) {
         self.type = type
-        self.capacity = capacity
-        unsafe memory = .allocate(byteCount: capacity, alignment: 8)
+        self.allocator = allocator
+        allocator.nodeBytes &+= Self.overheadBytes
+        if capacity > 0 { buffer.fit(spare: capacity, in: allocator) }
     }
 
     /// Creates a page.
     /// - Parameters:
     ///   - extent: What its elements amount to.
     ///   - room: How many bytes more it takes without moving.
-    convenience init(_ type: KVType, page: ByteView, _ extent: Extent, room: Int = 0) {
-        self.init(type, capacity: page.count + room)
+    convenience init(
+        _ type: KVType, page: ByteView, _ extent: Extent, room: Int = 0, in allocator: SlabAllocator
+    ) {
+        self.init(type, capacity: page.count + room, in: allocator)
         splice(0..<0, page)
         self.extent = extent
     }
 
     /// Creates a node above others.
-    convenience init(_ type: KVType, above branches: [Branch]) {
-        self.init(type)
-        self.branches = branches
+    convenience init(
+        _ type: KVType, above branches: ArraySlice<Branch>, in allocator: SlabAllocator
+    ) {
+        self.init(type, in: allocator)
+        self.branches = Branch.joined(branches)
         sumUp()
     }
 
-    deinit { unsafe memory.deallocate() }
+    deinit {
+        buffer.free(in: allocator)
+        allocator.nodeBytes &-= Self.overheadBytes
+    }
 
     var isPage: Bool { branches.isEmpty }
 
-    var page: ByteView { unsafe ByteView(UnsafeRawPointer(memory), count: used) }
+    var page: ByteView { buffer.bytes }
 
-    /// What the node above knows of it; in a list nothing is searched for.
-    @inline(__always)
-    private var summary: (word: UInt64, extent: Extent, contents: ByteView) {
-        guard type != .list else { return (0, extent, page) }
-        guard isPage else {
-            return unsafe (
-                branches[0].word, extent, branches.withUnsafeBytes { unsafe ByteView($0) }
-            )
-        }
-        return (used > 0 ? page[page.run(at: 0)].leadingWord : 0, extent, page)
-    }
+    private var used: Int { buffer.count }
 
     /// Calls `body` with a node that stays where it is meanwhile: to count the reference takes as long as most changes.
     @inline(__always)
@@ -92,12 +72,12 @@
 
     /// The same for somebody who changes it.
     func copy() -> TreeNode {
-        guard isPage else { return TreeNode(type, above: branches) }
-        return TreeNode(type, page: page, extent)
+        guard isPage else { return TreeNode(type, above: branches[...], in: allocator) }
+        return TreeNode(type, page: page, extent, in: allocator)
     }
 
     /// Bytes of memory, about.
-    var memoryBytes: Int { capacity + branches.count * MemoryLayout<Branch>.stride + 128 }
+    var memoryBytes: Int { buffer.capacity + branches.count * MemoryLayout<Branch>.stride + 128 }
 
     /// Adds up what is below.
     /// - Parameter known: What that amounts to, if it is known already.
@@ -125,6 +105,7 @@ extension TreeNode {
     func findPage(_ choose: (TreeNode) -> Int) -> ByteView {
         var next = unsafe Unmanaged.passUnretained(self)
         while unsafe !next._withUnsafeGuaranteedRef({ $0.isPage }) {
+            assert(WorkProbe.note(bytes: 8))
             unsafe next = next._withUnsafeGuaranteedRef { node in
                 let index = choose(node)
                 node.branches[index].contents.prefetch()
@@ -169,23 +150,27 @@ extension TreeNode {
         return branch(before: key, from: index, start)
     }
 
-    /// The same where many may begin with the key's word: to tell them apart takes a way down.
+    /// The same where many may begin with the key's word: their first elements tell them apart.
     @inline(never)
     private func branch(
         before key: ElementKey, from index: Int, _ start: Int
     ) -> (index: Int, start: Int) {
+        let branches = branches
         var (lower, upper) = (index + 1, branches.count)
         while lower < upper, branches[lower].word == key.word {
             let middle = (lower + upper) / 2
-            let isBefore =
-                branches[middle].word == key.word && branches[middle].node.isFirst(before: key)
+            var isBefore = branches[middle].word == key.word
+            if isBefore {
+                let first =
+                    type == .stream
+                    ? branches[middle].contents : branches[middle].node.findPage { _ in 0 }
+                isBefore = first.hasElement(at: 0, type, before: key)
+            }
             if isBefore { lower = middle + 1 } else { upper = middle }
         }
-        return (lower - 1, (index..<lower - 1).reduce(start) { $0 + branches[$1].extent.count })
-    }
-
-    private func isFirst(before key: ElementKey) -> Bool {
-        findPage { _ in 0 }.hasElement(at: 0, type, before: key)
+        var start = start
+        for passed in index..<lower - 1 { start += branches[passed].extent.count }
+        return (lower - 1, start)
     }
 
     /// Has `body` change a node below, which nobody else has then, and learns what has become of it.
@@ -219,12 +204,13 @@ extension TreeNode {
     /// Takes more nodes behind one that is below.
     /// - Returns: What follows this one, if it has become too much.
     func insert(_ more: [TreeNode], behind index: Int) -> [TreeNode] {
-        branches.insert(contentsOf: more.map(Branch.init), at: index + 1)
+        branches = Branch.joined(
+            branches[...index], more.map(Branch.init)[...], branches[(index + 1)...])
         defer { sumUp() }
         guard branches.count > Self.fanout else { return [] }
         let half = branches.count / 2
-        let next = TreeNode(type, above: Array(branches[half...]))
-        branches.removeSubrange(half...)
+        let next = TreeNode(type, above: branches[half...], in: allocator)
+        branches = Branch.joined(branches[..<half])
         return [next]
     }
 
@@ -232,7 +218,7 @@ extension TreeNode {
 
     /// Whether it has no more than the smaller of two nodes that are put together.
     var isSparse: Bool {
-        isPage ? used <= Self.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
+        isPage ? used <= type.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
     }
 
     /// Has what has become small on either side of an index join its neighbours.
@@ -251,16 +237,35 @@ extension TreeNode {
             arePages
             ? branches[index].extent.bytes + branches[index + 1].extent.bytes
             : branches[index].node.branches.count + branches[index + 1].node.branches.count
-        guard size <= (arePages ? Self.pageBytes : Self.fanout) * 3 / 4 else { return }
+        guard size <= (arePages ? type.pageBytes : Self.fanout) * 3 / 4 else { return }
         let next = branches.remove(at: index + 1).node
         change(index, &copied) { node, _ in node.append(next) }
     }
 
     /// Takes over what another node has, behind what this one has.
     func append(_ next: TreeNode) {
-        branches += next.branches
-        splice(used..<used, next.page)
-        extent = extent + next.extent
+        if !isPage { branches = Branch.joined(branches[...], next.branches[...]) }
+        append(next.page, next.extent)
+    }
+
+    /// Continues the current compaction pass in the pages below this node, except in shared nodes.
+    /// - Parameter start: The number of elements that are done.
+    /// - Returns: The number of elements that are done afterwards.
+    func compact(from start: Int, _ steps: inout Int) -> Int {
+        steps -= 1 + buffer.compact(in: allocator) / Semantics.bytesPerStep
+        var (end, copied) = (0, 0)
+        for index in branches.indices {
+            let first = end
+            end += branches[index].extent.count
+            guard end > start, isKnownUniquelyReferenced(&branches[index].node) else { continue }
+            let done =
+                first
+                + change(index, &copied) { node, _ in
+                    node.compact(from: max(0, start - first), &steps)
+                }
+            if steps <= 0 { return done }
+        }
+        return extent.count
     }
 }
 
@@ -272,22 +277,35 @@ extension TreeNode {
     ///   - its: What the element amounts to.
     ///   - most: The most bytes that the page may have, unless it has one element only.
     /// - Returns: What follows this page from now on, if there was no room.
-    func insert(
-        _ element: ByteView, _ its: Extent, at place: Int, most: Int = pageBytes
-    ) -> [TreeNode] {
+    func insert(_ element: ByteView, _ its: Extent, at place: Int, most: Int) -> [TreeNode] {
         if used + element.count > most, extent.count > 0 {
-            guard place < extent.count else { return [TreeNode(type, page: element, its)] }
+            guard place < extent.count else {
+                fit()
+                return [TreeNode(type, page: element, its, in: allocator)]
+            }
             // An element that is long has a page of its own sooner or later.
-            let isLong = element.count > Self.pageBytes / 4
-            let next = cut(at: isLong || place == 0 ? place : middle)
-            if place <= extent.count { return insert(element, its, at: place) + [next] }
-            return [next] + next.insert(element, its, at: place - extent.count)
+            let isLong = element.count > type.pageBytes / 4
+            // A stream appends to several runs of elements. Cutting at the end of a run lets it fill its pages.
+            let half = type == .stream ? max(middle, place) : middle
+            let next = cut(at: isLong || place == 0 ? place : half)
+            let most = type.pageBytes
+            if place <= extent.count { return insert(element, its, at: place, most: most) + [next] }
+            return [next] + next.insert(element, its, at: place - extent.count, most: most)
         }
         let offset = place == extent.count ? used : offset(ofElement: place)
         splice(offset..<offset, element)
         extent = extent.adding(its, at: place) ?? Extent(page: page, type)
         return []
     }
+
+    /// Adds elements to the end of the page, whatever its size.
+    func append(_ elements: ByteView, _ its: Extent) {
+        splice(used..<used, elements)
+        extent = extent + its
+    }
+
+    /// Gives up the page's free space.
+    func fit() { buffer.fit(in: allocator) }
 
     /// Gives the element at a place other bytes, as many; not in a list.
     func overwrite(_ element: ByteView, at place: Int) {
@@ -329,7 +347,7 @@ extension TreeNode {
         }
         let near = place & ~15
         if near < bookmark.place { bookmark = (0, 0) }
-        if near > bookmark.place { bookmark = (Int32(near), Int32(offset(of: near))) }
+        if near > bookmark.place { bookmark = (UInt16(near), UInt16(offset(of: near))) }
         return offset(of: place)
     }
 
@@ -338,18 +356,18 @@ extension TreeNode {
         guard place > 0 else { return moveAll() }
         let offset = page.offset(ofElement: place, type)
         let rest = page[offset..<used]
-        let next = TreeNode(type, page: rest, Extent(page: rest, type))
+        let next = TreeNode(type, page: rest, Extent(page: rest, type), in: allocator)
         splice(offset..<used, .empty)
+        fit()
         extent = Extent(page: page, type)
         return next
     }
 
     /// Leaves all elements to another page without copying them: one element may have 32 MiB.
     private func moveAll() -> TreeNode {
-        let next = TreeNode(type)
-        unsafe (next.memory, memory) = (memory, next.memory)
-        (next.capacity, next.used, next.extent) = (capacity, used, extent)
-        (capacity, used, extent, bookmark) = (0, 0, Extent(), (0, 0))
+        let next = TreeNode(type, in: allocator)
+        (next.buffer, next.extent) = (buffer, extent)
+        (buffer, extent, bookmark) = (PageBuffer(), Extent(), (0, 0))
         return next
     }
 
@@ -367,24 +385,7 @@ extension TreeNode {
     /// - Parameter bytes: None of the page's own.
     private func splice(_ range: Range<Int>, _ bytes: ByteView) {
         assert(WorkProbe.note(bytes: bytes.count))
-        let count = used - range.count + bytes.count
-        let tail = used - range.upperBound
-        let end = range.lowerBound + bytes.count
         if range.lowerBound < bookmark.offset { bookmark = (0, 0) }
-        if count > capacity || capacity > 2 * Self.pageBytes && count < capacity / 2 {
-            // Pages grow, long elements hardly.
-            capacity = count > Self.pageBytes ? count : min(Self.pageBytes, max(count * 5 / 4, 64))
-            let larger = UnsafeMutableRawPointer.allocate(byteCount: capacity, alignment: 8)
-            unsafe larger.copyMemory(from: memory, byteCount: range.lowerBound)
-            unsafe (larger + end).copyMemory(from: memory + range.upperBound, byteCount: tail)
-            unsafe memory.deallocate()
-            unsafe memory = larger
-        } else if end != range.upperBound {
-            unsafe (memory + end).copyMemory(from: memory + range.upperBound, byteCount: tail)
-        }
-        if let source = unsafe bytes.buffer.baseAddress {
-            unsafe (memory + range.lowerBound).copyMemory(from: source, byteCount: bytes.count)
-        }
-        used = count
+        buffer.replace(range, with: bytes, limit: type.pageBytes, in: allocator)
     }
 }

@@ -74,7 +74,7 @@ struct Combination {
     /// - Throws: If the inputs are so large that other clients would wait for too long.
     init(
         _ operation: Operation, of inputs: [Input], as type: KVType, _ aggregate: Aggregate = .sum,
-        for call: CommandCall, _ semantics: Semantics
+        for call: CommandCall, _ semantics: Semantics, in allocator: SlabAllocator
     ) throws(KVError) {
         guard inputs.reduce(0, { $0 + $1.elements.count }) <= Self.mostMembers else {
             throw .tooManyMembers
@@ -98,7 +98,7 @@ struct Combination {
         guard semantics.isLegacy || bytes <= KVStore.maximumProcessedBytes else {
             throw .inputsTooLarge
         }
-        result = PackedTree(type)
+        result = PackedTree(type, in: allocator)
         changeWeight = call.command.kind == .read ? 8 : 1
         (self.operation, self.aggregate) = (operation, aggregate)
         (self.inputs, self.semantics) = (inputs, semantics)

@@ -99,7 +99,9 @@ extension KVStore {
         let copied: (entry: Entry, deadline: Int64?)? = changeDatabase(database) { store in
             guard let entry = store.find(source)?.entry else { return nil }
             if entry.isString { store.lookups.pass(bytes: entry.valueLength) }
-            let copy = Entry(entry, key: target.bytes, revision: store.revision)
+            let copy = Entry(
+                entry, key: target.bytes, revision: store.revision, canExpire: entry.hasDeadline,
+                in: store.allocator)
             return (copy, entry.hasDeadline ? entry.deadline : nil)
         }
         guard let copied else { return }

@@ -28,7 +28,8 @@ extension CommandSpec {
         },
         .read(
             181, "memory", -2, [], .server, since: "4.0.0",
-            "Get the number of bytes that a key counts as", syntax: "USAGE key [SAMPLES count]",
+            "Estimate the memory that a key and its value take",
+            syntax: "USAGE key [SAMPLES count]",
             keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: 4,
             check: { call throws(KVError) in
                 _ = try call.measuredKey()
@@ -36,7 +37,8 @@ extension CommandSpec {
             }
         ) { store, call throws(KVError) in
             guard let entry = store.entry(of: try call.measuredKey()) else { return .reply(.null) }
-            return .reply(.integer(Int64(entry.countedBytes)))
+            let isEstimated = !call.isLogged || store.version >= KVStore.memoryUsageVersion
+            return .reply(.integer(Int64(isEstimated ? entry.estimatedBytes : entry.countedBytes)))
         },
     ]
 }
@@ -80,7 +82,21 @@ extension CommandCall {
 }
 
 extension Entry {
-    /// What it adds to ``KVStore/Statistics/datasetBytes``.
+    /// The memory that the key typically takes.
+    ///
+    /// Scripts can see this figure, so it depends only on the key's contents. A change to it needs a new machine version.
+    fileprivate var estimatedBytes: Int {
+        // The header and a slot in a table that is two thirds full; the deadline and its item in the heap.
+        let fixed = 20 + 24 + key.count + (hasDeadline ? 12 + 24 : 0)
+        guard let tree else { return (fixed + valueLength + 7) & ~7 }
+        // Lists and streams fill their pages. The others split pages at random, which leaves them 70 % full.
+        let pageBytes =
+            type == .list ? 2000 : type == .stream ? 980 : type == .sortedSet ? 850 : 1050
+        let pages = min(tree.count * (type == .sortedSet ? 2 : 1), tree.byteCount / pageBytes + 1)
+        return fixed + 256 + tree.byteCount + 192 * pages
+    }
+
+    /// The reply of `MEMORY USAGE` in the log before machine version 10.
     fileprivate var countedBytes: Int { key.count + contentBytes + 64 + (hasDeadline ? 16 : 0) }
 
     /// What Redis 7.0 calls the way in which it would keep such a value, had it never been larger.

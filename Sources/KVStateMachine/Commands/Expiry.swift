@@ -135,7 +135,8 @@ extension KVStore {
     mutating func setDeadline(
         of key: Key, at position: KeyTable.Position, to deadline: Int64?
     ) {
-        let entry = shards[key.hash].changeableEntry(at: position, key.hash)
+        let entry = shards[key.hash].changeableEntry(
+            at: position, key.hash, canExpire: deadline != nil)
         shards[key.hash].setDeadline(of: entry, key.hash, to: deadline, revision: revision)
     }
 }

@@ -107,7 +107,8 @@ extension CommandSpec {
             let members = try store.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, .store)
             return StoredPlaces(
-                target, try PlacesFound(search, members, isStored: true, store.semantics))
+                target, try PlacesFound(search, members, isStored: true, store.semantics),
+                in: store.allocator)
         },
     ]
 
@@ -281,9 +282,10 @@ private struct PlacesFound {
 private struct StoredPlaces: LongWork {
     private let target: [UInt8]
     private var found: PlacesFound
-    private let result = PackedTree(.sortedSet)
+    private let result: PackedTree
 
-    init(_ target: [UInt8], _ found: PlacesFound) {
+    init(_ target: [UInt8], _ found: PlacesFound, in allocator: SlabAllocator) {
+        result = PackedTree(.sortedSet, in: allocator)
         self.target = target
         self.found = found
     }

@@ -110,6 +110,7 @@ extension KVStore {
             if keys.count > 8, place > 0, !seen.insert(key.bytes.bytes).inserted { continue }
             inputs.append(Combination.Input(elements: try elements(of: key, .set)))
         }
-        return try Combination(operation, of: inputs, as: .set, for: call, semantics(of: call))
+        return try Combination(
+            operation, of: inputs, as: .set, for: call, semantics(of: call), in: allocator)
     }
 }

@@ -171,6 +171,7 @@ extension KVStore {
             inputs.append(Combination.Input(elements: elements, weight: weight))
         }
         return try Combination(
-            operation, of: inputs, as: .sortedSet, aggregate, for: call, semantics(of: call))
+            operation, of: inputs, as: .sortedSet, aggregate, for: call, semantics(of: call),
+            in: allocator)
     }
 }

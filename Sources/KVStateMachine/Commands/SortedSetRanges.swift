@@ -60,7 +60,7 @@ extension CommandSpec {
             let target = call.next().bytes
             let elements = try store.elements(of: call.key(), .sortedSet)
             let range = try MemberRange(&call, .init(), [.order, .limit])
-            return StoredMembers(target, elements, range.places(in: elements))
+            return StoredMembers(target, elements, range.places(in: elements), in: store.allocator)
         },
     ]
 
@@ -319,9 +319,11 @@ private struct StoredMembers: LongWork {
     private let target: [UInt8]
     private let elements: Elements
     private var places: Range<Int>
-    private let result = PackedTree(.sortedSet)
+    private let result: PackedTree
 
-    init(_ target: [UInt8], _ elements: Elements, _ places: Range<Int>) {
+    init(_ target: [UInt8], _ elements: Elements, _ places: Range<Int>, in allocator: SlabAllocator)
+    {
+        result = PackedTree(.sortedSet, in: allocator)
         self.target = target
         self.elements = elements
         self.places = places

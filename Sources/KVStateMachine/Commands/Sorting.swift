@@ -16,7 +16,8 @@ extension CommandSpec {
             let key = call.key()
             let options = try SortOptions(&call, storing: true)
             return SortedReply(
-                try SortedElements(of: key, options, for: call, in: store), call.command)
+                try SortedElements(of: key, options, for: call, in: store), call.command,
+                in: store.allocator)
         }.notingOwnChanges,
         .read(
             183, "sort_ro", -2, [], .generic, since: "7.0.0",
@@ -300,10 +301,11 @@ private struct SortedReply: LongWork {
     private var sorted: SortedElements
     private var reply: ReplyBuilder?
     /// What is to be stored, as far as it is in it.
-    private let list = PackedTree(.list)
+    private let list: PackedTree
     private let command: CommandID
 
-    init(_ sorted: SortedElements, _ command: CommandID) {
+    init(_ sorted: SortedElements, _ command: CommandID, in allocator: SlabAllocator) {
+        list = PackedTree(.list, in: allocator)
         self.sorted = sorted
         self.command = command
     }

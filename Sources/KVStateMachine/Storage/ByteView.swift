@@ -118,12 +118,26 @@ internal import CChecksum
         let shared = min(a.count, b.count)
         assert(shared < WorkProbe.elementBytes || WorkProbe.note(bytes: shared))
         var offset = 0
-        while offset < shared {
+        // Whole words need no bounds checks. Keys of a stream have long common prefixes.
+        while offset <= shared &- 8 {
+            let left = unsafe a.buffer.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            let right = unsafe b.buffer.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            if left != right { return left.bigEndian < right.bigEndian }
+            offset &+= 8
+        }
+        if offset < shared {
             let left = a.paddedWord(at: offset).byteSwapped
             let right = b.paddedWord(at: offset).byteSwapped
             if left != right { return left < right }
-            offset += 8
         }
         return a.count < b.count
+    }
+}
+
+extension UnsafeMutableRawPointer {
+    @inline(__always)
+    @unsafe func copyMemory(from view: ByteView) {
+        guard let source = unsafe view.buffer.baseAddress else { return }
+        unsafe copyMemory(from: source, byteCount: view.count)
     }
 }

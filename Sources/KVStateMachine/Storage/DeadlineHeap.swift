@@ -47,7 +47,6 @@ struct DeadlineHeap {
     mutating func remove(_ entry: Entry) {
         forget(entry)
         entry.heapPosition = nil
-        entry.deadline = .max
     }
 
     /// Takes `entry` out, if it has a deadline, and leaves the entry itself as it is.
@@ -65,6 +64,11 @@ struct DeadlineHeap {
         other.deadline = entry.deadline
         other.heapPosition = position
         items[position].entry = other
+    }
+
+    /// Updates the item of an entry that has moved in memory.
+    mutating func noteMove(to entry: Entry) {
+        if let position = entry.heapPosition { items[position].entry = entry }
     }
 
     /// How many deadlines are not after `now`.

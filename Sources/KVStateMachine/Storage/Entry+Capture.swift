@@ -3,6 +3,9 @@
 internal import Raft
 
 extension Entry {
+    /// Bytes of the value, as a capture has it.
+    var contentBytes: Int { isTree ? elements.byteCount : valueLength }
+
     /// Writes some of the value as it stands in a capture, and before its first byte all that precedes it: see
     /// ``KVStore/write(_:to:)``.
     func write(_ part: Range<Int>, to writer: inout ByteWriter) {

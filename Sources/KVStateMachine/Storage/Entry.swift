@@ -2,23 +2,35 @@
 
 internal import CChecksum
 
-/// A key and its value in one piece of memory: a header of 32 bytes, the key, the value, some room.
+/// A key and its value in one block: a header of 20 bytes, the key, the value, and some free space.
+///
+/// An entry that can expire has 12 more bytes before the header: its deadline, and its index in the ``DeadlineHeap``.
 ///
 /// A handle, not the memory itself: copies name the same entry. Whoever takes an entry out of its
 /// table frees it, once; nobody may use a handle afterwards, but for whom the value is lent to (``LentValue``). Only
 /// ``Shard`` makes and frees entries.
 @safe struct Entry {
     private struct Header: BitwiseCopyable {
-        var digest: ValueDigest
-        var deadline: Int64
-        /// The value's length; the topmost bits say whether it is lent, whether the store has given it up since, the
+        /// Two halves, so that the header needs an alignment of only 4 bytes.
+        var digestHalves: (low: UInt32, high: UInt32)
+        /// The value's length, at most 32 MiB; the topmost bits say whether it is lent, whether the store has given it up since, the
         /// entry's epoch, and the type.
         var valueLength: UInt32
-        var heapPosition: UInt32
         var revision: UInt32
         var keyLength: UInt16
-        /// Memory beyond what an entry of this length would have, in units of 16 bytes.
-        var spareUnits: UInt16
+        /// The block's size as a mantissa in bits 6 to 15 and an exponent in bits 0 to 3, and the two deadline flags.
+        var layout: UInt16
+
+        @inline(__always)
+        var digest: ValueDigest {
+            get {
+                ValueDigest(rawValue: UInt64(digestHalves.high) << 32 | UInt64(digestHalves.low))
+            }
+            set {
+                digestHalves.low = UInt32(truncatingIfNeeded: newValue.rawValue)
+                digestHalves.high = UInt32(truncatingIfNeeded: newValue.rawValue >> 32)
+            }
+        }
     }
 
     /// On which side of a capture an entry stands: see ``Shard/epoch``.
@@ -31,8 +43,11 @@ internal import CChecksum
     private let header: UnsafeMutablePointer<Header>
 
     private static let headerBytes = MemoryLayout<Header>.stride
-    private static let noPosition = UInt32.max
-    // Values have at most 32 MiB.
+    private static let expiryBytes = 12
+    private static let canExpireBit: UInt16 = 1 << 4
+    private static let hasDeadlineBit: UInt16 = 1 << 5
+    /// Entries above this size can always expire, so that setting a TTL never copies a long value.
+    private static let largestWithoutExpiry = 512
     private static let isLent: UInt32 = 1 << 31
     private static let isGivenUp: UInt32 = 1 << 30
     private static let epochBit: UInt32 = 1 << 29
@@ -44,36 +59,34 @@ internal import CChecksum
     /// Room that is left as it is when a value shrinks, before the entry is made anew.
     private static let tolerableWaste = 256
 
-    /// The most bytes that a value can grow by without moving.
-    private static let maximumSpare = Int(UInt16.max) << 4
-
-    /// The memory for a key and a value: a block of the usual allocators has 16 n + 8 usable bytes, and the rest
-    /// would be lost.
-    private static func blockBytes(_ payloadBytes: Int) -> Int {
-        (headerBytes + payloadBytes + 7) & ~15 + 8
-    }
+    /// The most free space that an overwritten value may leave in its block.
+    private static let maximumSpare = 1 << 20
 
     /// Makes an entry without a deadline.
     /// - Parameters:
     ///   - more: What continues the value.
     ///   - room: Bytes the value can grow to without moving; at least the value's count, and at most a mebibyte more.
     ///   - digest: If it is known.
+    ///   - canExpire: Whether the entry needs space for a deadline.
     init(
         key: ByteView, value: ByteView, _ more: ByteView? = nil, room: Int, revision: UInt32,
-        digest: ValueDigest? = nil
+        digest: ValueDigest? = nil, canExpire: Bool, in allocator: SlabAllocator
     ) {
         let count = value.count + (more?.count ?? 0)
         precondition(room >= count, "room of \(room) bytes for \(count)")
-        let least = Self.blockBytes(key.count + count)
-        let spare = min(Self.blockBytes(key.count + room) - least, Self.maximumSpare)
-        let bytes = least + spare
-        let memory = UnsafeMutableRawPointer.allocate(byteCount: bytes, alignment: 16)
-        unsafe header = memory.bindMemory(to: Header.self, capacity: 1)
+        let needed = Self.headerBytes + key.count + room
+        let prefix = canExpire || needed > Self.largestWithoutExpiry ? Self.expiryBytes : 0
+        let bytes = SlabAllocator.blockBytes(for: prefix + needed)
+        let shift = SlabAllocator.shift(of: bytes, significantBits: 9)
+        let layout = UInt16((bytes &>> shift) << 6 | (shift &- 3))
+        unsafe header = (allocator.allocate(bytes) + prefix).bindMemory(
+            to: Header.self, capacity: 1)
         unsafe header.initialize(
             to: Header(
-                digest: digest ?? ValueDigest(value), deadline: .max,
-                valueLength: UInt32(count), heapPosition: Self.noPosition, revision: revision,
-                keyLength: UInt16(key.count), spareUnits: UInt16(spare >> 4)))
+                digestHalves: (0, 0), valueLength: UInt32(count), revision: revision,
+                keyLength: UInt16(key.count), layout: layout | (prefix > 0 ? Self.canExpireBit : 0))
+        )
+        unsafe header.pointee.digest = digest ?? ValueDigest(value)
         unsafe keyStart.copyMemory(from: key)
         unsafe valueStart.copyMemory(from: value)
         guard let more else { return }
@@ -82,11 +95,11 @@ internal import CChecksum
     }
 
     /// Gives the memory back, or leaves it to those whom the value is lent to.
-    func free() {
+    func free(in allocator: SlabAllocator) {
         if unsafe header.pointee.valueLength & Self.isLent != 0 {
             unsafe header.pointee.valueLength |= Self.isGivenUp
         } else {
-            unsafe UnsafeMutableRawPointer(header).deallocate()
+            unsafe allocator.free(block, allocatedBytes)
         }
     }
 
@@ -94,10 +107,10 @@ internal import CChecksum
     func lend() { unsafe header.pointee.valueLength |= Self.isLent }
 
     /// Nobody has borrowed the value any more.
-    func giveBack() {
+    func giveBack(in allocator: SlabAllocator) {
         let isGivenUp = isGivenUp
         unsafe header.pointee.valueLength &= ~(Self.isLent | Self.isGivenUp)
-        if isGivenUp { free() }
+        if isGivenUp { free(in: allocator) }
     }
 
     var isLent: Bool { unsafe header.pointee.valueLength & Self.isLent != 0 }
@@ -125,7 +138,7 @@ internal import CChecksum
     func prefetch() { unsafe cchecksum_prefetch(header, 128) }
 
     private var valueCapacity: Int {
-        unsafe allocatedBytes - Self.headerBytes - Int(header.pointee.keyLength)
+        unsafe allocatedBytes &- prefixBytes &- Self.headerBytes &- Int(header.pointee.keyLength)
     }
 
     /// Bytes of key and value.
@@ -133,7 +146,8 @@ internal import CChecksum
 
     /// Bytes of memory, as asked of the allocator.
     var allocatedBytes: Int {
-        unsafe Self.blockBytes(payloadBytes) + Int(header.pointee.spareUnits) << 4
+        let layout = unsafe Int(header.pointee.layout)
+        return (layout >> 6) &<< (layout & 15 &+ 3)
     }
 
     /// The last 32 bits of the index of the log entry that changed the key last; see ``KVStore/revision(of:)``.
@@ -149,30 +163,6 @@ internal import CChecksum
                 header.pointee.valueLength & ~Self.epochBit | newValue.bit
         }
     }
-
-    /// When the key ceases to exist; `Int64.max` also stands for never (see ``hasDeadline``).
-    var deadline: Int64 {
-        get { unsafe header.pointee.deadline }
-        nonmutating set { unsafe header.pointee.deadline = newValue }
-    }
-
-    /// Where the entry stands in the heap of deadlines; nil without a deadline.
-    var heapPosition: Int? {
-        get {
-            let position = unsafe header.pointee.heapPosition
-            return position == Self.noPosition ? nil : Int(position)
-        }
-        nonmutating set {
-            precondition((newValue ?? 0) < Int(Self.noPosition), "2^32 keys with a deadline")
-            unsafe header.pointee.heapPosition = newValue.map { UInt32($0) } ?? Self.noPosition
-        }
-    }
-
-    var hasDeadline: Bool { unsafe header.pointee.heapPosition != Self.noPosition }
-
-    /// Whether the key no longer exists at `now`, purged or not.
-    @inline(__always)
-    func isDue(at now: Int64) -> Bool { deadline <= now && hasDeadline }
 
     /// What this entry adds to the hash of the state: a mix of key, value, deadline and revision.
     ///
@@ -230,11 +220,27 @@ internal import CChecksum
         return true
     }
 
-    /// Changes the value's length, and nothing about the memory.
+    /// Whether the current compaction pass should move the entry. A string that is lent cannot move.
+    func shouldMove(in allocator: SlabAllocator) -> Bool {
+        guard !isLent || !isString else { return false }
+        return unsafe allocator.shouldMove(block, allocatedBytes)
+    }
+
+    /// Moves an entry to another slab. The old handle becomes invalid.
+    init(moving old: Entry, in allocator: SlabAllocator) {
+        let prefix = old.prefixBytes
+        let block = unsafe allocator.move(old.block, old.allocatedBytes)
+        unsafe header = (block + prefix).bindMemory(to: Header.self, capacity: 1)
+    }
+
     private func setValueLength(_ length: Int) {
-        let bytes = allocatedBytes
         unsafe header.pointee.valueLength = UInt32(length) | epoch.bit
-        unsafe header.pointee.spareUnits = UInt16((bytes - Self.blockBytes(payloadBytes)) >> 4)
+    }
+
+    private var prefixBytes: Int { canExpire ? Self.expiryBytes : 0 }
+
+    @unsafe private var block: UnsafeMutableRawPointer {
+        unsafe UnsafeMutableRawPointer(header) - prefixBytes
     }
 
     @unsafe private var keyStart: UnsafeMutableRawPointer {
@@ -246,24 +252,61 @@ internal import CChecksum
     }
 }
 
+// MARK: - Expiry
+
+extension Entry {
+    /// Whether the entry has space for a deadline.
+    var canExpire: Bool { unsafe header.pointee.layout & Self.canExpireBit != 0 }
+
+    var hasDeadline: Bool { unsafe header.pointee.layout & Self.hasDeadlineBit != 0 }
+
+    /// When the key expires. `Int64.max` also stands for never (see ``hasDeadline``).
+    var deadline: Int64 {
+        get { hasDeadline ? unsafe expiry.load(as: Int64.self) : .max }
+        nonmutating set {
+            precondition(canExpire, "a deadline for an entry that has no space for it")
+            unsafe expiry.storeBytes(of: newValue, as: Int64.self)
+        }
+    }
+
+    /// The entry's index in the heap of deadlines, or nil without a deadline. Set ``deadline`` first.
+    var heapPosition: Int? {
+        get { hasDeadline ? unsafe Int(expiry.load(fromByteOffset: 8, as: UInt32.self)) : nil }
+        nonmutating set {
+            guard let newValue else { return unsafe header.pointee.layout &= ~Self.hasDeadlineBit }
+            unsafe expiry.storeBytes(of: UInt32(newValue), toByteOffset: 8, as: UInt32.self)
+            unsafe header.pointee.layout |= Self.hasDeadlineBit
+        }
+    }
+
+    /// Whether the key no longer exists at `now`, purged or not.
+    @inline(__always)
+    func isDue(at now: Int64) -> Bool { hasDeadline && deadline <= now }
+
+    @unsafe private var expiry: UnsafeMutableRawPointer {
+        unsafe UnsafeMutableRawPointer(header) - Self.expiryBytes
+    }
+}
+
 // MARK: - Collections
 
 /// A small collection is a value like any other: a page of elements. Of a large one the value is the address; then nobody
 /// may change it in place, as if it were lent.
 extension Entry {
     /// Makes an entry with a collection and without a deadline.
-    init(key: ByteView, _ tree: PackedTree, revision: UInt32) {
+    init(key: ByteView, _ tree: PackedTree, revision: UInt32, canExpire: Bool) {
         if tree.isSmall {
             let page = tree.root.page
             self.init(
-                key: key, value: page, room: page.count, revision: revision, digest: tree.digest)
+                key: key, value: page, room: page.count, revision: revision, digest: tree.digest,
+                canExpire: canExpire, in: tree.allocator)
             setType(tree.type)
         } else {
             let address = unsafe UInt(bitPattern: Unmanaged.passRetained(tree).toOpaque())
             self = unsafe withUnsafeBytes(of: address) {
                 unsafe Entry(
                     key: key, value: ByteView($0), room: $0.count, revision: revision,
-                    digest: tree.digest)
+                    digest: tree.digest, canExpire: true, in: tree.allocator)
             }
             setType(tree.type)
             lend()
@@ -271,14 +314,17 @@ extension Entry {
     }
 
     /// Makes an entry with the value of another one and without a deadline.
-    init(_ other: Entry, key: ByteView, revision: UInt32) {
+    init(
+        _ other: Entry, key: ByteView, revision: UInt32, canExpire: Bool,
+        in allocator: SlabAllocator
+    ) {
         if let tree = other.tree {
-            self.init(key: key, PackedTree(sharing: tree), revision: revision)
+            self.init(key: key, PackedTree(sharing: tree), revision: revision, canExpire: true)
         } else {
             let value = other.value
             self.init(
                 key: key, value: value, room: value.count, revision: revision,
-                digest: unsafe other.header.pointee.digest)
+                digest: unsafe other.header.pointee.digest, canExpire: canExpire, in: allocator)
             setType(other.type)
         }
     }
@@ -313,9 +359,10 @@ extension Entry {
     var elements: Elements { tree?.elements ?? Elements(type, page: value) }
 
     /// The collection, to be changed; not the entry's own if that must stay as it is.
-    func openCollection(in epoch: Epoch) -> PackedTree {
+    func openCollection(in epoch: Epoch, _ allocator: SlabAllocator) -> PackedTree {
         guard let tree else {
-            return unsafe PackedTree(type, page: value, digest: header.pointee.digest)
+            return unsafe PackedTree(
+                type, page: value, digest: header.pointee.digest, in: allocator)
         }
         tree.isChanged = false
         return epoch == self.epoch ? tree : PackedTree(sharing: tree)
@@ -335,29 +382,19 @@ extension Entry {
         return true
     }
 
-    /// Bytes of the value, as a capture has it.
-    var contentBytes: Int { isTree ? elements.byteCount : valueLength }
-
-    /// Gives the memory back as ``free()``, that of a large collection bit by bit.
-    func free(into nodes: RemovedNodes) {
+    /// Gives the memory back as ``free(in:)``, that of a large collection bit by bit.
+    func free(into nodes: RemovedNodes, _ allocator: SlabAllocator) {
         if isTree, let address = unsafe treeAddress {
             unsafe nodes.add(
                 Unmanaged<PackedTree>.fromOpaque(address).takeRetainedValue().takeAll())
-            giveBack()
+            giveBack(in: allocator)
         }
-        free()
+        free(in: allocator)
     }
 
     /// Whether the digest is that of the value.
     var isDigestRight: Bool {
         let right = isString ? ValueDigest(value) : elements.recount.digest(type)
         return unsafe header.pointee.digest == right
-    }
-}
-
-extension UnsafeMutableRawPointer {
-    @unsafe fileprivate func copyMemory(from view: ByteView) {
-        guard let source = unsafe view.buffer.baseAddress else { return }
-        unsafe copyMemory(from: source, byteCount: view.count)
     }
 }

@@ -18,10 +18,13 @@ struct KeyPlace: Equatable, Comparable {
     /// 0 ..< 16.
     var shard: Int { Int(truncatingIfNeeded: rawValue &>> UInt64(64 - KeyHash.shardBits)) }
 
-    /// The top `bits` (1 … 59) of what the shard leaves over.
+    /// The bits below the shard's, scaled to `0..<count`. Greater places never have smaller homes.
     @inline(__always)
-    func home(bits: UInt64) -> Int {
-        Int(truncatingIfNeeded: (rawValue &<< UInt64(KeyHash.shardBits)) &>> (64 &- bits))
+    func home(among count: Int) -> Int {
+        let fraction = rawValue &<< UInt64(KeyHash.shardBits)
+        return Int(
+            truncatingIfNeeded: fraction.multipliedFullWidth(by: UInt64(truncatingIfNeeded: count))
+                .high)
     }
 
     static func < (a: KeyPlace, b: KeyPlace) -> Bool { a.rawValue < b.rawValue }

@@ -10,7 +10,7 @@ struct KeyTable: ~Copyable {
     let secret: PlaceSecret
     private var current: SlotTable
     private var previous: SlotTable?
-    private var previousBits = SlotTable.smallest
+    private var previousHomes = SlotTable.fewestHomes
     /// Keys whose home in `previous` is below this have moved; `Int.max` when nothing is moving.
     private var movedHomes = Int.max
     /// The first slot of `previous` that has not been looked at.
@@ -32,9 +32,9 @@ struct KeyTable: ~Copyable {
     /// Makes a table that takes `count` entries without growing.
     init(expecting count: Int = 0, _ secret: PlaceSecret) {
         self.secret = secret
-        var bits = SlotTable.smallest
-        while Self.limit(homes: 1 << Int(bits)) < count { bits += 1 }
-        current = SlotTable(homeBits: bits)
+        var homes = SlotTable.fewestHomes
+        while Self.limit(homes: homes) < count { homes = Self.grown(homes) }
+        current = SlotTable(homeCount: homes)
         current.prepare(through: current.homeCount)
     }
 
@@ -97,7 +97,9 @@ struct KeyTable: ~Copyable {
         } else {
             current.insert(entry, at: place)
         }
-        if count > Self.limit(homes: current.homeCount) { startMoving(to: current.homeBits + 1) }
+        if count > Self.limit(homes: current.homeCount) {
+            startMoving(to: Self.grown(current.homeCount))
+        }
     }
 
     /// Takes an entry out.
@@ -109,9 +111,7 @@ struct KeyTable: ~Copyable {
         } else {
             current.remove(at: position.slot)
         }
-        if shrinks, count < current.homeCount / 8, current.homeBits > SlotTable.smallest {
-            startMoving(to: current.homeBits - 1)
-        }
+        if shrinks, isSparse { startMoving(to: current.homeCount / 2) }
     }
 
     /// Puts another entry with the same key in an entry's place.
@@ -178,9 +178,19 @@ struct KeyTable: ~Copyable {
     /// The most entries for a number of homes: seven eighths.
     private static func limit(homes: Int) -> Int { homes - homes / 8 }
 
+    /// The next size. Large tables grow by a half and by a third in turn, which keeps them at least 7/12 full.
+    private static func grown(_ homes: Int) -> Int {
+        guard homes >= 1 << 17 else { return 2 * homes }
+        return homes.nonzeroBitCount == 1 ? homes / 2 * 3 : homes / 3 * 4
+    }
+
+    private var isSparse: Bool {
+        count < current.homeCount / 8 && current.homeCount >= 2 * SlotTable.fewestHomes
+    }
+
     @inline(__always)
     private func belongsInPrevious(_ place: KeyPlace) -> Bool {
-        isMoving && place.home(bits: previousBits) >= movedHomes
+        isMoving && place.home(among: previousHomes) >= movedHomes
     }
 
     @inline(never)
@@ -195,16 +205,24 @@ struct KeyTable: ~Copyable {
 // MARK: - Moving
 
 extension KeyTable {
-    private mutating func startMoving(to bits: UInt64) {
+    private mutating func startMoving(to homes: Int) {
         // Cannot happen at the rate at which homes move; were it to, it would cost time only.
         while isMoving { moveSome() }
-        var table = SlotTable(homeBits: bits)
+        var table = SlotTable(homeCount: homes)
         swap(&table, &current)
-        previousBits = table.homeBits
+        previousHomes = table.homeCount
         previous = consume table
         movedHomes = 0
         cursor = 0
         moveSome()
+    }
+
+    /// Finishes a move that is under way, and shrinks a sparse table, as far as the budget allows.
+    mutating func resize(_ steps: inout Int) {
+        while steps > 0, isMoving || isSparse {
+            if isMoving { moveOneStep() } else { startMoving(to: current.homeCount / 2) }
+            steps -= 1
+        }
     }
 
     /// Moves a few entries if the table is growing or shrinking; to be called before every change.
@@ -217,10 +235,10 @@ extension KeyTable {
 
     @inline(never)
     private mutating func moveOneStep() {
-        let homes = 1 << Int(previousBits)
+        let homes = previousHomes
         let target = min(movedHomes + Self.homesPerStep, homes)
-        current.prepare(
-            through: (target << Int(current.homeBits)) >> Int(previousBits))
+        // The ratio of the sizes is a multiple of 1/6.
+        current.prepare(through: (target * (6 * current.homeCount / homes) + 5) / 6)
         while let slot = nextToMove(below: target) {
             if let entry = slot.entry {
                 current.insert(entry, at: slot.place)

@@ -16,7 +16,7 @@ package final class LentValue {
 
     deinit {
         loans.end(entry)
-        entry.giveBack()
+        entry.giveBack(in: loans.allocator)
     }
 
     package var count: Int { entry.valueLength }
@@ -36,6 +36,11 @@ package final class Loans {
 
     /// By where they lie.
     private var loans: [UInt: Loan] = [:]
+
+    /// A lent value may outlive its store, so the loans keep the store's memory alive.
+    fileprivate let allocator: SlabAllocator
+
+    init(_ allocator: SlabAllocator) { self.allocator = allocator }
 
     package var isEmpty: Bool { loans.isEmpty }
 

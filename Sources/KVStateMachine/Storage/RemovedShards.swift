@@ -25,7 +25,8 @@ final class RemovedShards {
         var left = steps
         while place < Shards.count, shards[place].freeLast(&left) {
             // Its table goes at once, not with all the others'.
-            shards[place] = Shard(.none)
+            let allocator = shards[place].allocator
+            shards[place] = Shard(.none, in: allocator)
             place += 1
         }
         return place == Shards.count

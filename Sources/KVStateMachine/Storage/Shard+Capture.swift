@@ -34,10 +34,10 @@ extension Shard {
 
     /// Frees an entry that was taken out of the table, or keeps it for the capture.
     mutating func release(_ entry: Entry, _ hash: KeyHash) {
-        guard entry.epoch != epoch else { return entry.free(into: removedNodes) }
+        guard entry.epoch != epoch else { return entry.free(into: removedNodes, allocator) }
         guard isCaptured else {
             olderCount -= 1
-            return entry.free(into: removedNodes)
+            return entry.free(into: removedNodes, allocator)
         }
         // What the key has still is counted when it changes.
         if let tree = entry.tree, !tree.isShared { keptNodeBytes += tree.byteCount }
@@ -129,7 +129,7 @@ extension Shard {
         kept?.remove(at: position, shrinks: false)
         keptBytes -= entry.allocatedBytes
         olderCount -= 1
-        entry.free(into: removedNodes)
+        entry.free(into: removedNodes, allocator)
     }
 
     /// Stops the process if what is said of older entries is not what counting anew gives.

@@ -3,13 +3,14 @@
 extension Shard {
     /// Gives a key a collection that has changed; a key that would have an empty one is removed.
     /// - Parameters:
-    ///   - tree: As ``Entry/openCollection(in:)`` gave it, or a new one.
+    ///   - tree: As ``Entry/openCollection(in:_:)`` gave it, or a new one.
     ///   - position: Where the key stands; nil if it does not exist.
     ///   - deadline: That of a new key.
     mutating func store(
         _ tree: PackedTree, _ key: Key, at position: KeyTable.Position?, deadline: Int64? = nil,
         revision: UInt32
     ) {
+        assert(tree.allocator === allocator, "a collection of another store")
         tree.flatten()
         if tree.hasRemoved { removedNodes.add(tree.takeRemoved()) }
         let copiedBytes = tree.takeCopiedBytes()
@@ -20,7 +21,7 @@ extension Shard {
         }
         guard let position else {
             tree.countBytes()
-            let entry = Entry(key: key.bytes, tree, revision: revision)
+            let entry = Entry(key: key.bytes, tree, revision: revision, canExpire: deadline != nil)
             return adopt(entry, key.hash, deadline: deadline, revision: revision)
         }
         let entry = position.entry
@@ -30,7 +31,8 @@ extension Shard {
             entry.revision = revision
             add(entry, key.hash)
         } else {
-            let other = Entry(key: entry.key, tree, revision: revision)
+            let other = Entry(
+                key: entry.key, tree, revision: revision, canExpire: entry.hasDeadline)
             replace(at: position, key.hash, with: other)
             add(other, key.hash)
         }

@@ -31,20 +31,22 @@ struct Shard: ~Copyable {
 
     /// What is freed bit by bit.
     let removedNodes: RemovedNodes
+    let allocator: SlabAllocator
 
     /// Makes a shard that takes `count` keys without growing.
     init(
         expecting count: Int = 0, _ secret: PlaceSecret,
-        _ removedNodes: RemovedNodes = RemovedNodes()
+        _ removedNodes: RemovedNodes = RemovedNodes(), in allocator: SlabAllocator
     ) {
         table = KeyTable(expecting: count, secret)
         self.removedNodes = removedNodes
+        self.allocator = allocator
     }
 
     deinit {
-        let nodes = removedNodes
-        table.forEach { _, entry in entry.free(into: nodes) }
-        kept?.forEach { _, entry in entry.free(into: nodes) }
+        let (nodes, allocator) = (removedNodes, allocator)
+        table.forEach { _, entry in entry.free(into: nodes, allocator) }
+        kept?.forEach { _, entry in entry.free(into: nodes, allocator) }
     }
 
     /// Looks a key up, for reading.
@@ -71,25 +73,31 @@ struct Shard: ~Copyable {
     /// Adds a key that does not exist.
     /// - Parameter deadline: nil for none.
     mutating func insert(_ key: Key, value: ByteView, deadline: Int64?, revision: UInt32) {
-        let entry = Entry(key: key.bytes, value: value, room: value.count, revision: revision)
+        let entry = Entry(
+            key: key.bytes, value: value, room: value.count, revision: revision,
+            canExpire: deadline != nil, in: allocator)
         adopt(entry, key.hash, deadline: deadline, revision: revision)
     }
 
     /// Replaces a value, in place if it fits.
+    /// - Parameter canExpire: Whether the caller is going to set a deadline.
     /// - Returns: The entry that is there now, to be changed further.
     @discardableResult
     mutating func overwrite(
-        at position: KeyTable.Position, _ hash: KeyHash, _ value: ByteView, revision: UInt32
+        at position: KeyTable.Position, _ hash: KeyHash, _ value: ByteView, revision: UInt32,
+        canExpire: Bool = false
     ) -> Entry {
         let entry = position.entry
         subtract(entry, hash)
-        if entry.takes(value.count, in: epoch) {
+        if entry.takes(value.count, in: epoch), !canExpire || entry.canExpire {
             entry.overwrite(value)
             entry.revision = revision
             add(entry, hash)
             return entry
         }
-        let other = Entry(key: entry.key, value: value, room: value.count, revision: revision)
+        let other = Entry(
+            key: entry.key, value: value, room: value.count, revision: revision,
+            canExpire: canExpire || entry.hasDeadline, in: allocator)
         replace(at: position, hash, with: other)
         add(other, hash)
         return other
@@ -107,7 +115,7 @@ struct Shard: ~Copyable {
             let length = entry.valueLength + bytes.count
             let other = Entry(
                 key: entry.key, value: entry.value, bytes, room: length + min(length, 1 << 20),
-                revision: revision)
+                revision: revision, canExpire: entry.hasDeadline, in: allocator)
             replace(at: position, hash, with: other)
             entry = other
         }
@@ -123,7 +131,9 @@ struct Shard: ~Copyable {
         var entry = position.entry
         subtract(entry, hash)
         if !entry.overwrite(from: offset, bytes, in: epoch) {
-            let other = Entry(entry, key: entry.key, revision: revision)
+            let other = Entry(
+                entry, key: entry.key, revision: revision, canExpire: entry.hasDeadline,
+                in: allocator)
             replace(at: position, hash, with: other)
             let isDone = other.overwrite(from: offset, bytes, in: epoch)
             precondition(isDone, "a new value that somebody needs as it is")
@@ -133,11 +143,16 @@ struct Shard: ~Copyable {
         add(entry, hash)
     }
 
-    /// The entry of a key, to be changed: another one with the same value if a capture needs that which is there.
-    mutating func changeableEntry(at position: KeyTable.Position, _ hash: KeyHash) -> Entry {
+    /// The entry of a key, to be changed. It is replaced by a copy if a snapshot needs it, or if it lacks space for a deadline.
+    /// - Parameter canExpire: Whether the caller is going to set a deadline.
+    mutating func changeableEntry(
+        at position: KeyTable.Position, _ hash: KeyHash, canExpire: Bool = false
+    ) -> Entry {
         let entry = position.entry
-        guard entry.epoch != epoch else { return entry }
-        let other = Entry(entry, key: entry.key, revision: entry.revision)
+        guard entry.epoch != epoch || canExpire && !entry.canExpire else { return entry }
+        let other = Entry(
+            entry, key: entry.key, revision: entry.revision,
+            canExpire: canExpire || entry.hasDeadline, in: allocator)
         subtract(entry, hash)
         replace(at: position, hash, with: other)
         add(other, hash)
@@ -145,7 +160,7 @@ struct Shard: ~Copyable {
     }
 
     /// Gives a key a deadline, another one, or none.
-    /// - Parameter entry: One to be changed, see ``changeableEntry(at:_:)``.
+    /// - Parameter entry: One to be changed, see ``changeableEntry(at:_:canExpire:)``.
     mutating func setDeadline(
         of entry: Entry, _ hash: KeyHash, to deadline: Int64?, revision: UInt32
     ) {
@@ -187,6 +202,23 @@ struct Shard: ~Copyable {
         add(entry, hash)
     }
 
+    /// Moves an entry if the current compaction pass drains its slab.
+    /// - Returns: The number of bytes that were copied.
+    mutating func compact(_ entry: Entry, at place: KeyPlace) -> Int {
+        guard entry.shouldMove(in: allocator), let position = table.find(entry.key, at: place)
+        else {
+            return 0
+        }
+        let moved = Entry(moving: entry, in: allocator)
+        table.replace(at: position, with: moved)
+        deadlines.noteMove(to: moved)
+        lastAdded = nil
+        return moved.allocatedBytes
+    }
+
+    /// Continues to resize the table, which otherwise only writes do.
+    mutating func resizeTable(_ steps: inout Int) { table.resize(&steps) }
+
     /// Frees some entries of a shard that was given up: nothing can be found in it any more.
     /// - Parameter steps: How many at most, fewer if they are large; then how many are left over.
     /// - Returns: Whether no entry is left.
@@ -196,7 +228,7 @@ struct Shard: ~Copyable {
             if let live { entryBytes -= live.allocatedBytes + (live.tree?.countedBytes ?? 0) }
             guard let entry = live ?? kept?.popLast() else { return removedNodes.free(&steps) }
             steps -= 1 + entry.allocatedBytes / Self.bytesFreedPerStep
-            entry.free(into: removedNodes)
+            entry.free(into: removedNodes, allocator)
         }
         return false
     }

@@ -14,13 +14,13 @@
 
     static let count = 1 << KeyHash.shardBits
 
-    /// Makes empty shards that together take `count` keys without growing.
-    init(expecting count: Int = 0, _ secret: PlaceSecret) {
+    /// Makes empty shards with the tables that `count` evenly spread keys need.
+    init(expecting count: Int = 0, _ secret: PlaceSecret, in allocator: SlabAllocator) {
         unsafe base = .allocate(capacity: Self.count)
-        // Hashes do not fill the shards quite evenly.
-        let perShard = count / Self.count + count / (8 * Self.count)
+        let perShard = count / Self.count
         for index in 0..<Self.count {
-            unsafe (base + index).initialize(to: Shard(expecting: perShard, secret, removedNodes))
+            unsafe (base + index).initialize(
+                to: Shard(expecting: perShard, secret, removedNodes, in: allocator))
         }
     }
 
@@ -56,6 +56,15 @@
             unsafe sum.payloadBytes += base[shard].payloadBytes
         }
         return sum.datasetBytes
+    }
+
+    /// Bytes of memory of the hash tables and the heaps of deadlines.
+    var indexBytes: Int {
+        var sum = 0
+        for shard in indices {
+            unsafe sum += base[shard].table.allocatedBytes + base[shard].deadlines.allocatedBytes
+        }
+        return sum
     }
 
     /// Bytes that are only there for a capture.

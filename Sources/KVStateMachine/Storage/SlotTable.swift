@@ -26,8 +26,7 @@ internal import CChecksum
         var entry: Entry?
     }
 
-    /// The number of homes is two to the power of this.
-    let homeBits: UInt64
+    let homeCount: Int
     /// Slots in use.
     private(set) var count = 0
 
@@ -36,30 +35,27 @@ internal import CChecksum
     /// Slots that are initialised, of which the last is always empty, so that every walk ends.
     private(set) var prepared = 0
 
-    static let smallest: UInt64 = 4
+    static let fewestHomes = 16
     private static let preparedAtOnce = 64
     /// How many slots are looked at one after the other: hardly ever as many.
     private static let longestWalk = 32
     private static let fetchedAhead = 16
 
     /// Makes an empty table of which only the first slots are prepared.
-    init(homeBits: UInt64) {
-        precondition(
-            homeBits >= Self.smallest && homeBits <= 40, "a table with 2^\(homeBits) homes")
-        self.homeBits = homeBits
-        capacity = 1 << Int(homeBits) + 8 + 4 * Int(homeBits)
-        unsafe slots = .allocate(capacity: capacity)
+    init(homeCount: Int) {
+        precondition(homeCount >= Self.fewestHomes, "a table with \(homeCount) homes")
+        self.homeCount = homeCount
+        capacity = homeCount + 4 + 4 * (Int.bitWidth - homeCount.leadingZeroBitCount)
+        unsafe slots = SystemPages.allocate(Slot.self, count: capacity)
         prepare(through: 0)
     }
 
-    deinit { unsafe slots.deallocate() }
-
-    var homeCount: Int { 1 << Int(homeBits) }
+    deinit { unsafe SystemPages.free(slots, count: capacity) }
 
     var allocatedBytes: Int { capacity * MemoryLayout<Slot>.stride }
 
     @inline(__always)
-    func home(of place: KeyPlace) -> Int { place.home(bits: homeBits) }
+    func home(of place: KeyPlace) -> Int { place.home(among: homeCount) }
 
     /// The slot at a position that is prepared.
     @inline(__always)
@@ -218,9 +214,9 @@ internal import CChecksum
     /// Moves to memory with a wider margin behind the last home.
     private mutating func widen(to margin: Int) {
         let larger = homeCount + margin
-        let moved = UnsafeMutablePointer<Slot>.allocate(capacity: larger)
+        let moved = unsafe SystemPages.allocate(Slot.self, count: larger)
         unsafe moved.initialize(from: slots, count: prepared)
-        unsafe slots.deallocate()
+        unsafe SystemPages.free(slots, count: capacity)
         unsafe slots = moved
         capacity = larger
     }

@@ -218,7 +218,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             carryOut(at: now)
         }
         let nextCapture = capture(at: now)
-        if mayHaveLeftovers { mayHaveLeftovers = applier.clearLeftovers() }
+        // Deferred work may move memory that a paused read points into.
+        if mayHaveLeftovers, !isBeingRead { mayHaveLeftovers = applier.clearLeftovers() }
         turnTimes.add(monotonicTime - now.monotonic)
         var deadline = member.nextDeadline(at: now)
         if keepsRequests, let first = early.deadline { deadline = min(deadline ?? first, first) }

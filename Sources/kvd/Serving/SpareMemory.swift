@@ -2,30 +2,33 @@
 
 import Platform
 
-/// Gives memory back that the allocator keeps, when most of it lies idle: after FLUSHALL, say.
+/// Decides when malloc returns its free memory to the system.
 ///
-/// Not sooner, as it holds everybody up, and finds little where some of many keys were removed. For every process has some
-/// that is not accounted for, only what is more than the least seen so far counts.
+/// The store returns its own memory. What remains in malloc is mostly client buffers, log entries and the nodes of large
+/// collections. Every process has some memory that is not accounted for, so only the excess over the lowest amount counts.
 struct SpareMemory {
+    /// The lowest amount of unaccounted memory since the last trim.
     private var least: Int?
     private var nextLook: UInt64 = 0
 
-    private static let tolerance = 32 << 20
+    private static let tolerance: Int = 32 << 20
     private static let lookNanoseconds: UInt64 = 100_000_000
+    /// The time that a trim is given to finish.
+    private static let trimNanoseconds: UInt64 = 1_000_000_000
 
-    /// Looks now and then.
+    /// Checks the memory at most ten times a second, and starts a trim on another thread if much of it is idle.
     /// - Parameters:
-    ///   - now: On the loop's clock.
-    ///   - usedBytes: What is known to be in use.
+    ///   - now: The time on the event loop's clock.
+    ///   - usedBytes: The memory that is known to be in use.
     mutating func look(at now: UInt64, usedBytes: () -> Int) {
         guard now >= nextLook else { return }
         nextLook = now + Self.lookNanoseconds
-        let used = usedBytes()
-        let resident = ProcessMemory.residentBytes
-        let spare = resident - used
+        let resident: Int = ProcessMemory.residentBytes
+        let spare: Int = resident - usedBytes()
         if let least, spare > least + max(Self.tolerance, resident / 2) {
-            ProcessMemory.giveBack()
-            self.least = ProcessMemory.residentBytes - used
+            Thread.spawn(name: "kvd-trim") { ProcessMemory.giveBack() }
+            self.least = nil
+            nextLook = now + Self.trimNanoseconds
         } else {
             least = min(least ?? spare, spare)
         }

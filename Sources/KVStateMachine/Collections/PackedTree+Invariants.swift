@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension PackedTree {
+    /// Stops the process if the order of the elements, or what nodes know of what is below them, is wrong.
+    /// - Returns: How many bytes there are.
+    func checkInvariants() -> Int {
+        precondition(!isSmall, "\(byteCount) bytes lie outside of their entry")
+        precondition(countedBytes == byteCount, "\(byteCount) bytes counted as \(countedBytes)")
+        precondition(elements.recount == root.extent, "a collection is not what it is summed up as")
+        elements.checkOrder()
+        root.checkBranches()
+        if let scores {
+            precondition(scores.count == count, "\(scores.count) scores of \(count) members")
+            scores.elements.checkOrder()
+            scores.root.checkBranches()
+            elements.visit { element in
+                let score = scores.elements.find(element.name)?.score
+                precondition(
+                    score == element.score,
+                    "a member has the scores \(element.score) and \(score as Any)")
+                return true
+            }
+        } else {
+            precondition(
+                type != .sortedSet, "\(count) members of a large sorted set without an index")
+        }
+        return byteCount
+    }
+}
+
+extension Elements {
+    fileprivate func checkOrder() {
+        guard type != .list else { return }
+        var last: ElementKey?
+        visit { element in
+            let key = element.key(type)
+            if let last {
+                precondition(
+                    last.word < key.word || last.word == key.word && last.name < key.name,
+                    "elements are out of order")
+            }
+            last = key
+            return true
+        }
+    }
+}
+
+extension TreeNode {
+    /// Stops the process unless all pages are at one depth, and every branch describes its node.
+    /// - Returns: The depth.
+    @discardableResult
+    fileprivate func checkBranches() -> Int {
+        var depth = 0
+        for branch in branches {
+            let its = 1 + branch.node.checkBranches()
+            precondition(depth == 0 || depth == its, "pages at the depths \(depth) and \(its)")
+            precondition(branch.isCurrent, "a branch does not describe its node")
+            depth = its
+        }
+        return depth
+    }
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension TreeNode {
+    /// A child node, with a summary that saves its parent from visiting it.
+    ///
+    /// A node changes only while a single branch leads to it, and that branch is refreshed afterwards.
+    struct Branch {
+        var node: TreeNode
+        /// The ``ElementKey/word`` of the first key below; 0 in a list.
+        private(set) var word: UInt64
+        private(set) var extent: Extent
+        /// In a stream, whose keys mostly have equal words, the first page below: it saves a search from descending to compare
+        /// keys. In other types, the node's page or branches, which are only prefetched.
+        private(set) var contents: ByteView
+
+        init(_ node: TreeNode) {
+            self.node = node
+            (word, extent, contents) = node.summary
+        }
+
+        /// Updates the summary after the node has changed.
+        @inline(__always)
+        mutating func refresh() { (word, extent, contents) = node.withoutCounting { $0.summary } }
+
+        /// Whether the summary matches the node.
+        var isCurrent: Bool {
+            let now = node.summary
+            guard word == now.word, extent == now.extent else { return false }
+            return unsafe node.type != .stream
+                || contents.buffer.baseAddress == now.contents.buffer.baseAddress
+        }
+
+        /// Concatenates branches into an array without spare capacity.
+        static func joined(_ parts: ArraySlice<Branch>...) -> [Branch] {
+            var all: [Branch] = []
+            all.reserveCapacity(parts.reduce(0) { $0 + $1.count })
+            for part in parts { all.append(contentsOf: part) }
+            return all
+        }
+    }
+
+    @inline(__always)
+    fileprivate var summary: (word: UInt64, extent: Extent, contents: ByteView) {
+        guard type != .list else { return (0, extent, page) }
+        guard !isPage else {
+            return (page.count > 0 ? page[page.run(at: 0)].leadingWord : 0, extent, page)
+        }
+        guard type != .stream else { return (branches[0].word, extent, branches[0].contents) }
+        return unsafe (branches[0].word, extent, branches.withUnsafeBytes { unsafe ByteView($0) })
+    }
+}
+
+extension KVType {
+    /// The size limit of a page in a tree, unless the page has only one element.
+    ///
+    /// Larger pages need fewer nodes, but a search scans half a page on average. Lists are not searched by key, and sets and
+    /// hashes have the cheapest comparisons.
+    @inline(__always)
+    var pageBytes: Int {
+        switch self {
+        case .list: 2048
+        case .set, .hash: 1536
+        case .sortedSet, .stream, .none, .string: 1024
+        }
+    }
+}
