@@ -93,9 +93,7 @@ import Testing
             #expect(log.origin.members == Self.members && log.time.milliseconds == 77)
             #expect(log.hardState == HardState(term: Self.last.term))
             let state = try #require(log.state?.restored as? State)
-            guard case .bytes(var body) = state.saved.body else {
-                throw RaftError(.inputOutput, "the state stays on disk")
-            }
+            var body = ByteReader(streaming: state.saved.body.stream())
             let sessions = try SessionTable(from: &body)
             #expect(try body.read(UInt64.self) == 42 && body.remaining == 0)
             #expect(sessions.count == 1 && sessions.streams.entries.isEmpty)

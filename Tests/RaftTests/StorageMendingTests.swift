@@ -149,7 +149,7 @@ import Testing
             disk.close(file)
         }
         let read = Result {
-            try SnapshotStore.read(
+            try SnapshotStore.open(
                 SnapshotStore.path(snapshot.last.index), in: disk,
                 identity: StorageRig.founding.identity)
         }
@@ -175,7 +175,7 @@ import Testing
         try receiver.adopt(snapshot)
         var random = SplitMix64(seed: 1)
         disk.crash(CrashPolicy(.nothing), random: &random)
-        let state = try SnapshotStore.read(
+        let state = try SnapshotStore.open(
             SnapshotStore.path(last.index), in: disk, identity: identity)
         #expect(state.snapshot == snapshot)
     }

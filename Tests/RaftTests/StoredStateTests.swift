@@ -32,12 +32,9 @@ import Testing
 
     @Test func `after a restart it is read in place as well, sessions apart`() throws {
         _ = try stored()
-        let saved = try SnapshotStore.read(
-            SnapshotStore.path(last.index), in: disk, identity: StorageRig.founding.identity,
-            staysOnDisk: true)
-        guard case .onDisk(let state) = saved.body else {
-            throw RaftError(.inputOutput, "in memory")
-        }
+        let saved = try SnapshotStore.open(
+            SnapshotStore.path(last.index), in: disk, identity: StorageRig.founding.identity)
+        let state = saved.body
         #expect(state.dropFirst(10).read(100..<200) == Array(body[100..<200]))
         #expect(saved.snapshot.last == last)
     }

@@ -46,6 +46,11 @@ extension Member {
         case .snapshotDamaged(let index, let error):
             replica?.snapshotDamaged(index)
             actions.append(.tell(.diskTrouble("\(error)")))
+        case .snapshotCorrupt(let snapshot, let error):
+            // An older one may have been deleted in the meantime.
+            guard snapshot.last.index == replica?.snapshotIndex else { break }
+            replica?.snapshotDamaged(snapshot.last.index)
+            actions.append(.tell(.diskTrouble("\(error)")))
         case .snapshotAdopted(let snapshot, let error):
             replica?.snapshotExamined(snapshot, at: now)
             adopted(snapshot, error)

@@ -66,6 +66,7 @@ extension Member {
     /// The reader lane has done all that it had been given.
     mutating func readerCameToRest() {
         guard case .recovering(let founding) = phase else { return }
+        actions.append(.discardState)
         actions.append(.write(.recover(request(founding))))
     }
 }

@@ -46,6 +46,8 @@ package struct Member: Sendable {
         case openReader(Identity)
         /// The member takes part from here on; its state machine begins at the origin, or is the one that was restored.
         case begin(Origin, (any RestoredState)?)
+        /// Free the state machine, so that it is not in memory beside the one that ``begin(_:_:)`` will bring.
+        case discardState
         /// The state machine's capture lies on disk, to be read there.
         case rest(on: StoredState)
         case tell(NodeEvent)

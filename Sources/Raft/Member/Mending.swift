@@ -16,7 +16,7 @@ package struct Mending: Sendable {
     private(set) var term = Term.zero
     /// The member's own term.
     private let ownTerm: Term
-    var receiving: Snapshots.Receiving?
+    var receiver = SnapshotReceiver()
     /// When it asks again, unless something comes.
     private(set) var nextRequest: MonotonicTime
     private var lastHeard = MonotonicTime.zero
@@ -46,7 +46,8 @@ package struct Mending: Sendable {
         guard heartbeat.term > term,
             heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
         else { return }
-        (leader, term, receiving, nextRequest) = (sender, heartbeat.term, nil, now)
+        (leader, term, nextRequest) = (sender, heartbeat.term, now)
+        receiver.reset()
         lastHeard = now
     }
 
@@ -57,6 +58,8 @@ package struct Mending: Sendable {
     ) -> (request: SnapshotRequest, receivers: [MemberID])? {
         guard now >= nextRequest else { return nil }
         nextRequest = now + Self.patience
+        // Verifying a large snapshot takes seconds. A request in that time would make the leader send it again.
+        guard !receiver.isVerifying else { return nil }
         let request = SnapshotRequest(term: term, needed: needed)
         if let leader, now - lastHeard < Self.silence { return (request, [leader]) }
         let own = founding.identity.member
@@ -72,7 +75,7 @@ package struct Mending: Sendable {
             return nil
         }
         nextRequest = now + Self.patience
-        return Snapshots.Receiving.take(part, into: &receiving)
+        return receiver.accept(part)
     }
 }
 
@@ -122,31 +125,33 @@ extension Member {
         guard case .mending(let mending) = phase else { return }
         switch done {
         case .snapshotReceived(let count):
-            mend { $0.receiving?.written = count }
+            var snapshot: Snapshot?
+            mend { snapshot = $0.receiver.wrote(through: count) }
+            guard let snapshot else { return }
             acknowledge(at: now)
-            if let snapshot = mending.receiving?.snapshot, count == snapshot.byteCount {
-                actions.append(.read(.snapshot(.adopt(snapshot))))
-            }
+            if count == snapshot.byteCount { actions.append(.read(.snapshot(.adopt(snapshot)))) }
         case .snapshotNotReceived(let error):
-            mend { $0.receiving = nil }
+            mend { $0.receiver.reset() }
             actions.append(.tell(.diskTrouble("cannot receive a snapshot: \(error)")))
         case .snapshotAdopted(_, let error):
             guard let error else { return recover(mending.founding) }
-            mend { $0.receiving = nil }
+            mend { $0.receiver.reset() }
             actions.append(.tell(.diskTrouble("\(error)")))
         case .read, .preparedPartOfSegment, .preparedSegment, .failedToPrepareSegment,
             .removedSegments, .cameToRest, .snapshotAppended,
             .snapshotFinished, .snapshotFailed, .snapshotRead, .snapshotLent, .snapshotDamaged,
-            .keptOnly, .digested,
+            .snapshotCorrupt, .keptOnly, .digested,
             .failed:
             break
         }
     }
 
     private mutating func acknowledge(at now: Moment) {
-        guard case .mending(let mending) = phase, let receiving = mending.receiving else { return }
+        guard case .mending(let mending) = phase, let snapshot = mending.receiver.snapshot else {
+            return
+        }
         let receipt = SnapshotReceipt(
-            term: mending.term, snapshot: receiving.snapshot, byteCount: receiving.written)
+            term: mending.term, snapshot: snapshot, byteCount: mending.receiver.writtenBytes)
         tellLeader(.snapshotReceipt(receipt), at: now)
     }
 

@@ -9,6 +9,10 @@ public struct NodeConfiguration: Sendable {
     /// The list is used only while the node has no data. After that, the membership comes from the
     /// data directory. Leave it empty for a member that joins with an ``Invitation``.
     public var initialMembers: [Peer]
+    /// Further transport addresses at which to check that the data directory is not a copy.
+    ///
+    /// A starting node always asks the initial members and the members that it last knew.
+    public var inquiryAddresses: [String] = []
     /// Timeouts and limits.
     public var options = ReplicaOptions()
     /// The maximum bytes of entries to apply in one event-loop iteration.

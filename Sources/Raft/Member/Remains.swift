@@ -3,7 +3,7 @@
 /// The state that one member's directory holds, read to start a new cluster after the majority is lost.
 ///
 /// All readable entries of its log count, committed or not: any of them may have been acknowledged. Reading changes no
-/// file. The directory stays locked until ``becomeBackup(including:)`` returns or the value is destroyed.
+/// file. The directory stays locked until ``becomeBackup()`` returns or the value is destroyed.
 package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// Entries that the member had and that cannot be read.
     package enum Loss: Sendable, Equatable {
@@ -29,7 +29,7 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
     ) throws(RaftError) {
         let source = try RecoverySource(fileSystem)
         let restoration = Applier<Machine>.restoration(environment)
-        let (saved, base) = try source.newestState(staysOnDisk: restoration.staysOnDisk)
+        let (saved, base) = try source.newestState()
         var applier = try Self.applier(from: saved, at: base, restoration, environment)
         var members = base.step
         let log = try source.log(commands: restoration.migrateCommand)
@@ -73,11 +73,8 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
     }
 
     /// Writes the state as the directory's backup, and then moves the member's files into a subdirectory.
-    /// - Parameter isCompanion: See ``RecoveryArchive/init(in:including:)``.
     /// - Returns: The name of the subdirectory.
-    package mutating func becomeBackup(
-        including isCompanion: @escaping (String) -> Bool = { _ in false }
-    ) throws(RaftError) -> String {
+    package mutating func becomeBackup() throws(RaftError) -> String {
         let (source, identity) = (source, identity)
         defer { source.unlock() }
         var need = Replica.SnapshotNeed.begin
@@ -93,7 +90,7 @@ package struct Remains<Machine: StateMachine & ~Copyable>: ~Copyable {
             need = part.progress == .done ? .nothing : .part
             return part.bytes()
         }
-        let archive = RecoveryArchive(in: source.fileSystem, including: isCompanion)
+        let archive = RecoveryArchive(in: source.fileSystem)
         return try reporting { () throws(FileError) in try archive.move(of: identity.cluster) }
     }
 }

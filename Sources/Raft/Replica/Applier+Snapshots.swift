@@ -137,11 +137,10 @@ extension Applier where Machine: ~Copyable {
         let migrate: CommandMigration = { bytes throws(DecodingFailure) in
             try Machine._migrateCommand(bytes)
         }
-        return Restoration(staysOnDisk: Machine._disk != nil, migrateCommand: migrate) {
-            saved throws(RaftError) in
+        return Restoration(migrateCommand: migrate) { saved throws(RaftError) in
             Restored(
-                try Applier(
-                    restoring: saved, environment, sessions: sessions, abilities: abilities,
+                try restore(
+                    saved, environment, sessions: sessions, abilities: abilities,
                     steps: steps))
         }
     }
@@ -168,62 +167,57 @@ extension Applier where Machine: ~Copyable {
 
     /// Creates the machine as a snapshot has it.
     /// - Throws: `undecodableEntry` if this program cannot read it, `unsupportedMachineVersion` if it cannot run the
-    ///   version that is in force there.
-    private init(
-        restoring saved: SavedState, _ environment: Machine.Environment, sessions: SessionLimits,
+    ///   version that is in force there, `logDamaged` or `inputOutput` if the file has become unreadable.
+    private static func restore(
+        _ saved: SavedState, _ environment: Machine.Environment, sessions: SessionLimits,
         abilities: Abilities, steps: Int
-    ) throws(RaftError) {
+    ) throws(RaftError) -> Applier {
         let origin = saved.origin
         guard abilities.include(origin.versions) else {
             throw Self.unsupported(
                 "the snapshot at index \(origin.last.index) needs \(origin.versions)", abilities)
         }
+        var applier: Applier
         do throws(DecodingFailure) {
-            switch saved.body {
-            case .bytes(var reader):
-                let table = try SessionTable(from: &reader, sessions)
-                let machine = try Machine(restoring: &reader, environment)
-                try reader.finish()
-                self.init(machine, table, abilities: abilities, steps: steps)
-            case .onDisk(let state):
-                guard let disk = Machine._disk else {
-                    preconditionFailure("a machine that holds its state is to read it on disk")
-                }
-                let (table, length) = try Self.sessions(in: state, sessions)
-                let rest = state.dropFirst(length)
-                let machine = try disk.restore(rest, environment)
-                self.init(machine, table, abilities: abilities, steps: steps)
-                stored = rest
-            }
+            applier = try load(
+                saved.body, environment, sessions: sessions, abilities: abilities, steps: steps)
         } catch {
-            if case .onDisk(let state) = saved.body, let failure = state.failure { throw failure }
-            throw RaftError(
-                .undecodableEntry,
-                "the snapshot at index \(origin.last.index) cannot be read: \(error); run "
-                    + "the version of this program that wrote it, or a newer one")
+            throw saved.body.failure
+                ?? RaftError(
+                    .undecodableEntry,
+                    "the snapshot at index \(origin.last.index) cannot be read: \(error); run "
+                        + "the version of this program that wrote it, or a newer one")
         }
-        begin(restored: origin)
+        // Not every read can throw, so the machine may have been built from bytes that could not be read.
+        if let failure = saved.body.failure { throw failure }
+        applier.begin(restored: origin)
+        return applier
     }
 
-    /// Reads the sessions that a state on disk begins with.
-    /// - Returns: With how many bytes they take: that shows only when they are read.
-    private static func sessions(
-        in state: StoredState, _ limits: SessionLimits
-    ) throws(DecodingFailure) -> (SessionTable, byteCount: Int) {
-        var length = 1 << 20
-        while true {
-            let end = min(length, state.count)
-            guard let bytes = state.read(0..<end) else {
-                throw DecodingFailure("a readable session table", at: 0)
+    /// Builds the sessions and the machine, without holding the snapshot in memory beside them.
+    private static func load(
+        _ state: StoredState, _ environment: Machine.Environment, sessions limits: SessionLimits,
+        abilities: Abilities, steps: Int
+    ) throws(DecodingFailure) -> Applier {
+        func decode(_ reader: consuming ByteReader) throws(DecodingFailure) -> Applier {
+            let table = try SessionTable(from: &reader, limits)
+            guard let disk = Machine._disk else {
+                let machine = try Machine(restoring: &reader, environment)
+                try reader.finish()
+                return Applier(machine, table, abilities: abilities, steps: steps)
             }
-            var reader = ByteReader(bytes)
-            do throws(DecodingFailure) {
-                return (try SessionTable(from: &reader, limits), reader.position)
-            } catch {
-                guard end < state.count else { throw error }
-                length *= 2
-            }
+            let rest = state.dropFirst(reader.position)
+            var applier = Applier(
+                try disk.restore(rest, environment), table, abilities: abilities, steps: steps)
+            applier.stored = rest
+            return applier
         }
+        var stream = state.stream()
+        let applier = try decode(ByteReader(streaming: stream))
+        if isKnownUniquelyReferenced(&stream) { return applier }
+        // The machine has kept its reader to decode later, when a disk error could not be reported.
+        _ = consume applier
+        return try decode(ByteReader(try stream.read(0..<stream.count)))
     }
 
     /// Has a machine that stays on disk read its last capture there, as soon as it stands between two entries.

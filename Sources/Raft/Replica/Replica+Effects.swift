@@ -76,9 +76,8 @@ extension Replica {
                 admissions = Admissions()
                 forwarded.removeAll()
                 survey = VersionSurvey()
-                snapshots.sending.removeAll()
-                snapshots.awaiting.removeAll()
-                memberships.requests.removeAll()
+                snapshots.sender.stepDown()
+                membership.coordinator.stepDown()
                 clock.stopLeading(at: now.monotonic)
             }
             output.roleChanges.append(state)
@@ -108,7 +107,7 @@ extension Replica {
     mutating func appendToWindow(_ entry: LogEntry) {
         window.append(entry)
         announcementDeadline = nil
-        logBytes += entry.bytes.count
+        snapshots.local.noteAppended(byteCount: entry.bytes.count)
         lastStamp = max(lastStamp, entry.time)
     }
 }

@@ -39,7 +39,7 @@ extension Replica {
     /// Takes what is new for the member as a whole.
     @inline(never)
     mutating func takeNews() -> News? {
-        if let index = memberships.removedSince.take() { return .removal(since: index) }
+        if let index = membership.removal.take() { return .removal(since: index) }
         return marks.takeDivergence().map { .divergence($0) }
     }
 
@@ -86,7 +86,7 @@ extension Replica {
     /// How many reads wait for a leader to be confirmed, and how many parts of a snapshot for the disk.
     @inline(never)
     package mutating func glanceAtQueues() -> (reads: Int, snapshotParts: Int) {
-        (core.leadership?.reads.waiting.count ?? 0, snapshots.taking?.unwritten ?? 0)
+        (core.leadership?.reads.waiting.count ?? 0, snapshots.local.unwrittenParts)
     }
 
     /// Whether it has whole segments that hold nothing after an entry.

@@ -47,7 +47,7 @@ extension Replica {
         fullMembers.removeAll { $0 == peer }
         // What has made room there may make some here, but only now: a majority with room lets the data grow again, and
         // beside the log that this brings no snapshot may ever fit.
-        if isDiskFull, applied > snapshots.taking?.last.index ?? snapshotIndex { wantSnapshot() }
+        if isDiskFull, applied > snapshots.local.pendingIndex { wantSnapshot() }
     }
 }
 
@@ -55,27 +55,15 @@ extension Replica {
 extension Replica {
     /// Has a part of a segment made ahead, if all of it leaves room for the next snapshot: without one the log would never get shorter.
     mutating func prepareSegment(_ part: Range<Int>) {
-        output.readerJobs.append(.prepareSegment(part, reserve: snapshotReserve))
+        output.readerJobs.append(.prepareSegment(part, reserve: snapshots.local.nextSizeBound))
     }
-
-    /// How many bytes the next snapshot may take: a state grows by no more than the log brings.
-    var snapshotReserve: Int { (snapshots.newest?.byteCount ?? 0) + logBytes }
 
     /// Has a snapshot taken that lets go of the log so far, if that has grown by a good part of it since this was last
     /// tried, or that is long ago; and the one before the newest thrown away, with the log that it needs.
     /// - Returns: Whether there may be more room soon, see ``keptOnly(_:at:)``.
     mutating func makeRoom(at now: Moment) -> Bool {
-        let growth = logBytes - snapshots.triedLogBytes
-        let isDue =
-            growth > (snapshots.newest?.byteCount ?? 0) / 4 || now.monotonic >= snapshots.nextTry
-        if snapshots.taking == nil, applied > snapshotIndex, growth != 0, isDue {
-            snapshots.triedLogBytes = logBytes
-            snapshots.nextTry = now.monotonic + .seconds(10)
-            snapshots.isWanted = true
-        }
-        guard let newest = snapshots.newest, snapshots.previous < newest.last,
-            !snapshots.isNewestDamaged
-        else { return false }
+        snapshots.local.requestToReclaimSpace(applied: applied, at: now.monotonic)
+        guard let newest = snapshots.local.candidateToKeepAlone else { return false }
         output.readerJobs.append(.snapshot(.keepOnly(newest)))
         return true
     }
@@ -84,8 +72,7 @@ extension Replica {
     /// - Parameter snapshot: Nil if it is damaged, and needs all there is.
     mutating func keptOnly(_ snapshot: Snapshot?, at now: Moment) {
         guard let snapshot else { return snapshotDamaged(snapshotIndex) }
-        guard snapshots.newest == snapshot else { return }
-        snapshots.previous = snapshot.last
+        guard snapshots.local.keptAlone(snapshot) else { return }
         compactLog(through: snapshot.last.index, at: now)
     }
 }

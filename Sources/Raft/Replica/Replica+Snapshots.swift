@@ -16,75 +16,47 @@ extension Replica {
     /// What is to be done for a snapshot.
     @inline(never)
     package mutating func glanceAtSnapshot() -> SnapshotNeed {
-        if let taking = snapshots.taking {
-            if taking.isComplete { return .nothing }
-            return taking.unwritten < Snapshots.unwrittenParts ? .part : .room
-        }
+        if let step = snapshots.local.nextStep { return step }
         guard !holdsReads else { return .nothing }
-        if snapshots.isWanted { return .begin }
+        if snapshots.local.isRequested { return .begin }
         guard applied > snapshotIndex else { return .nothing }
-        let isLong = logBytes >= options.snapshotLogBytes && logBytes >= snapshotBytes
-        guard isLong || snapshots.applyingTime >= longestReplay else { return .nothing }
-        return mayReplaceSnapshot ? .begin : .nothing
+        let isDue = snapshots.local.isDue(isSending: snapshots.sender.isSending, rank: rank)
+        return isDue ? .begin : .nothing
     }
 
-    /// Whether nobody is being sent the newest snapshot, who needs it and the log that follows it, or only for too long.
-    private var mayReplaceSnapshot: Bool {
-        snapshots.sending.isEmpty || logBytes >= 4 * snapshotBytes
-    }
-
-    /// How many bytes the log has to grow by for the next snapshot: so snapshots never write more than the log.
-    ///
-    /// A little more on each member than on the one before, so that they take turns.
-    private var snapshotBytes: Int {
-        let bytes = max(options.snapshotLogBytes, snapshots.newest?.byteCount ?? 0)
-        return max(bytes + bytes / 8 * placeAmongMembers, snapshots.retryBytes)
-    }
-
-    private var placeAmongMembers: Int {
-        core.configuration.members.firstIndex { $0.id == member } ?? 0
-    }
-
-    /// How long applying may have taken since the last snapshot, as the next start would: a few bytes of commands can be
-    /// much work. More than writing another snapshot takes.
-    private var longestReplay: Interval {
-        let time = 10_000_000_000 + 20 * UInt64(snapshots.newest?.byteCount ?? 0)
-        return Interval(nanoseconds: time + time / 8 * UInt64(placeAmongMembers))
-    }
+    /// This member's position in the configuration.
+    private var rank: Int { core.configuration.members.firstIndex { $0.id == member } ?? 0 }
 
     /// Notes how long some applying took.
-    package mutating func hasApplied(for time: Interval) {
-        let sum = snapshots.applyingTime.nanoseconds + time.nanoseconds
-        snapshots.applyingTime = Interval(nanoseconds: sum)
+    package mutating func hasApplied(for time: Interval) { snapshots.local.noteApplied(for: time) }
+
+    /// The last entry that the newest snapshot covers; zero if there is none.
+    package var snapshotIndex: LogIndex { snapshots.local.index }
+
+    /// The bytes of entries that the log holds after the newest snapshot.
+    package var logBytes: Int { snapshots.local.logBytes }
+
+    /// Whether a snapshot is in progress or has been requested.
+    package var isTakingSnapshot: Bool {
+        snapshots.local.isInProgress || snapshots.local.isRequested
     }
 
-    /// The last entry that the newest snapshot stands for; zero if there is none.
-    package var snapshotIndex: LogIndex { snapshots.newest?.last.index ?? .zero }
+    /// Requests a snapshot, however short the log is.
+    package mutating func wantSnapshot() { snapshots.local.request() }
 
-    /// Whether one is being taken, or is to be now.
-    package var isTakingSnapshot: Bool { snapshots.taking != nil || snapshots.isWanted }
-
-    /// Has the next snapshot taken now.
-    package mutating func wantSnapshot() { snapshots.isWanted = true }
-
-    /// The state machine holds much that it could read in a snapshot; one that has failed is not tried again at once.
+    /// The state machine holds much data in memory that it could read from a snapshot instead.
     package mutating func machineWantsSnapshot() {
-        guard snapshots.taking == nil, logBytes >= snapshots.retryBytes,
-            mayReplaceSnapshot
-        else { return }
-        wantSnapshot()
+        let rank = rank
+        snapshots.local.requestIfConvenient(isSending: snapshots.sender.isSending, rank: rank)
     }
 
     /// Begins a snapshot of the state machine as it is.
     private mutating func beginSnapshot(preamble: Int?) {
-        snapshots.isWanted = false
-        snapshots.applyingTime = Interval(nanoseconds: 0)
         guard case .term(let term) = core.log.term(at: applied) else {
             preconditionFailure("entry \(applied) was applied and is not in the log")
         }
         let last = LogEnd(term: term, index: applied)
-        snapshots.taking = Snapshots.Taking(
-            last: last, logBytes: max(0, logBytes - core.sizes.byteCount(after: applied)))
+        snapshots.local.begin(through: last, laterLogBytes: core.sizes.byteCount(after: applied))
         let step = core.configurations.step(at: applied)
         let origin = Origin(
             last: last, time: appliedTime, configuration: step.configuration,
@@ -95,63 +67,39 @@ extension Replica {
     /// Takes the next part of the state, in the turn in which it was captured.
     package mutating func addToSnapshot(_ part: CapturedPart) {
         if part.isFirst { beginSnapshot(preamble: part.preamble) }
-        snapshots.taking?.unwritten += 1
+        snapshots.local.partQueued(isLast: part.progress == .done)
         output.readerJobs.append(.snapshot(.write(.append(part.bytes))))
         switch part.progress {
         case .more: break
-        case .done:
-            snapshots.taking?.isComplete = true
-            output.readerJobs.append(.snapshot(.write(.finish)))
+        case .done: output.readerJobs.append(.snapshot(.write(.finish)))
         case .overrun:
             giveUpSnapshot()
             output.readerJobs.append(.snapshot(.write(.abandon)))
         }
     }
 
-    /// The snapshot up to an entry has turned out not to be what was written.
-    mutating func snapshotDamaged(_ index: LogIndex) {
-        guard index == snapshotIndex else { return }
-        snapshots.isNewestDamaged = true
-        snapshots.isWanted = true
-    }
+    /// The file of the snapshot at an index is corrupt.
+    mutating func snapshotDamaged(_ index: LogIndex) { snapshots.local.markDamaged(at: index) }
 
-    mutating func snapshotPartWritten() { snapshots.taking?.unwritten -= 1 }
+    mutating func snapshotPartWritten() { snapshots.local.partWritten() }
 
-    /// The snapshot that was being taken will not be.
-    mutating func giveUpSnapshot() {
-        snapshots.taking = nil
-        snapshots.retryBytes = logBytes + options.snapshotLogBytes / 4
-    }
+    /// The snapshot in progress has failed.
+    mutating func giveUpSnapshot() { snapshots.local.abandon() }
 
     mutating func snapshotFinished(_ snapshot: Snapshot, at now: Moment) {
-        guard let taking = snapshots.taking, taking.last == snapshot.last else { return }
-        // One of the same entry takes the other's place on the disk, and what came before both stays.
-        let before = snapshots.newest?.last ?? .zero
-        if before != snapshot.last { snapshots.previous = before }
-        snapshots.newest = snapshot
-        snapshots.isNewestDamaged = false
-        snapshots.taking = nil
-        snapshots.retryBytes = 0
-        logBytes -= taking.logBytes
-        compactLog(through: min(snapshots.previous.index, needed(at: now)), at: now)
-        let awaiting = snapshots.awaiting
-        snapshots.awaiting = []
-        for peer in awaiting { sendSnapshot(to: peer, at: now) }
-    }
-
-    /// What a leader's followers lack that can be reached and are on their way, but not for ever: else whoever has just
-    /// taken a state over would need another one by the time it is there.
-    private mutating func needed(at now: Moment) -> LogIndex {
-        let followers = core.leadership?.progress.filter {
-            $0.mode != .snapshot && now.monotonic - $0.lastContact < Snapshots.patience
+        guard snapshots.local.finish(snapshot) else { return }
+        let catchingUp = core.leadership?.progress.filter {
+            $0.mode != .snapshot && now.monotonic - $0.lastContact < Self.followerTimeout
         }
-        let needed = followers?.map(\.match).min() ?? snapshots.previous.index
-        let mayWait = needed < snapshots.previous.index && snapshots.waits < Snapshots.longestWait
-        snapshots.waits = mayWait ? snapshots.waits + 1 : 0
-        return mayWait ? needed : snapshots.previous.index
+        let index = snapshots.local.compactionIndex(slowestFollower: catchingUp?.map(\.match).min())
+        compactLog(through: index, at: now)
+        for peer in snapshots.sender.takePostponed() { sendSnapshot(to: peer, at: now) }
     }
 
-    /// Gives up those files of the log that nobody needs: they are removed after all reads that were asked for before.
+    /// Compaction does not wait for a follower that has not answered for this long.
+    private static let followerTimeout = Interval.seconds(2)
+
+    /// Deletes the log segments that nobody needs, after all reads that were requested before.
     /// - Parameter index: Entries up to this are not needed.
     mutating func compactLog(through index: LogIndex, at now: Moment) {
         guard let cut = map.firstNeeded(after: index),
@@ -163,35 +111,31 @@ extension Replica {
     }
 }
 
-// Sending one to a member that lacks what the log does not hold any more.
+// Sending a snapshot to a member that needs compacted entries.
 extension Replica {
     mutating func sendSnapshot(to peer: MemberID, at now: Moment) {
-        guard let snapshot = snapshots.newest else {
+        guard let snapshot = snapshots.local.newest else {
             preconditionFailure(
                 "entries after \(core.log.base) are not enough, and there is no state")
         }
-        guard !snapshots.isNewestDamaged else {
-            if !snapshots.awaiting.contains(peer) { snapshots.awaiting.append(peer) }
-            snapshots.isWanted = true
-            return
+        guard !snapshots.local.isNewestDamaged else {
+            snapshots.sender.postpone(peer)
+            // Requests a replacement again, in case the last attempt has failed.
+            return snapshotDamaged(snapshot.last.index)
         }
-        // It had all of it, and could not go on from there: another one may be better.
-        if snapshots.delivered[peer] == snapshot.last { snapshots.isWanted = true }
-        snapshots.sending.removeAll { $0.member == peer }
-        snapshots.sending.append(
-            Snapshots.Sending(member: peer, snapshot: snapshot, lastNews: now.monotonic))
-        sendOn(snapshots.sending.count - 1)
+        output.readerJobs += snapshots.sender.start(snapshot, to: peer, at: now.monotonic)
     }
 
-    /// Sends a member a state that has lost its own.
+    /// Sends a snapshot to a member that has no state: it is new, or has lost its own.
     mutating func receive(_ request: SnapshotRequest, from peer: MemberID, at now: Moment) {
         guard core.role == .leader, request.term == core.term,
-            request.needed <= core.log.lastIndex + (1 << 20),
-            !snapshots.sending.contains(where: {
-                $0.member == peer && $0.snapshot.last.index >= request.needed
-            })
+            request.needed <= core.log.lastIndex + (1 << 20)
         else { return }
-        if let newest = snapshots.newest, newest.last.index >= request.needed {
+        if let current = snapshots.sender.snapshot(for: peer), current.last.index >= request.needed
+        {
+            return
+        }
+        if let newest = snapshots.local.newest, newest.last.index >= request.needed {
             return sendSnapshot(to: peer, at: now)
         }
         // It may have lost entries that were never committed: no other log may ever have been as long.
@@ -200,36 +144,18 @@ extension Replica {
             append(.tick, at: now)
             count += 1
         }
-        if applied >= request.needed, snapshots.taking == nil { wantSnapshot() }
-    }
-
-    /// Has the next parts read, as many as may be on their way.
-    private mutating func sendOn(_ place: Int) {
-        var sending = snapshots.sending[place]
-        defer { snapshots.sending[place] = sending }
-        while sending.sent < sending.snapshot.byteCount,
-            sending.sent - sending.received < 4 * options.snapshotPartBytes
-        {
-            let count = min(options.snapshotPartBytes, sending.snapshot.byteCount - sending.sent)
-            output.readerJobs.append(
-                .snapshot(
-                    .read(sending.snapshot, from: sending.sent, count: count, for: sending.member)))
-            sending.sent += count
-        }
+        if applied >= request.needed, !snapshots.local.isInProgress { wantSnapshot() }
     }
 
     mutating func snapshotRead(
         _ snapshot: Snapshot, from offset: Int, _ bytes: [UInt8], for peer: MemberID,
         at now: Moment
     ) {
-        guard core.role == .leader,
-            snapshots.sending.contains(where: { $0.member == peer && $0.snapshot == snapshot })
-        else { return }
-        let count = min(options.snapshotPartBytes, snapshot.byteCount - offset)
-        guard bytes.count == count else {
-            // It was thrown away meanwhile, as there is a newer one; or it can't be read.
-            if snapshots.newest == snapshot { snapshots.isNewestDamaged = true }
-            snapshots.sending.removeAll { $0.member == peer }
+        guard core.role == .leader, snapshots.sender.snapshot(for: peer) == snapshot else { return }
+        guard bytes.count == snapshots.sender.partSize(of: snapshot, at: offset) else {
+            // The file is unreadable, or has been deleted because there is a newer one.
+            if snapshots.local.newest == snapshot { snapshotDamaged(snapshot.last.index) }
+            snapshots.sender.cancel(peer)
             return sendSnapshot(to: peer, at: now)
         }
         let part = SnapshotPart(
@@ -238,86 +164,57 @@ extension Replica {
     }
 
     mutating func receive(_ receipt: SnapshotReceipt, from peer: MemberID, at now: Moment) {
-        guard receipt.term == core.term,
-            let place = snapshots.sending.firstIndex(where: {
-                $0.member == peer && $0.snapshot == receipt.snapshot
-            })
-        else { return }
-        guard receipt.byteCount < receipt.snapshot.byteCount else {
-            snapshots.sending.remove(at: place)
-            snapshots.delivered[peer] = receipt.snapshot.last
-            step(.snapshotSent(peer, through: receipt.snapshot.last), at: now)
-            return
+        guard receipt.term == core.term else { return }
+        let progress = snapshots.sender.acknowledge(
+            receipt.byteCount, of: receipt.snapshot, by: peer, at: now.monotonic)
+        switch progress {
+        case .continues(let reads): output.readerJobs += reads
+        case .delivered: step(.snapshotSent(peer, through: receipt.snapshot.last), at: now)
         }
-        let isBehind = receipt.byteCount < snapshots.sending[place].received
-        if receipt.byteCount != snapshots.sending[place].received {
-            snapshots.sending[place].hear(at: now.monotonic)
-        }
-        snapshots.sending[place].received = receipt.byteCount
-        // It may have begun anew, or have got much of it from an earlier leader.
-        if isBehind || receipt.byteCount > snapshots.sending[place].sent {
-            snapshots.sending[place].sent = receipt.byteCount
-        }
-        sendOn(place)
     }
 
-    /// Sends again what seems to have got lost.
+    /// Sends the parts again that seem to have been lost.
     mutating func sendSnapshotsAgain(at now: Moment) {
-        for place in snapshots.sending.indices
-        where now.monotonic - snapshots.sending[place].lastNews >= snapshots.sending[place].patience
-        {
-            snapshots.sending[place].patience = min(
-                Snapshots.patience, snapshots.sending[place].patience * 2)
-            snapshots.sending[place].lastNews = now.monotonic
-            snapshots.sending[place].sent = snapshots.sending[place].received
-            sendOn(place)
-        }
-    }
-
-    var snapshotDeadline: MonotonicTime? {
-        snapshots.sending.map { $0.lastNews + $0.patience }.min()
+        output.readerJobs += snapshots.sender.retransmit(at: now.monotonic)
     }
 }
 
-// Receiving one.
+// Receiving a snapshot.
 extension Replica {
     mutating func receive(_ part: SnapshotPart, from peer: MemberID, at now: Moment) {
         guard part.term == core.term, peer == core.leader,
-            now.monotonic >= snapshots.receivesFrom
+            !snapshots.receiver.isPaused(at: now.monotonic)
         else { return }
         let snapshot = part.snapshot
         guard lacks(snapshot) else {
             return acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
         }
-        if let job = Snapshots.Receiving.take(part, into: &snapshots.receiving) {
+        if let job = snapshots.receiver.accept(part) {
             output.readerJobs.append(.snapshot(job))
-        } else {
-            acknowledge(snapshot, byteCount: snapshots.receiving?.written ?? 0, at: now)
+        } else if !snapshots.receiver.isVerifying {
+            acknowledge(snapshot, byteCount: snapshots.receiver.writtenBytes, at: now)
         }
     }
 
-    /// - Parameter byteCount: So much of what is received is in the file.
+    /// - Parameter byteCount: How much of the incoming snapshot is in the file.
     mutating func snapshotReceived(_ byteCount: Int, at now: Moment) {
-        // More than has come is of another snapshot, which came before.
-        guard let receiving = snapshots.receiving, byteCount <= receiving.expected else { return }
-        guard byteCount < receiving.snapshot.byteCount else {
-            return output.readerJobs.append(.snapshot(.adopt(receiving.snapshot)))
+        guard let snapshot = snapshots.receiver.wrote(through: byteCount) else { return }
+        guard byteCount < snapshot.byteCount else {
+            return output.readerJobs.append(.snapshot(.adopt(snapshot)))
         }
-        snapshots.receiving?.written = byteCount
-        acknowledge(receiving.snapshot, byteCount: byteCount, at: now)
+        acknowledge(snapshot, byteCount: byteCount, at: now)
     }
 
-    /// What was received has been looked at. Only now the leader hears that all is there: it would go on with entries, have
-    /// them rejected, and take that for a sign that the snapshot was of no use.
+    /// The incoming snapshot has been verified or rejected. Only now is its last part acknowledged: the leader would
+    /// otherwise continue with entries, have them rejected, and send the snapshot again.
     mutating func snapshotExamined(_ snapshot: Snapshot, at now: Moment) {
-        if snapshots.receiving?.snapshot == snapshot { snapshots.receiving = nil }
+        if snapshots.receiver.snapshot == snapshot { snapshots.receiver.reset() }
         acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
     }
 
-    /// What was received could not be written: it begins anew, but not at once.
+    /// A part of the incoming snapshot could not be written.
     mutating func snapshotNotReceived(at now: Moment) {
-        snapshots.receiving = nil
-        snapshots.receivesFrom = now.monotonic + .seconds(1)
+        snapshots.receiver.pause(at: now.monotonic)
     }
 
     /// Whether a snapshot takes the member further than its own log.

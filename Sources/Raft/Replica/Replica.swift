@@ -32,9 +32,7 @@ package struct Replica: Sendable {
     var openJob: JobBuilder?
     /// The tokens of the jobs handed out and not done.
     var jobsUnderWay = Queue<UInt64>()
-    /// How many bytes of entries the log holds after the newest snapshot.
-    package internal(set) var logBytes = 0
-    var snapshots = Snapshots()
+    var snapshots: SnapshotState
     /// Whether this member's disk has owed an answer for long, see ``leaveSilentDisk(at:)``.
     package internal(set) var isDiskSilent = false
     /// How often others have committed something since this member's disk last did its part.
@@ -99,7 +97,7 @@ package struct Replica: Sendable {
     var transfers: [TransferCall] = []
 
     // Members.
-    var memberships = Memberships()
+    var membership: MembershipState
 
     /// Commands another member forwarded, admitted but not yet appended.
     struct Forwarded: Sendable {
@@ -139,7 +137,12 @@ package struct Replica: Sendable {
         let origin = recovered.origin
         self.identity = identity
         self.secret = secret
-        snapshots.newest = recovered.state?.snapshot
+        snapshots = SnapshotState(
+            local: LocalSnapshots(
+                newest: recovered.state?.snapshot, logBytes: recovered.byteCount,
+                minimumLogBytes: options.snapshotLogBytes),
+            sender: SnapshotSender(partBytes: options.snapshotPartBytes))
+        membership = MembershipState(calls: MembershipCalls(incarnation: recovered.boot))
         machineDeadline = recovered.state?.restored.deadline
         self.isCommand = isCommand
         self.options = options
@@ -153,7 +156,6 @@ package struct Replica: Sendable {
         map = recovered.map
         reads = PendingReads(boot: recovered.boot)
         lastStamp = recovered.time
-        logBytes = recovered.byteCount
         window = LogWindow(
             first: LogIndex(recovered.lastIndex.rawValue - UInt64(recovered.tail.count)).next)
         for entry in recovered.tail { window.append(entry) }
@@ -209,7 +211,7 @@ package struct Replica: Sendable {
         askForReads(at: now)
         releaseReads()
         expireReads(at: now)
-        if !snapshots.sending.isEmpty { sendSnapshotsAgain(at: now) }
+        if snapshots.sender.isSending { sendSnapshotsAgain(at: now) }
         if let due = announcementDeadline, now.monotonic >= due { announceCommit(at: now) }
         closeJobIfLaneHasRoom()
     }
@@ -222,8 +224,8 @@ package struct Replica: Sendable {
         if let other = readDeadline { deadline = min(deadline, other) }
         if let other = tickDeadline(at: now) { deadline = min(deadline, other) }
         if let other = versionDeadline { deadline = min(deadline, other) }
-        if let other = snapshotDeadline { deadline = min(deadline, other) }
-        if let other = membershipDeadline { deadline = min(deadline, other) }
+        if let other = snapshots.sender.deadline { deadline = min(deadline, other) }
+        if let other = membership.calls.deadline { deadline = min(deadline, other) }
         for call in transfers { deadline = min(deadline, call.deadline) }
         return deadline
     }

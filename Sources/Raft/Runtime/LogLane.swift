@@ -19,12 +19,12 @@ final class LogLane: Sendable {
     /// - Parameter report: Called on the lane's thread.
     init(
         fileSystem: any FileSystem, configuration: NodeConfiguration,
-        restore: Restoration, report: @escaping @Sendable (Done) -> Void
+        restore: Restoration, copyGuard: CopyGuard, report: @escaping @Sendable (Done) -> Void
     ) {
         let writer = Locked(
             LogWriter(
                 fileSystem: fileSystem, member: configuration.member,
-                group: configuration.options.group, restore: restore))
+                group: configuration.options.group, restore: restore, copyGuard: copyGuard))
         self.writer = writer
         let times = Locked(DurationHistogram())
         self.times = times

@@ -27,6 +27,7 @@ extension NodeLane where Machine: ~Copyable {
                 fileSystem: fileSystem, identity: identity, options: logOptions)
             readerLane = ReaderLane(reader) { done in self.report(.reader(done)) }
         case .begin(let origin, let state): begin(origin, state)
+        case .discardState: discardState()
         case .rest(let state): applier.rest(on: state)
         case .tell(let event): observe(event)
         case .carryOut(let output): carryOut(output)
@@ -45,17 +46,24 @@ extension NodeLane where Machine: ~Copyable {
         }
     }
 
-    /// Begins to take part, or begins again with another state.
-    private func begin(_ origin: Origin, _ state: (any RestoredState)?) {
+    /// Frees the state machine before another one is loaded.
+    private func discardState() {
         applying.removeAll()
         while let reader = reading.popFirst() { reader.failure(.unavailable) }
         isBeingRead = false
         capturePace = CapturePace()
+        discardedIndex = applier.index
+        applier = Applier(environment)
+        // The log thread builds the next state, and the allocator would not give it this thread's free memory.
+        ProcessMemory.giveBack()
+    }
+
+    /// Begins to take part, or begins again after ``discardState()``.
+    private func begin(_ origin: Origin, _ state: (any RestoredState)?) {
+        discardedIndex = nil
         if let state = state as? Restored<Machine> {
             applier = state.take()
         } else {
-            // The state that was to take this one's place has gone meanwhile, and the log has all.
-            if applier.index != .zero { applier = Applier(environment) }
             do throws(RaftError) { try applier.begin(at: origin) } catch {
                 return member.fail(error)
             }

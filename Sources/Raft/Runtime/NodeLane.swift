@@ -58,6 +58,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     var member: Member
     var applier: Applier<Machine>
+    /// The applied index of the discarded state machine, while its replacement is not loaded yet.
+    var discardedIndex: LogIndex?
     /// How long the node kept the loop busy, turn by turn.
     private(set) var turnTimes = DurationHistogram()
     var proposalTimes = ProposalTimes()
@@ -181,9 +183,13 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         self.end = end
         lastTurn = loop.turnCount
         loop.add(self, phase: .process)
+        let copyGuard = CopyGuard(
+            member.configuration, tag: UInt32(truncatingIfNeeded: SystemRandom.uint64()),
+            inquire: { [transport] in transport.inquire(at: $0, about: $1) },
+            announce: { [transport] in transport.announce($0) })
         logLane = LogLane(
             fileSystem: fileSystem, configuration: member.configuration,
-            restore: Applier<Machine>.restoration(environment)
+            restore: Applier<Machine>.restoration(environment), copyGuard: copyGuard
         ) { done in
             self.report(.log(done))
         }

@@ -34,6 +34,9 @@ public struct StoredState: Sendable {
         return file.read(start + wanted.lowerBound..<start + wanted.upperBound)
     }
 
+    /// A stream of the whole state. Check ``failure`` after reading from it.
+    func stream() -> ByteStream { ByteStream(count: count) { read($0) } }
+
     /// What comes behind the first bytes.
     func dropFirst(_ count: Int) -> StoredState {
         StoredState(file, range.lowerBound + count..<range.upperBound)

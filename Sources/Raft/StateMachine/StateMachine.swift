@@ -43,6 +43,10 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     ///
     /// This is an initializer so that a snapshot always replaces the whole state. A `Codable` state
     /// machine without an environment has a default implementation.
+    ///
+    /// The reader streams the snapshot file, whose checksum has already been verified. The file is
+    /// therefore never in memory beside the state. Decode everything before you return: if the
+    /// state machine keeps the reader, the member restores it again from a copy in memory.
     /// - Parameters:
     ///   - reader: The bytes to read. On return, it is positioned after the capture.
     ///   - environment: The external values that the state machine needs.

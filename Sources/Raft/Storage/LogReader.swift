@@ -30,6 +30,8 @@ package struct LogReader: Sendable {
         case receive([UInt8], at: Int)
         /// Let the one that was received count.
         case adopt(Snapshot)
+        /// Check that the file of one is still what was written.
+        case verify(Snapshot)
         /// Keep none that comes before this, if it is what was written.
         case keepOnly(Snapshot)
     }
@@ -71,6 +73,8 @@ package struct LogReader: Sendable {
         case snapshotNotReceived(FileError)
         /// With what was wrong with it, if it does not count.
         case snapshotAdopted(Snapshot, RaftError?)
+        /// A snapshot failed its verification.
+        case snapshotCorrupt(Snapshot, RaftError)
         /// With what is wrong with it, if others are kept.
         case keptOnly(Snapshot, RaftError?)
         case failed(RaftError)
@@ -155,6 +159,11 @@ package struct LogReader: Sendable {
                 return .snapshotAdopted(snapshot, error)
             }
             return .snapshotAdopted(snapshot, nil)
+        case .verify(let snapshot):
+            do throws(RaftError) { try snapshots.verify(snapshot) } catch {
+                return .snapshotCorrupt(snapshot, error)
+            }
+            return nil
         case .keepOnly(let snapshot):
             do throws(RaftError) { try snapshots.keepOnly(snapshot) } catch {
                 return .keptOnly(snapshot, error)

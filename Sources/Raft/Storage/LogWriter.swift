@@ -69,6 +69,7 @@ package struct LogWriter: Sendable {
     private let member: MemberID
     private let group: GroupID
     private let restore: Restoration
+    private let copyGuard: CopyGuard?
     private var log: WriteAheadLog?
     private var knownMembers: KnownMembers?
     /// What ended the work.
@@ -86,11 +87,14 @@ package struct LogWriter: Sendable {
     private var waiting: [Job] = []
 
     /// Touches nothing yet.
-    /// - Parameter restore: Makes a state machine of what a snapshot holds.
+    /// - Parameters:
+    ///   - restore: Makes a state machine of what a snapshot holds.
+    ///   - copyGuard: Checks the directory when it is loaded; nil if no member is going to run on it.
     package init(
         fileSystem: any FileSystem, member: MemberID, group: GroupID = .first,
-        restore: Restoration
+        restore: Restoration, copyGuard: CopyGuard? = nil
     ) {
+        self.copyGuard = copyGuard
         self.restore = restore
         self.fileSystem = fileSystem
         self.member = member
@@ -227,27 +231,9 @@ package struct LogWriter: Sendable {
         (isSpareUnderWay, spareFailedIn, spareBytes) = (false, 0, 0)
         let founding = request.founding
         let identity = founding.identity
-        var damage: [(index: LogIndex, error: RaftError)] = []
-        var saved: SavedState?
-        let indexes = try reporting { () throws(FileError) in
-            if let last = request.lastTrusted {
-                for index in try SnapshotStore.indexes(in: fileSystem) where index > last {
-                    try SnapshotStore.putAside(index, in: fileSystem)
-                }
-            }
-            return try SnapshotStore.indexes(in: fileSystem)
-        }
-        for index in indexes where saved == nil {
-            do throws(RaftError) {
-                saved = try SnapshotStore.read(
-                    SnapshotStore.path(index), in: fileSystem, identity: identity,
-                    staysOnDisk: restore.staysOnDisk)
-            } catch {
-                // Another program's, or another cluster's, is no reason to take the one before.
-                guard error.code == .logDamaged || error.code == .inputOutput else { throw error }
-                damage.append((index, error))
-            }
-        }
+        let snapshots = try SnapshotLoader(
+            in: fileSystem, of: identity, lastTrusted: request.lastTrusted, restore)
+        let (saved, damage) = (snapshots.newest, snapshots.damage)
         let (log, found): (WriteAheadLog, RecoveredLog)
         do throws(RaftError) {
             (log, found) = try recoverLog(request, from: saved?.origin)
@@ -293,7 +279,7 @@ package struct LogWriter: Sendable {
             recovered.damage.append("\(error.message); the snapshot was renamed to *.damaged")
         }
         if let saved, recovered.isWhole {
-            recovered.state = (saved.snapshot, try restore(saved))
+            recovered.state = (saved.snapshot, try saved.restored.get())
         }
         // What the group was founded with has done its part.
         if recovered.isWhole, founding.origin.last != .zero {
@@ -355,6 +341,7 @@ package struct LogWriter: Sendable {
                     + "\(member)\(group == .first ? "" : ", group \(group.rawValue)"). Check the member "
                     + "id and the directory")
         }
+        try copyGuard?.admit(founding, in: fileSystem)
         guard let founding, founding.isLegacy else { return founding }
         return try Migration.run(founding, in: fileSystem, commands: restore.migrateCommand)
     }

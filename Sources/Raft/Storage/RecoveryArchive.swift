@@ -6,16 +6,8 @@
 /// recovery starts over. After that, no member starts until ``finish()`` has moved the rest.
 package struct RecoveryArchive {
     private let fileSystem: any FileSystem
-    private let isCompanion: (String) -> Bool
 
-    /// - Parameter isCompanion: Whether a name is that of an application's file that moves with the member's.
-    package init(
-        in fileSystem: any FileSystem,
-        including isCompanion: @escaping (String) -> Bool = { _ in false }
-    ) {
-        self.fileSystem = fileSystem
-        self.isCompanion = isCompanion
-    }
+    package init(in fileSystem: any FileSystem) { self.fileSystem = fileSystem }
 
     /// Completes an earlier recovery, if it was interrupted, and makes it durable.
     /// - Returns: The name of the subdirectory; nil if the directory has not been recovered.
@@ -42,7 +34,8 @@ package struct RecoveryArchive {
     /// - Returns: The name of the subdirectory.
     func move(of cluster: ClusterID) throws(FileError) -> String {
         let names = try fileSystem.list("")
-        let companions = [Founding.path, KnownMembers.path] + names.filter(isCompanion)
+        // Without its start record, the archived directory would pass for an old copy.
+        let companions = [Founding.path, KnownMembers.path] + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, Storage.logDirectory].filter(names.contains)
         // On its own, a companion was made by a later start.
         let isDone = data.isEmpty && !names.contains(Founding.path)

@@ -45,11 +45,10 @@ final class RecoverySource {
     }
 
     /// The newest intact snapshot and its origin; without one, the origin before the first entry.
-    func newestState(staysOnDisk: Bool) throws(RaftError) -> (SavedState?, Origin) {
+    func newestState() throws(RaftError) -> (SavedState?, Origin) {
         for (_, path) in snapshots {
             do throws(RaftError) {
-                let saved = try SnapshotStore.read(
-                    path, in: fileSystem, identity: identity, staysOnDisk: staysOnDisk)
+                let saved = try SnapshotStore.open(path, in: fileSystem, identity: identity)
                 return (saved, saved.origin)
             } catch {
                 guard error.code == .logDamaged || error.code == .inputOutput else { throw error }

@@ -108,48 +108,17 @@ struct SnapshotHead {
     }
 }
 
-/// A snapshot as it was read: whole, and of the right group.
+/// An open snapshot file whose checksum and group have been verified.
 package struct SavedState: Sendable {
     package let snapshot: Snapshot
     package let origin: Origin
-    /// Sessions and state machine.
-    package let body: Body
+    /// The sessions and the state machine, still on disk.
+    package let body: StoredState
 
-    package enum Body: Sendable {
-        case bytes(ByteReader)
-        case onDisk(StoredState)
-    }
-
-    /// Takes a snapshot's file apart.
-    /// - Parameter path: For messages to people.
-    /// - Throws: `.logDamaged` if the bytes are not those that were written, `.foreignCluster` if they are another
-    ///   group's, `.invalidConfiguration` if another version wrote them.
-    init(_ bytes: [UInt8], at path: String, of identity: Identity) throws(RaftError) {
-        let head: SnapshotHead
-        do throws(DecodingFailure) {
-            let end = bytes.count - Snapshot.trailerLength
-            guard end > 0 else { throw DecodingFailure("a snapshot", at: bytes.count) }
-            var trailer = ByteReader(bytes, in: end..<bytes.count)
-            guard try trailer.read(UInt64.self) == UInt64(end) else {
-                throw DecodingFailure("the length of the snapshot", at: end)
-            }
-            let checksum = try trailer.read(UInt32.self)
-            guard CRC32C.checksum(bytes, in: 0..<bytes.count - 4) == checksum else {
-                throw DecodingFailure("contents with checksum \(checksum)", at: 0)
-            }
-            var reader = ByteReader(bytes, in: 0..<end)
-            head = try SnapshotHead(from: &reader)
-            origin = head.origin
-            body = .bytes(reader)
-            snapshot = Snapshot(last: origin.last, byteCount: bytes.count, checksum: checksum)
-        } catch {
-            throw .damage(path, at: error.offset, "expected \(error.expected)")
-        }
-        try head.check(path, of: identity)
-    }
-
-    /// Takes the beginning of a snapshot's file apart, whose checksum is right; the rest stays where it is.
-    /// - Throws: As ``init(_:at:of:)`` does.
+    /// Decodes the header of a snapshot file whose checksum has been verified.
+    /// - Parameter path: The name to use in error messages.
+    /// - Throws: `.logDamaged` if the header is invalid, `.foreignCluster` if the file is another group's,
+    ///   `.invalidConfiguration` if another version wrote it.
     init(
         _ file: StoredFile, _ pages: PageChecksums, at path: String, of identity: Identity
     ) throws(RaftError) {
@@ -164,7 +133,7 @@ package struct SavedState: Sendable {
         }
         try head.check(path, of: identity)
         origin = head.origin
-        body = .onDisk(StoredState(file, reader.position..<end))
+        body = StoredState(file, reader.position..<end)
         snapshot = Snapshot(last: origin.last, byteCount: pages.count + 4, checksum: pages.whole)
     }
 
@@ -184,18 +153,15 @@ package struct Restoration: Sendable {
     package typealias Build =
         @Sendable (consuming SavedState) throws(RaftError) -> any RestoredState
 
-    /// Whether the machine reads its state where it lies: see ``DiskStateMachine``.
-    let staysOnDisk: Bool
     /// Rewrites the machine's commands when a legacy log is migrated.
     let migrateCommand: CommandMigration
     private let build: Build
 
     package init(
-        staysOnDisk: Bool = false, migrateCommand: @escaping CommandMigration = { $0 },
+        migrateCommand: @escaping CommandMigration = { $0 },
         _ build: @escaping Build
     ) {
         self.migrateCommand = migrateCommand
-        self.staysOnDisk = staysOnDisk
         self.build = build
     }
 

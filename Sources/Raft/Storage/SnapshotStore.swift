@@ -81,27 +81,9 @@ struct SnapshotStore: Sendable {
         try fileSystem.syncDirectory(directory)
     }
 
-    /// Reads a snapshot, all of it.
-    /// - Parameter staysOnDisk: Whether that is only to see that it is whole.
-    /// - Throws: As ``SavedState/init(_:at:of:)`` does, and `.inputOutput`.
-    static func read(
-        _ path: String, in fileSystem: any FileSystem, identity: Identity,
-        staysOnDisk: Bool = false
-    ) throws(RaftError) -> SavedState {
-        guard !staysOnDisk else { return try open(path, in: fileSystem, identity: identity) }
-        var bytes: [UInt8] = []
-        try reporting { () throws(FileError) in
-            let file = try fileSystem.open(path, .read)
-            defer { fileSystem.close(file) }
-            let size = try fileSystem.size(of: file)
-            bytes.reserveCapacity(size)
-            _ = try fileSystem.read(file, at: 0, count: size, into: &bytes)
-        }
-        return try SavedState(bytes, at: path, of: identity)
-    }
-
-    /// Sees that a snapshot is whole, and leaves its state where it lies.
-    private static func open(
+    /// Opens a snapshot and verifies its checksum, holding only a small part of it in memory at a time.
+    /// - Throws: `.logDamaged`, `.inputOutput`, and the errors of ``SavedState/init(_:_:at:of:)``.
+    static func open(
         _ path: String, in fileSystem: any FileSystem, identity: Identity
     ) throws(RaftError) -> SavedState {
         let (file, size) = try reporting { () throws(FileError) in
@@ -222,6 +204,15 @@ extension SnapshotStore {
         try fileSystem.syncDirectory("")
         for old in try Self.indexes(in: fileSystem).dropFirst(Self.kept) {
             try fileSystem.remove(Self.path(old))
+        }
+    }
+
+    /// Checks that the file of a snapshot is still what was written.
+    /// - Throws: `.logDamaged` if it is not, `.inputOutput`.
+    func verify(_ snapshot: Snapshot) throws(RaftError) {
+        let path = Self.path(snapshot.last.index)
+        guard try Self.open(path, in: fileSystem, identity: identity).snapshot == snapshot else {
+            throw .damage(path, at: 0, "its checksum does not match")
         }
     }
 

@@ -42,6 +42,48 @@ public protocol Transport: Sendable {
 
     /// Stops the transport. Called on the delivery thread, it guarantees no further deliveries.
     func stop()
+
+    /// Sets the start that this member reports to its peers when it connects to them.
+    ///
+    /// Implement this method and ``inquire(at:about:)`` so that a node can refuse to start on a copy
+    /// of its data directory. The node calls it at most once, before it starts the transport. The
+    /// default implementation does nothing.
+    func announce(_ start: StartID)
+
+    /// Asks the member at an address what it remembers about another member.
+    ///
+    /// The node calls this method before it starts the transport, on a thread that may block. The
+    /// default implementation returns `nil`.
+    /// - Parameters:
+    ///   - address: The address of any member, including this one.
+    ///   - member: The member that is about to start.
+    /// - Returns: The answer, or `nil` if none arrives within a fraction of a second.
+    func inquire(at address: String, about member: MemberID) -> InquiryAnswer?
+}
+
+extension Transport {
+    /// Does nothing, so the peers cannot recognize an old copy of this member's data directory.
+    public func announce(_ start: StartID) {}
+
+    /// Returns `nil`, as if nobody had answered.
+    public func inquire(at address: String, about member: MemberID) -> InquiryAnswer? { nil }
+}
+
+/// What a running member remembers about another member that is about to start.
+public struct InquiryAnswer: Hashable, Sendable {
+    /// The member that answered.
+    public let responder: Introduction
+    /// The start that the other member last announced to the responder, if any.
+    public let start: StartID?
+    /// The address at which the other member last ran, if the responder knows it.
+    public let address: String?
+
+    /// Creates an answer.
+    public init(responder: Introduction, start: StartID? = nil, address: String? = nil) {
+        self.responder = responder
+        self.start = start
+        self.address = address
+    }
 }
 
 /// An encoded message to or from a peer.

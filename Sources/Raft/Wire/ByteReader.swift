@@ -1,9 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// A cursor that reads values from a range of bytes, with bounds checking.
+///
+/// The reader that ``StateMachine/init(restoring:_:)`` receives streams the snapshot file through a
+/// small buffer. It behaves like a reader over an array of the whole state.
 public struct ByteReader: Sendable {
-    @usableFromInline let bytes: [UInt8]
+    /// The whole array, or the buffered part of a stream.
+    @usableFromInline var bytes: [UInt8]
+    /// The offset of the first element of ``bytes``. It is 0 unless the reader streams.
+    @usableFromInline var base: Int = 0
     @usableFromInline var next: Int
+    /// The bytes from ``next`` up to this offset are in ``bytes``. It is ``end`` unless the reader streams.
+    @usableFromInline var bufferEnd: Int
+    /// Supplies the bytes that are not buffered; nil unless the reader streams.
+    @usableFromInline let stream: ByteStream?
     /// The offset of the next value.
     @inlinable public var position: Int { next }
     /// The offset at which the readable range ends.
@@ -26,6 +36,17 @@ public struct ByteReader: Sendable {
         self.bytes = bytes
         next = range.lowerBound
         end = range.upperBound
+        bufferEnd = range.upperBound
+        stream = nil
+    }
+
+    /// Creates a reader that loads its bytes on demand.
+    init(streaming stream: ByteStream) {
+        bytes = []
+        next = 0
+        end = stream.count
+        bufferEnd = 0
+        self.stream = stream
     }
 
     /// The number of unread bytes.
@@ -40,8 +61,8 @@ public struct ByteReader: Sendable {
         _: T.Type = T.self
     ) throws(DecodingFailure) -> T {
         let width = T.bitWidth / 8
-        guard width <= remaining else { throw cutShort(width, "an integer of ") }
-        let at = next
+        if width > bufferEnd &- next { self = try buffering(width, "an integer of ") }
+        let at = next &- base
         next += width
         return unsafe bytes.withUnsafeBytes {
             unsafe T(littleEndian: $0.loadUnaligned(fromByteOffset: at, as: T.self))
@@ -52,22 +73,40 @@ public struct ByteReader: Sendable {
     /// - Throws: If fewer than `count` bytes remain.
     @inlinable
     public mutating func skip(_ count: Int) throws(DecodingFailure) -> Range<Int> {
-        guard count >= 0, count <= remaining else { throw cutShort(count, "") }
+        if count < 0 || count > bufferEnd &- next { self = try buffering(count, "") }
         defer { next += count }
         return next..<next + count
     }
 
-    /// Not inlined: it never happens, and what it would take up is in every reader's way.
+    /// Returns a reader at the same position that has buffered the next `count` bytes, if they fit its buffer.
+    ///
+    /// It is not inlined and not mutating, so that a reader over an array can stay in registers.
+    /// - Throws: If fewer than `count` bytes remain, or if the stream cannot be read.
     @usableFromInline @inline(never)
-    func cutShort(_ count: Int, _ what: String) -> DecodingFailure {
-        DecodingFailure("\(what)\(count) bytes, \(remaining) left", at: position)
+    func buffering(_ count: Int, _ what: String) throws(DecodingFailure) -> ByteReader {
+        guard let stream, count >= 0, count <= remaining else {
+            throw DecodingFailure("\(what)\(count) bytes, \(remaining) left", at: position)
+        }
+        guard count <= stream.bufferSize else { return self }
+        var reader = self
+        reader.base = next
+        reader.bufferEnd = min(end, next + stream.bufferSize)
+        reader.bytes = try stream.read(next..<reader.bufferEnd)
+        return reader
+    }
+
+    /// Moves to an offset that this reader has reported before.
+    mutating func seek(to offset: Int) {
+        next = offset
+        guard stream != nil else { return }
+        bufferEnd = offset < base ? offset : base + bytes.count
     }
 
     /// Reads `count` bytes into a new array.
     /// - Throws: If fewer than `count` bytes remain.
     public mutating func read(count: Int) throws(DecodingFailure) -> [UInt8] {
         let range = try skip(count)
-        return Array(bytes[range])
+        return try load(range)
     }
 
     /// Reads a 32-bit length, skips that many bytes and returns their range in the underlying
@@ -82,16 +121,37 @@ public struct ByteReader: Sendable {
     /// - Throws: If too few bytes remain.
     public mutating func readCounted() throws(DecodingFailure) -> [UInt8] {
         let range = try readCountedRange()
-        return Array(bytes[range])
+        return try load(range)
+    }
+
+    /// Whether a range can be accessed without reading from a stream.
+    @inlinable
+    func isBuffered(_ range: Range<Int>) -> Bool {
+        stream == nil || range.lowerBound >= base && range.upperBound <= base + bytes.count
+    }
+
+    private func load(_ range: Range<Int>) throws(DecodingFailure) -> [UInt8] {
+        if let stream, !isBuffered(range) { return try stream.read(range) }
+        return Array(bytes[range.lowerBound - base..<range.upperBound - base])
     }
 
     /// The bytes of a range that this reader returned, as a new array.
-    func copy(_ range: Range<Int>) -> [UInt8] { Array(bytes[range]) }
+    ///
+    /// If a stream cannot be read, the bytes are zeros. Its owner then discards what was decoded.
+    @usableFromInline
+    func copy(_ range: Range<Int>) -> [UInt8] {
+        (try? load(range)) ?? [UInt8](repeating: 0, count: range.count)
+    }
 
     /// A reader of its own over a range that this reader returned.
-    func sub(_ range: Range<Int>) -> ByteReader { ByteReader(bytes, in: range) }
+    func sub(_ range: Range<Int>) -> ByteReader {
+        stream == nil ? ByteReader(bytes, in: range) : ByteReader(copy(range))
+    }
 
     /// Calls `body` with the bytes of a range that this reader returned.
+    ///
+    /// If the reader streams a snapshot, a range that is large or was not the last one returned may
+    /// be read from the file into a temporary array. Take large values in parts of up to 64 KiB.
     /// - Parameters:
     ///   - range: A range of bytes that have been read.
     ///   - body: Receives the bytes. It must not keep the pointer.
@@ -99,7 +159,18 @@ public struct ByteReader: Sendable {
     public func withBytes<Result>(
         in range: Range<Int>, _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result {
-        unsafe bytes.withUnsafeBytes { unsafe body(UnsafeRawBufferPointer(rebasing: $0[range])) }
+        guard isBuffered(range) else { return unsafe withCopy(of: range, body) }
+        let start = range.lowerBound &- base
+        return unsafe bytes.withUnsafeBytes {
+            unsafe body(UnsafeRawBufferPointer(rebasing: $0[start..<range.upperBound &- base]))
+        }
+    }
+
+    @inlinable @inline(never)
+    func withCopy<Result>(
+        of range: Range<Int>, _ body: (UnsafeRawBufferPointer) -> Result
+    ) -> Result {
+        unsafe copy(range).withUnsafeBytes { unsafe body($0) }
     }
 
     /// Checks that all bytes have been read.

@@ -10,6 +10,9 @@ protocol MachineHost: AnyObject {
     /// - Parameter versions: The machine versions that its program can run.
     func reset(_ member: Int, running versions: ClosedRange<MachineVersion>, at now: MonotonicTime)
 
+    /// Gives a member a machine as it is before the first entry, and keeps its server.
+    func renew(_ member: Int, running versions: ClosedRange<MachineVersion>)
+
     /// A member takes part in a group that begins so, or goes on from what was restored.
     func begin(_ member: Int, at origin: Origin, _ state: (any RestoredState)?) throws(RaftError)
 

@@ -94,6 +94,7 @@ extension LogReader.SnapshotJob {
             "read the snapshot after entry \(index) from byte \(offset) for a client"
         case .receive(_, let offset): "write a received snapshot from byte \(offset)"
         case .adopt(let snapshot): "adopt the snapshot after \(snapshot.last.words)"
+        case .verify(let snapshot): "verify the snapshot after \(snapshot.last.words)"
         case .keepOnly(let snapshot): "keep only the snapshot after \(snapshot.last.words)"
         }
     }

@@ -10,9 +10,6 @@ extension Machines where Machine: ~Copyable {
         if let state = state as? Restored<Machine> {
             stations[member].applier = state.take()
         } else {
-            if stations[member].applier.index != .zero {
-                renew(member, running: stations[member].applier.abilities.machine)
-            }
             try stations[member].applier.begin(at: origin)
         }
         if front != nil { showState(of: stations[member]) }

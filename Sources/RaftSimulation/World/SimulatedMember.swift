@@ -74,6 +74,10 @@ final class SimulatedMember {
     var process: Member
     /// The stream of its commands, once the process has read its log in this life.
     var stream: StreamID?
+    /// The start that its process announces.
+    var start: StartID?
+    /// The start that its process has last seen of each peer. Never iterated.
+    var peerStarts: [MemberID: StartID] = [:]
     /// For how long it is down when it has ended as it was asked to; nil if until all is healed.
     var downAfterStop: Interval?
     /// Whether it applies entries within its turns, as a node does, or beside them.
@@ -166,6 +170,9 @@ final class SimulatedMember {
         _modify { yield &process.replica }
     }
 
+    /// Its transport address.
+    var address: String { "member-\(id)" }
+
     /// Whom it follows, and in which term; nil if it takes no part.
     var standing: RoleState? { replica?.glanceAtRole() }
 
@@ -191,6 +198,8 @@ final class SimulatedMember {
         life += 1
         process = next
         stream = nil
+        start = nil
+        peerStarts.removeAll()
         downAfterStop = nil
         isClosing = false
         mayDespair = false

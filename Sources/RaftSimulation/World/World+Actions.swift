@@ -45,6 +45,9 @@ extension World {
             member.reader = LogReader(
                 fileSystem: member.disk, identity: identity, options: logOptions)
         case .begin(let origin, let state): begin(member, origin, state)
+        case .discardState:
+            member.applying.removeAll()
+            machines.renew(member.position, running: member.process.abilities.machine)
         case .rest(let state): machines.rest(member.position, on: state)
         case .tell(let event): hear(event, from: member)
         case .carryOut(let output): _ = carryOut(output, member, moment)

@@ -199,7 +199,7 @@ extension World {
             member.ownSnapshots = min(member.ownSnapshots, 1)
         case .failedToPrepareSegment, .removedSegments, .cameToRest, .digested, .snapshotAppended,
             .snapshotFinished, .snapshotFailed, .snapshotLent, .snapshotDamaged, .snapshotReceived,
-            .snapshotNotReceived, .snapshotAdopted, .failed:
+            .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed:
             break
         }
     }

@@ -34,7 +34,8 @@ extension World {
         member.beginLife()
         member.logWriter = LogWriter(
             fileSystem: member.disk, member: member.id, group: profile.options.group,
-            restore: machines.restoration(running: versions(of: member)))
+            restore: machines.restoration(running: versions(of: member)),
+            copyGuard: copyGuard(for: member))
         member.state = .running
         member.appliesInTurns = member.random.next(below: 2) == 0
         trace.add(.start, member.id, at: now, UInt64(member.life))
@@ -174,12 +175,14 @@ extension World {
         precondition(!member.isUp, "wiping the disk under member \(member.id) while it runs")
         member.disk = SimulatedDisk()
         member.hasJoined = false
+        // Its starts are counted from the beginning again. Other checks keep it out of a cluster that has served.
+        for peer in members { peer.peerStarts[member.id] = nil }
         member.trouble.loss = .wiped(wasFounded: isFounded)
         logs.wiped(member.position)
     }
 
     /// Somebody starts the program once more on a directory that is in use: that process ends with a clear
-    /// word, and the first one does not notice.
+    /// word, and the first one does not notice. So does a process on a copy of the directory.
     /// - Returns: False if the directory is not in use yet.
     func startTwice(_ member: SimulatedMember) -> Bool {
         guard member.isUp, member.stream != nil else { return false }
@@ -197,11 +200,12 @@ extension World {
                 intruder.closed(because: writer.failure)
             case .end(let error): end = error
             case .startTransport, .introduce, .stopTransport, .send, .refuse, .read, .openReader,
-                .begin, .rest, .tell, .carryOut, .connect:
+                .begin, .discardState, .rest, .tell, .carryOut, .connect:
                 break
             }
         }
         mark(.startedTwice)
+        startCopy(of: member)
         if end?.code != .directoryLocked {
             fail(
                 "a directory serves one process",

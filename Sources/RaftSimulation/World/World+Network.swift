@@ -37,6 +37,7 @@ extension World {
                     .frame, member.id, at: now, UInt64(frame.peer.rawValue),
                     UInt64(frame.head.count > 1 ? frame.head[1] : 0), UInt64(frame.byteCount))
             case .connected(let peer, let channel):
+                learnStart(of: peer, by: member)
                 trace.add(
                     .connected, member.id, at: now, UInt64(peer.rawValue), UInt64(channel.rawValue))
             case .disconnected(let peer):
@@ -133,6 +134,7 @@ extension World {
             return
         }
         trace.add(.connected, member.id, at: now, UInt64(ids[peer].rawValue))
+        learnStart(of: ids[peer], by: member)
         input(.transport(.connected(ids[peer], .control), sent: now), to: member)
         input(.transport(.connected(ids[peer], .bulk), sent: now), to: member)
     }

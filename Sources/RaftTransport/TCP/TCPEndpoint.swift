@@ -11,7 +11,7 @@ final class TCPEndpoint: @unchecked Sendable {
     // would make every counted reference to it, of which there is one for every frame, a slow one.
     unowned let loop: EventLoop
     let shared: TCPSharedState
-    private let secret: ClusterSecret?
+    let secret: ClusterSecret?
     /// nil for connections without TLS.
     let tls: TLSCredentials?
     /// Where connections stay until they have agreed on TLS.

@@ -20,6 +20,17 @@ public enum TCPInquiry {
         at address: String, about subject: MemberID? = nil, secret: ClusterSecret?,
         tls: TLSContext? = nil, timeoutMilliseconds milliseconds: Int = 1000
     ) throws(RaftError) -> (member: Introduction, contact: String) {
+        let (member, contact) = try ask(
+            at: address, about: subject, secret: secret, tls: tls, timeoutMilliseconds: milliseconds
+        )
+        return (member, Contact(decoding: contact).text)
+    }
+
+    /// As ``member(at:about:secret:tls:timeoutMilliseconds:)``, with the contact as it was sent.
+    static func ask(
+        at address: String, about subject: MemberID?, secret: ClusterSecret?, tls: TLSContext?,
+        timeoutMilliseconds milliseconds: Int
+    ) throws(RaftError) -> (member: Introduction, contact: String) {
         let subject = subject ?? .highest
         var random = SplitMix64(seed: SystemRandom.uint64())
         let hello = Handshake.encode(

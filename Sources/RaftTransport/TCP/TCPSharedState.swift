@@ -23,13 +23,25 @@ final class TCPSharedState: Sendable {
         var boundAddress: SocketAddress?
         var metrics = TransportMetrics()
         var contacts: [MemberID: String] = [:]
+        var contact: Contact
+        /// Whether a start may be appended to ``contact``.
+        var announcesStart: Bool
+    }
+
+    private let state: Locked<State>
+
+    init(contact: String) {
+        state = Locked(State(contact: Contact(text: contact), announcesStart: contact.isEmpty))
     }
 
     /// What this member tells the others of itself.
-    let contact: String
-    private let state = Locked(State())
+    var contact: String { state.withLock { $0.contact.encoded } }
 
-    init(contact: String) { self.contact = contact }
+    func allowStartInContact() { state.withLock { $0.announcesStart = true } }
+
+    func announce(_ start: StartID) {
+        state.withLock { if $0.announcesStart { $0.contact.start = start } }
+    }
 
     /// Marks the transport as started; false if it was before.
     func begin() -> Bool {

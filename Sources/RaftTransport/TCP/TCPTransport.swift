@@ -152,7 +152,38 @@ public final class TCPTransport: Transport {
     public var boundAddress: SocketAddress? { shared.boundAddress }
 
     /// The contact string that each peer announced when it last connected.
-    public var contacts: [MemberID: String] { shared.contacts }
+    public var contacts: [MemberID: String] {
+        shared.contacts.mapValues { Contact(decoding: $0).text }
+    }
+
+    /// Lets ``announce(_:)`` append to a contact string that is not empty. Call it before the node runs.
+    ///
+    /// Peers remove the suffix from ``contacts``, except those that run an earlier release of this
+    /// library. Their application sees a space and a word such as `start-7-3fa0c1d2` at the end.
+    public func allowStartInContact() { shared.allowStartInContact() }
+
+    /// Sets the start that this member reports to its peers, as part of its contact string.
+    ///
+    /// This has no effect if you have set a contact string, unless you call
+    /// ``allowStartInContact()``.
+    public func announce(_ start: StartID) { shared.announce(start) }
+
+    /// Asks the member at an address what it remembers about another member.
+    ///
+    /// This method blocks for up to 300 ms to connect, and as long for the answer. If the other
+    /// member's contact string has a field `peer=HOST:PORT`, that is the address in the answer.
+    /// - Parameters:
+    ///   - address: The `host:port` of a member's transport.
+    ///   - member: The member that is about to start.
+    public func inquire(at address: String, about member: MemberID) -> InquiryAnswer? {
+        let reply = try? TCPInquiry.ask(
+            at: address, about: member, secret: endpoint.secret, tls: endpoint.tls?.context,
+            timeoutMilliseconds: 300)
+        guard let reply else { return nil }
+        let contact = Contact(decoding: reply.contact)
+        return InquiryAnswer(
+            responder: reply.member, start: contact.start, address: contact.peerAddress)
+    }
 
     /// True while a member holds a connection to this one. Call it on the loop's thread only.
     package func isConnected(_ member: MemberID) -> Bool {

@@ -144,3 +144,21 @@ private struct Ports {
 
     func close() { for address in reserved { address.close() } }
 }
+
+extension ServerOptions {
+    /// As ``TCPInquiry``; nil if no answer comes at once, so that a member that is down does not delay a start.
+    fileprivate func inquire(
+        at address: String, _ tls: TLSContext?
+    ) -> (member: Introduction, contact: String)? {
+        try? TCPInquiry.member(
+            at: address, secret: clusterSecret, tls: tls, timeoutMilliseconds: 300)
+    }
+
+    /// Where to check that the data directory is not a copy, besides the addresses of the known members.
+    var inquiryAddresses: [String] {
+        switch role {
+        case .founder: [advertisedPeerAddress]
+        case .newcomer(let contacts): contacts + [advertisedPeerAddress]
+        }
+    }
+}

@@ -11,7 +11,7 @@ enum Recovery {
         let files = POSIXFileSystem(directory: options.dataDirectory)
         do throws(RaftError) {
             let archive: String
-            if let finished = try RecoveryArchive(in: files, including: isStart).finish() {
+            if let finished = try RecoveryArchive(in: files).finish() {
                 say("An earlier run has already recovered this data directory.\n")
                 archive = finished
             } else {
@@ -21,7 +21,7 @@ enum Recovery {
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "recovery was not confirmed; nothing was changed")
                 }
-                archive = try remains.becomeBackup(including: isStart)
+                archive = try remains.becomeBackup()
             }
             say(advice(options.dataDirectory, archive))
         } catch {
@@ -29,9 +29,6 @@ enum Recovery {
         }
         Process.exit(KVD.ExitCode.success.rawValue)
     }
-
-    /// The start counter moves with the original files; without it they would pass for an old copy.
-    private static func isStart(_ name: String) -> Bool { Start(name: name[...]) != nil }
 
     private static func summary(
         _ identity: Identity, _ origin: Origin, _ directory: String

@@ -20,9 +20,6 @@ extension NodeEvent {
 }
 
 extension Log {
-    /// Writes the line for one of a node's events.
-    func write(_ event: NodeEvent) { write(event.level, event.record) }
-
     /// Writes a line of the gateway's audit, `audit: user=U client=C [refused:] COMMAND…`, as fields.
     func write(audit line: String) {
         var words = line.split(separator: " ").dropFirst()

@@ -117,17 +117,12 @@ final class Server: @unchecked Sendable {
             id, peer: options.advertisedPeerAddress,
             client: options.advertisedClientAddress ?? options.advertised(listener.address),
             http: options.advertisedHTTPAddress ?? options.advertised(httpListener.address))
-        let start: Start?
-        do throws(RaftError) {
-            start = try CopyGuard.start(of: id, options, credentials?.context)
-        } catch {
-            KVD.fail(KVD.ExitCode(error), error.message)
-        }
+        MigrationNotice.log(for: id, in: options.dataDirectory)
         let contact = addresses.contact + (sentinelPort?.contact ?? "")
         transport = TCPTransport(
             loop: loop, listen: options.peerAddress, at: options.advertisedPeerAddress,
-            secret: options.clusterSecret, tls: credentials,
-            contact: contact + (start.map { " \($0.name)" } ?? ""))
+            secret: options.clusterSecret, tls: credentials, contact: contact)
+        transport.allowStartInContact()
     }
 
     /// Takes the port that was asked for, or if none was, the usual one or any other.
@@ -150,6 +145,7 @@ final class Server: @unchecked Sendable {
         do throws(RaftError) {
             var configuration = NodeConfiguration(
                 member: id, initialMembers: options.initialMembers)
+            configuration.inquiryAddresses = options.inquiryAddresses
             if let limit = options.clockJumpLimit { configuration.options.clockJumpLimit = limit }
             configuration.options.core.setElectionTimeout(options.electionTimeout)
             configuration.options.core.usesLeases = options.usesLeases

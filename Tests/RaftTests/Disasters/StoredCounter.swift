@@ -115,8 +115,8 @@ struct StoredCounter {
     static func state(
         in path: String, on disk: any FileSystem, of identity: Identity = identity
     ) throws -> (sessions: SessionTable, total: Int64) {
-        let saved = try SnapshotStore.read(path, in: disk, identity: identity)
-        guard case .bytes(var body) = saved.body else { throw Violation("the state is on disk") }
+        let saved = try SnapshotStore.open(path, in: disk, identity: identity)
+        var body = ByteReader(streaming: saved.body.stream())
         return (try SessionTable(from: &body), try body.read(Int64.self))
     }
 

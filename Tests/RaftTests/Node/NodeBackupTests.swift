@@ -244,7 +244,10 @@ import Testing
         var remains = try Remains<Counter>(in: directory, ())
         #expect(remains.origin.members == group.peers)
         let aside = try remains.becomeBackup()
-        #expect(try Files.list("\(path)/\(aside)").sorted() == ["identity", "snapshots", "wal"])
+        let archived = try Files.list("\(path)/\(aside)").map {
+            StartID($0) == nil ? $0 : "start"
+        }
+        #expect(archived.sorted() == ["identity", "snapshots", "start", "wal"])
         if isInterrupted {
             try directory.rename("\(aside)/wal", to: "wal")
         }

@@ -59,11 +59,11 @@ import Testing
             }
         }
         try #require(ids.count == 2)
-        for (id, waiting) in zip(ids, [1, 0]) {
+        for (id, waiting) in zip(ids, [true, false]) {
             let reply = MembershipReply(term: Term(1), id: id, result: .failure(.overloaded))
             try member.hear(.membership(.reply(reply)))
-            let count = member.replica.memberships.calls.count
-            #expect(count == waiting)
+            let isWaiting = !member.replica.membership.calls.isEmpty
+            #expect(isWaiting == waiting)
         }
     }
 
@@ -129,7 +129,7 @@ import Testing
         try member.hear(member.append([(.configuration, writer.bytes)], commit: 2))
         for index in [LogIndex.zero, LogIndex(2), LogIndex(3)] {
             try member.hear(.membership(.dismissal(since: index)), from: HearingReplica.ids[2])
-            let isRemoved = member.replica.memberships.removedSince != nil
+            let isRemoved = member.replica.membership.removal.take() != nil
             #expect(isRemoved == (index == LogIndex(3)))
         }
     }

@@ -57,7 +57,7 @@ import Testing
             header.isFull = isOtherFull
             try member.hear(member.append([], commit: 1).encoded(header))
         }
-        #expect(!member.replica.snapshots.isWanted)
+        #expect(!member.replica.snapshots.local.isRequested)
     }
 
     @Test func `of the same entry leave the one before, and its log`() throws {
@@ -68,8 +68,8 @@ import Testing
             member.replica.addToSnapshot(whole)
             member.replica.snapshotFinished(snapshot, at: member.now)
         }
-        #expect(member.replica.snapshots.newest == snapshot)
-        #expect(member.replica.snapshots.previous == .zero)
+        #expect(member.replica.snapshots.local.newest == snapshot)
+        #expect(member.replica.snapshots.local.previous == .zero)
     }
 
     @Test func `leave the log that follows the one before`() throws {
@@ -117,18 +117,43 @@ import Testing
         #expect(dismissed == [stranger])
     }
 
-    @Test func `one that was no help is not sent for ever: another one is taken`() throws {
+    @Test func `one that is asked for again is verified, not replaced`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         let peer = HearingReplica.ids[1]
         let last = LogEnd(term: Term(1), index: LogIndex(1))
         let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
-        leader.replica.snapshots.newest = snapshot
-        for isSecond in [false, true] {
-            leader.replica.sendSnapshot(to: peer, at: leader.now)
-            #expect(leader.replica.snapshots.isWanted == isSecond)
+        leader.pretendSnapshot(snapshot)
+        var verified: [Snapshot] = []
+        for expected in [[], [snapshot]] {
+            let request = SnapshotRequest(term: Term(1), needed: last.index)
+            leader.replica.receive(request, from: peer, at: leader.now)
+            for case .snapshot(.verify(let its)) in leader.replica.takeOutput().readerJobs {
+                verified.append(its)
+            }
+            #expect(verified == expected)
             let receipt = SnapshotReceipt(term: Term(1), snapshot: snapshot, byteCount: 100)
             leader.replica.receive(receipt, from: peer, at: leader.now)
         }
+        let isTaking = leader.replica.isTakingSnapshot
+        #expect(!isTaking)
+    }
+
+    @Test func `a member under repair does not ask again while it verifies one`() {
+        var now = MonotonicTime.zero + .seconds(1)
+        var mending = Mending(HearingReplica.founding, needing: LogIndex(5), in: Term(1), at: now)
+        let leader = HearingReplica.ids[1]
+        mending.heard(Heartbeat(term: Term(1), commit: .zero, round: 0), from: leader, at: now)
+        let last = LogEnd(term: Term(1), index: LogIndex(5))
+        let snapshot = Snapshot(last: last, byteCount: 1, checksum: 1)
+        let part = SnapshotPart(term: Term(1), snapshot: snapshot, offset: 0, bytes: [0])
+        _ = mending.take(part, from: leader, at: now)
+        _ = mending.receiver.wrote(through: 1)
+        now = now + .seconds(1)
+        let duringVerification = mending.request(at: now)
+        #expect(duringVerification == nil && mending.deadline > now)
+        mending.receiver.reset()
+        let afterRejection = mending.request(at: mending.deadline)
+        #expect(afterRejection != nil)
     }
 
     @Test func `the leader hears that all of one is there when it has been looked at`() throws {
@@ -154,7 +179,7 @@ import Testing
                 receipts.append(receipt.byteCount)
             }
         }
-        #expect(receipts == [100, 100, 200])
+        #expect(receipts == [100, 200])
     }
 
     @Test func `one that has gone while it was sent is followed by the newest`() throws {
@@ -163,12 +188,12 @@ import Testing
         let last = LogEnd(term: Term(1), index: LogIndex(1))
         let old = Snapshot(last: last, byteCount: 100, checksum: 1)
         let new = Snapshot(last: last, byteCount: 200, checksum: 2)
-        leader.replica.snapshots.newest = old
+        leader.pretendSnapshot(old)
         leader.replica.sendSnapshot(to: peer, at: leader.now)
-        leader.replica.snapshots.newest = new
+        leader.pretendSnapshot(new)
         leader.replica.snapshotRead(old, from: 0, [], for: peer, at: leader.now)
-        let sent = leader.replica.snapshots.sending.map(\.snapshot)
-        #expect(sent == [new])
+        let sent = leader.replica.snapshots.sender.snapshot(for: peer)
+        #expect(sent == new)
     }
 
     @Test func `who has all of one is asked where its log goes on`() throws {
@@ -176,7 +201,7 @@ import Testing
         let peer = HearingReplica.ids[1]
         let last = LogEnd(term: Term(1), index: LogIndex(1))
         let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
-        leader.replica.snapshots.newest = snapshot
+        leader.pretendSnapshot(snapshot)
         leader.replica.sendSnapshot(to: peer, at: leader.now)
         let receipt = SnapshotReceipt(term: Term(1), snapshot: snapshot, byteCount: 100)
         try leader.hear(.snapshotReceipt(receipt))
@@ -187,7 +212,7 @@ import Testing
     @Test func `a part of which nothing is heard is sent again`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         let last = LogEnd(term: Term(1), index: LogIndex(1))
-        leader.replica.snapshots.newest = Snapshot(last: last, byteCount: 100, checksum: 1)
+        leader.pretendSnapshot(Snapshot(last: last, byteCount: 100, checksum: 1))
         leader.replica.sendSnapshot(to: HearingReplica.ids[1], at: leader.now)
         let later = Moment(monotonic: leader.now.monotonic + .seconds(1), wall: leader.now.wall)
         leader.replica.sendSnapshotsAgain(at: later)
@@ -201,11 +226,11 @@ import Testing
     @Test func `who has lost more than one stands for waits for another`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         let last = LogEnd(term: Term(1), index: LogIndex(1))
-        leader.replica.snapshots.newest = Snapshot(last: last, byteCount: 100, checksum: 1)
+        leader.pretendSnapshot(Snapshot(last: last, byteCount: 100, checksum: 1))
         for needed in [UInt64(2), 1] {
             let request = SnapshotRequest(term: Term(1), needed: LogIndex(needed))
             leader.replica.receive(request, from: HearingReplica.ids[1], at: leader.now)
-            #expect(leader.replica.snapshots.sending.count == (needed == 1 ? 1 : 0))
+            #expect(leader.replica.snapshots.sender.isSending == (needed == 1))
         }
     }
 
@@ -215,17 +240,12 @@ import Testing
         leader.replica.receive(request, from: HearingReplica.ids[1], at: leader.now)
         #expect(leader.replica.core.log.lastIndex == LogIndex(5))
     }
+}
 
-    @Test func `what comes behind a lost part is not taken`() {
-        let last = LogEnd(term: Term(1), index: LogIndex(1))
-        let snapshot = Snapshot(last: last, byteCount: 300, checksum: 1)
-        var receiving: Snapshots.Receiving?
-        let taken = [0, 200, 100, 100, 200].map { offset in
-            let part = SnapshotPart(
-                term: Term(1), snapshot: snapshot, offset: offset,
-                bytes: [UInt8](repeating: 0, count: 100))
-            return Snapshots.Receiving.take(part, into: &receiving) != nil
-        }
-        #expect(taken == [true, false, true, false, true])
+extension HearingReplica {
+    /// Makes a snapshot the newest, without a file.
+    fileprivate mutating func pretendSnapshot(_ snapshot: Snapshot) {
+        replica.snapshots.local = LocalSnapshots(
+            newest: snapshot, logBytes: 0, minimumLogBytes: replica.options.snapshotLogBytes)
     }
 }

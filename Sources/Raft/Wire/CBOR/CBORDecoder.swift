@@ -60,7 +60,7 @@ final class CBORSource {
     func decode<Value: Decodable>(
         _: Value.Type, at offset: Int, in level: Int
     ) throws -> Value {
-        reader.next = offset
+        reader.seek(to: offset)
         if Value.self == [UInt8].self {
             let count = try reader.readCount(.bytes, "bytes")
             if let bytes = try reader.read(count: count) as? Value { return bytes }
@@ -69,19 +69,20 @@ final class CBORSource {
     }
 
     func item<Item: CBORItem>(at offset: Int) throws(DecodingFailure) -> Item {
-        reader.next = offset
+        reader.seek(to: offset)
         return try Item.readItem(from: &reader)
     }
 
     /// The place behind an item and all that is in it.
     func end(ofItemAt offset: Int) throws(DecodingFailure) -> Int {
-        reader.next = offset
+        reader.seek(to: offset)
         try reader.skipItems()
         return reader.position
     }
 
     func isNull(at offset: Int) -> Bool {
-        offset < reader.end && reader.bytes[offset] == CBOR.null
+        guard offset < reader.end else { return false }
+        return unsafe reader.withBytes(in: offset..<offset + 1) { unsafe $0[0] == CBOR.null }
     }
 
     func begin(
@@ -91,7 +92,7 @@ final class CBORSource {
             throw DecodingFailure(
                 "at most \(CBOR.deepest) levels of nested arrays and maps", at: offset)
         }
-        reader.next = offset
+        reader.seek(to: offset)
         let count = try reader.readCount(major, major == .map ? "a map" : "an array")
         if places.count <= level { places.append(Place()) }
         return CBORContainer(start: reader.position, count: count, level: level)
@@ -104,7 +105,7 @@ final class CBORSource {
         var place = places[map.level]
         if place.map != map.start { place = Place(map: map.start, entry: 0, key: map.start) }
         for _ in 0..<map.count {
-            reader.next = place.key
+            reader.seek(to: place.key)
             let isWanted = try readKey(key)
             let value = reader.position
             if isWanted {
@@ -133,7 +134,8 @@ final class CBORSource {
         }
         let range = try reader.skip(Int(head.argument))
         let name = key.stringValue.utf8
-        return name.count == range.count && name.elementsEqual(reader.bytes[range])
+        guard name.count == range.count else { return false }
+        return unsafe reader.withBytes(in: range) { unsafe name.elementsEqual($0) }
     }
 
     /// All keys of a map that are some of `Key`.
@@ -141,7 +143,7 @@ final class CBORSource {
         var keys: [Key] = []
         var offset = map.start
         for _ in 0..<map.count {
-            reader.next = offset
+            reader.seek(to: offset)
             let isText = try reader.readHead().major == .text
             let key =
                 isText

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks the peers that the transport must reach: all members, and removed ones that the leader still replicates to.
+struct PeerList: Sendable {
+    private var peers: [Peer] = []
+    /// What ``peers`` was computed from; nil before the first update.
+    private var source: (step: ConfigurationHistory.Step, departedCount: Int)?
+
+    /// Returns the peers if they may have changed since the last call.
+    /// - Parameters:
+    ///   - step: The newest configuration.
+    ///   - departedCount: How many removed members the leader still replicates to.
+    ///   - isFollower: Whether this member leads and replicates to the given one.
+    mutating func update(
+        to step: ConfigurationHistory.Step, departedCount: Int, isFollower: (MemberID) -> Bool
+    ) -> [Peer]? {
+        if let source, source.departedCount == departedCount, source.step == step { return nil }
+        source = (step, departedCount)
+        let departed = peers.filter { !step.configuration.contains($0.id) && isFollower($0.id) }
+        peers = step.configuration.members + departed
+        return peers
+    }
+}

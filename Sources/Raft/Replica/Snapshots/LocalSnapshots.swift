@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks a member's own snapshots: which exist, when the next one is due, and how far the log can be compacted.
+struct LocalSnapshots: Sendable {
+    /// A snapshot that is being written.
+    private struct InProgress: Sendable {
+        let last: LogEnd
+        /// The bytes of log that it covers.
+        let logBytes: Int
+        /// The number of parts that are not on disk yet.
+        var unwrittenParts = 0
+        var hasLastPart = false
+    }
+
+    /// The newest durable snapshot.
+    private(set) var newest: Snapshot?
+    /// True if the file of ``newest`` is known to be corrupt.
+    private(set) var isNewestDamaged = false
+    /// The last entry of the snapshot before ``newest``. The log is kept from there on, in case the newest is damaged.
+    private(set) var previous = LogEnd.zero
+    /// The bytes of entries that the log holds after ``newest``.
+    private(set) var logBytes: Int
+    /// True if a snapshot that has not begun yet was asked for.
+    private var needsFresh = false
+    /// True if a damaged snapshot is to be replaced. Unlike ``needsFresh``, the one in progress satisfies this.
+    private var needsReplacement = false
+    /// See ``ReplicaOptions/snapshotLogBytes``.
+    private let minimumLogBytes: Int
+    private var inProgress: InProgress?
+    /// The time spent applying entries since the last snapshot began.
+    private var applyTime = Interval(nanoseconds: 0)
+    /// The number of consecutive snapshots for which compaction has waited for a follower.
+    private var deferredCompactions = 0
+    /// After a failed snapshot, the size that the log must reach before the next attempt.
+    private var retryLogBytes = 0
+    /// The size of the log at the last attempt to free disk space, and when to try again although it has hardly grown.
+    private var reclaimAttempt: (logBytes: Int, retryAt: MonotonicTime) = (0, .zero)
+
+    private static let maximumDeferredCompactions = 4
+    private static let maximumUnwrittenParts = 4
+
+    init(newest: Snapshot?, logBytes: Int, minimumLogBytes: Int) {
+        self.newest = newest
+        self.logBytes = logBytes
+        self.minimumLogBytes = minimumLogBytes
+    }
+
+    /// The last entry that ``newest`` covers; zero if there is no snapshot.
+    var index: LogIndex { newest?.last.index ?? .zero }
+
+    /// The last entry that the snapshot in progress covers, or else ``index``.
+    var pendingIndex: LogIndex { inProgress?.last.index ?? index }
+
+    /// Whether a snapshot is to be taken however short the log is.
+    var isRequested: Bool { needsFresh || needsReplacement }
+
+    var isInProgress: Bool { inProgress != nil }
+
+    /// The number of parts that wait for the disk.
+    var unwrittenParts: Int { inProgress?.unwrittenParts ?? 0 }
+
+    /// An upper bound for the size of the next snapshot: a state grows by no more than the log.
+    var nextSizeBound: Int { newestBytes + logBytes }
+
+    private var newestBytes: Int { newest?.byteCount ?? 0 }
+}
+
+// Deciding when to take one.
+extension LocalSnapshots {
+    mutating func noteAppended(byteCount: Int) { logBytes += byteCount }
+
+    mutating func noteApplied(for time: Interval) {
+        applyTime = Interval(nanoseconds: applyTime.nanoseconds + time.nanoseconds)
+    }
+
+    mutating func request() { needsFresh = true }
+
+    /// What the snapshot in progress needs next; nil if there is none.
+    var nextStep: Replica.SnapshotNeed? {
+        guard let inProgress else { return nil }
+        if inProgress.hasLastPart { return .nothing }
+        return inProgress.unwrittenParts < Self.maximumUnwrittenParts ? .part : .room
+    }
+
+    /// Whether the log is long enough, or would take long enough to replay, to start a snapshot.
+    /// - Parameters:
+    ///   - isSending: Whether a follower is being sent a snapshot.
+    ///   - rank: This member's position in the configuration. Thresholds grow with it, so that members take turns.
+    func isDue(isSending: Bool, rank: Int) -> Bool {
+        let isLong = logBytes >= minimumLogBytes && logBytes >= logThreshold(rank)
+        guard isLong || applyTime >= replayThreshold(rank) else { return false }
+        return mayReplaceNewest(isSending: isSending, rank: rank)
+    }
+
+    /// Requests a snapshot that is useful but not necessary, unless one is in progress or has just failed.
+    mutating func requestIfConvenient(isSending: Bool, rank: Int) {
+        guard inProgress == nil, logBytes >= retryLogBytes,
+            mayReplaceNewest(isSending: isSending, rank: rank)
+        else { return }
+        needsFresh = true
+    }
+
+    /// Requests a snapshot to free disk space, if the log has grown enough since the last attempt or that is long ago.
+    mutating func requestToReclaimSpace(applied: LogIndex, at now: MonotonicTime) {
+        let growth = logBytes - reclaimAttempt.logBytes
+        let isDue = growth > newestBytes / 4 || now >= reclaimAttempt.retryAt
+        guard inProgress == nil, applied > index, growth != 0, isDue else { return }
+        reclaimAttempt = (logBytes, now + .seconds(10))
+        needsFresh = true
+    }
+
+    /// A follower that is being sent the newest snapshot needs it and the log after it, but it may not delay the next for ever.
+    private func mayReplaceNewest(isSending: Bool, rank: Int) -> Bool {
+        !isSending || logBytes >= 4 * logThreshold(rank)
+    }
+
+    /// At least the size of the newest snapshot, so that snapshots never write more than the log does.
+    private func logThreshold(_ rank: Int) -> Int {
+        let bytes = max(minimumLogBytes, newestBytes)
+        return max(bytes + bytes / 8 * rank, retryLogBytes)
+    }
+
+    /// Bounds the replay at the next start, as short commands can be expensive. Writing a snapshot takes less time than this.
+    private func replayThreshold(_ rank: Int) -> Interval {
+        let time = 10_000_000_000 + 20 * UInt64(newestBytes)
+        return Interval(nanoseconds: time + time / 8 * UInt64(rank))
+    }
+}
+
+// Writing one.
+extension LocalSnapshots {
+    /// - Parameter laterLogBytes: The bytes of the entries after `last`.
+    mutating func begin(through last: LogEnd, laterLogBytes: Int) {
+        (needsFresh, needsReplacement) = (false, false)
+        applyTime = Interval(nanoseconds: 0)
+        inProgress = InProgress(last: last, logBytes: max(0, logBytes - laterLogBytes))
+    }
+
+    mutating func partQueued(isLast: Bool) {
+        inProgress?.unwrittenParts += 1
+        if isLast { inProgress?.hasLastPart = true }
+    }
+
+    mutating func partWritten() { inProgress?.unwrittenParts -= 1 }
+
+    /// Gives up the snapshot in progress. The next one is not due until the log has grown.
+    mutating func abandon() {
+        inProgress = nil
+        retryLogBytes = logBytes + minimumLogBytes / 4
+    }
+
+    /// Records that a snapshot has become durable.
+    /// - Returns: False if it is not the one in progress.
+    mutating func finish(_ snapshot: Snapshot) -> Bool {
+        guard let finished = inProgress, finished.last == snapshot.last else { return false }
+        // A snapshot of the same entry replaces the other's file, and the one before both remains.
+        let before = newest?.last ?? .zero
+        if before != snapshot.last { previous = before }
+        newest = snapshot
+        (isNewestDamaged, needsReplacement) = (false, false)
+        inProgress = nil
+        retryLogBytes = 0
+        logBytes -= finished.logBytes
+        return true
+    }
+
+    /// Records that the snapshot at an index is corrupt, and requests a replacement if it is the newest.
+    mutating func markDamaged(at index: LogIndex) {
+        guard index == self.index else { return }
+        isNewestDamaged = true
+        needsReplacement = true
+    }
+}
+
+// Compacting the log.
+extension LocalSnapshots {
+    /// Returns the index through which to compact the log after a snapshot.
+    ///
+    /// Compaction waits for a follower for a few snapshots. Otherwise a follower that has just installed one could need
+    /// another at once.
+    /// - Parameter slowestFollower: The lowest match index of the followers that are catching up; nil if there is none.
+    mutating func compactionIndex(slowestFollower: LogIndex?) -> LogIndex {
+        guard let slowestFollower, slowestFollower < previous.index,
+            deferredCompactions < Self.maximumDeferredCompactions
+        else {
+            deferredCompactions = 0
+            return previous.index
+        }
+        deferredCompactions += 1
+        return slowestFollower
+    }
+
+    /// The newest snapshot, if deleting the previous one and its log could free space.
+    var candidateToKeepAlone: Snapshot? {
+        guard let newest, previous < newest.last, !isNewestDamaged else { return nil }
+        return newest
+    }
+
+    /// Records that all snapshots before a verified one have been deleted.
+    /// - Returns: Whether it is still the newest, so that the log that it covers can be deleted too.
+    mutating func keptAlone(_ snapshot: Snapshot) -> Bool {
+        guard newest == snapshot else { return false }
+        previous = snapshot.last
+        return true
+    }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks the snapshots that a leader sends to followers, with a sliding window and retransmission for each.
+///
+/// Methods that advance a transfer return the disk reads whose results are to be sent.
+struct SnapshotSender: Sendable {
+    /// What a follower's receipt leads to.
+    enum Progress: Sendable {
+        /// The transfer continues with these reads, if any.
+        case continues([LogReader.Job])
+        /// The follower has the whole snapshot.
+        case delivered
+    }
+
+    private struct Transfer: Sendable {
+        let follower: MemberID
+        let snapshot: Snapshot
+        /// The bytes that the follower has acknowledged.
+        var acknowledged = 0
+        /// The bytes that have been requested from the disk.
+        var sent = 0
+        /// When the follower last made progress, or the window was last retransmitted.
+        var lastActivity: MonotonicTime
+        /// Short at first, because a follower that has just started drops the first parts. It then follows the round-trip time.
+        var timeout = SnapshotSender.minimumTimeout
+    }
+
+    private let partBytes: Int
+    /// At most one for each follower.
+    private var transfers: [Transfer] = []
+    /// The followers that wait for the next snapshot, because the newest is damaged.
+    private var waiting: [MemberID] = []
+    /// The last snapshot that each follower has acknowledged in full. Never iterated.
+    private var delivered: [MemberID: Snapshot] = [:]
+
+    private static let minimumTimeout = Interval.milliseconds(100)
+    private static let maximumTimeout = Interval.seconds(2)
+    private static let windowParts = 4
+
+    init(partBytes: Int) { self.partBytes = partBytes }
+
+    /// True while at least one transfer is in progress.
+    var isSending: Bool { !transfers.isEmpty }
+
+    /// When ``retransmit(at:)`` next has something to do.
+    var deadline: MonotonicTime? { transfers.map { $0.lastActivity + $0.timeout }.min() }
+
+    /// The snapshot that a follower is being sent, if any.
+    func snapshot(for follower: MemberID) -> Snapshot? {
+        transfers.first { $0.follower == follower }?.snapshot
+    }
+
+    /// The size of the part that begins at an offset.
+    func partSize(of snapshot: Snapshot, at offset: Int) -> Int {
+        min(partBytes, snapshot.byteCount - offset)
+    }
+
+    /// Starts a transfer, in place of the follower's current one.
+    mutating func start(
+        _ snapshot: Snapshot, to follower: MemberID, at now: MonotonicTime
+    ) -> [LogReader.Job] {
+        cancel(follower)
+        transfers.append(Transfer(follower: follower, snapshot: snapshot, lastActivity: now))
+        let reads = fillWindow(of: transfers.count - 1)
+        // The follower may have rejected this file as corrupt, or only have asked twice. Reading the file tells which,
+        // and costs far less than taking a new snapshot.
+        guard delivered.removeValue(forKey: follower) == snapshot else { return reads }
+        return [.snapshot(.verify(snapshot))] + reads
+    }
+
+    /// Records how many bytes of a snapshot a follower has.
+    mutating func acknowledge(
+        _ byteCount: Int, of snapshot: Snapshot, by follower: MemberID, at now: MonotonicTime
+    ) -> Progress {
+        let index = transfers.firstIndex { $0.follower == follower && $0.snapshot == snapshot }
+        guard let index else { return .continues([]) }
+        guard byteCount < snapshot.byteCount else {
+            transfers.remove(at: index)
+            delivered[follower] = snapshot
+            return .delivered
+        }
+        var transfer = transfers[index]
+        if byteCount != transfer.acknowledged {
+            let twiceElapsed = (now - transfer.lastActivity) * 2
+            transfer.timeout = min(Self.maximumTimeout, max(Self.minimumTimeout, twiceElapsed))
+            transfer.lastActivity = now
+        }
+        // The follower may have started over, or have received much of the file from an earlier leader.
+        if byteCount < transfer.acknowledged || byteCount > transfer.sent {
+            transfer.sent = byteCount
+        }
+        transfer.acknowledged = byteCount
+        transfers[index] = transfer
+        return .continues(fillWindow(of: index))
+    }
+
+    /// Sends the unacknowledged parts of every transfer that has timed out again.
+    mutating func retransmit(at now: MonotonicTime) -> [LogReader.Job] {
+        var reads: [LogReader.Job] = []
+        for index in transfers.indices
+        where now - transfers[index].lastActivity >= transfers[index].timeout {
+            transfers[index].timeout = min(Self.maximumTimeout, transfers[index].timeout * 2)
+            transfers[index].lastActivity = now
+            transfers[index].sent = transfers[index].acknowledged
+            reads += fillWindow(of: index)
+        }
+        return reads
+    }
+
+    private mutating func fillWindow(of index: Int) -> [LogReader.Job] {
+        var transfer = transfers[index]
+        var reads: [LogReader.Job] = []
+        while transfer.sent < transfer.snapshot.byteCount,
+            transfer.sent - transfer.acknowledged < Self.windowParts * partBytes
+        {
+            let count = partSize(of: transfer.snapshot, at: transfer.sent)
+            reads.append(
+                .snapshot(
+                    .read(
+                        transfer.snapshot, from: transfer.sent, count: count, for: transfer.follower
+                    )))
+            transfer.sent += count
+        }
+        transfers[index] = transfer
+        return reads
+    }
+
+    /// Has a follower wait for the next snapshot.
+    mutating func postpone(_ follower: MemberID) {
+        if !waiting.contains(follower) { waiting.append(follower) }
+    }
+
+    /// Removes and returns the followers that wait for the next snapshot.
+    mutating func takePostponed() -> [MemberID] {
+        defer { waiting = [] }
+        return waiting
+    }
+
+    mutating func cancel(_ follower: MemberID) { transfers.removeAll { $0.follower == follower } }
+
+    /// Cancels the transfers to everyone but the given peers.
+    mutating func cancelAll(except peers: [Peer]) {
+        transfers.removeAll { transfer in !peers.contains { $0.id == transfer.follower } }
+    }
+
+    /// Cancels all transfers, including postponed ones.
+    mutating func stepDown() {
+        transfers.removeAll()
+        waiting.removeAll()
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Finds the newest snapshot that can be read, and restores the state machine from it.
+struct SnapshotLoader {
+    /// An intact snapshot.
+    struct Loaded {
+        let snapshot: Snapshot
+        let origin: Origin
+        /// The state machine, or why this program cannot run it. That matters only if the log continues from here.
+        let restored: Result<any RestoredState, RaftError>
+    }
+
+    /// The newest intact snapshot; nil if there is none.
+    private(set) var newest: Loaded?
+    /// The newer snapshots that are damaged or unreadable, newest first.
+    private(set) var damage: [(index: LogIndex, error: RaftError)] = []
+
+    /// - Parameter lastTrusted: Snapshots after this index are put aside; nil if all can be trusted.
+    /// - Throws: If a snapshot belongs to another cluster or has an unknown format, or the directory is unreadable.
+    init(
+        in fileSystem: any FileSystem, of identity: Identity, lastTrusted: LogIndex?,
+        _ restore: Restoration
+    ) throws(RaftError) {
+        let indexes = try reporting { () throws(FileError) in
+            if let last = lastTrusted {
+                for index in try SnapshotStore.indexes(in: fileSystem) where index > last {
+                    try SnapshotStore.putAside(index, in: fileSystem)
+                }
+            }
+            return try SnapshotStore.indexes(in: fileSystem)
+        }
+        for index in indexes where newest == nil {
+            do throws(RaftError) {
+                let saved = try SnapshotStore.open(
+                    SnapshotStore.path(index), in: fileSystem, identity: identity)
+                let restored = Result { () throws(RaftError) in try restore(saved) }
+                // Restoring reads the file a second time, which can fail too.
+                if let failure = saved.body.failure { throw failure }
+                newest = Loaded(snapshot: saved.snapshot, origin: saved.origin, restored: restored)
+            } catch {
+                // Another program's, or another cluster's, is no reason to take the one before.
+                guard error.code == .logDamaged || error.code == .inputOutput else { throw error }
+                damage.append((index, error))
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The source from which a streaming ``ByteReader`` fills its buffer.
+@usableFromInline
+final class ByteStream: Sendable {
+    /// The total number of bytes.
+    let count: Int
+    /// The most bytes that a reader buffers. Every integer fits.
+    let bufferSize: Int
+    private let load: @Sendable (Range<Int>) -> [UInt8]?
+
+    /// - Parameter load: Returns the bytes of a range, or nil if they cannot be read.
+    init(
+        count: Int, bufferSize: Int = 256 << 10, load: @escaping @Sendable (Range<Int>) -> [UInt8]?
+    ) {
+        precondition(bufferSize >= 16, "a buffer of \(bufferSize) bytes")
+        self.count = count
+        self.bufferSize = bufferSize
+        self.load = load
+    }
+
+    func read(_ range: Range<Int>) throws(DecodingFailure) -> [UInt8] {
+        guard let bytes = load(range) else {
+            throw DecodingFailure("\(range.count) readable bytes", at: range.lowerBound)
+        }
+        return bytes
+    }
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Platform
+import Raft
+
+/// A contact string as it travels in a handshake: the application's text, followed by the member's start.
+struct Contact: Equatable {
+    /// The application's part.
+    var text: String
+    var start: StartID?
+
+    init(text: String) { self.text = text }
+
+    init(decoding encoded: String) {
+        let space = encoded.lastIndex(of: " ")
+        start = StartID(String(space.map { encoded[$0...].dropFirst() } ?? encoded[...]))
+        text = start == nil ? encoded : String(encoded[..<(space ?? encoded.startIndex)])
+    }
+
+    /// The string to send. It omits the start if that does not fit.
+    var encoded: String {
+        guard let start else { return text }
+        let whole = text.isEmpty ? start.description : "\(text) \(start)"
+        return whole.utf8.count <= Handshake.maximumContactLength ? whole : text
+    }
+
+    /// The address in a `peer=HOST:PORT` field of the text, if there is a valid one.
+    var peerAddress: String? {
+        let prefix = "peer="
+        return text.split(separator: " ").filter { $0.hasPrefix(prefix) }
+            .map { String($0.dropFirst(prefix.count)) }
+            .first { (try? SocketAddress.check($0)) != nil }
+    }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+
+/// Tells the operator that a start will migrate the data directory, which can take long.
+enum MigrationNotice {
+    /// Logs a line if the directory is the member's, is not in use, and has a legacy format. The node reports any errors.
+    static func log(for member: MemberID, in directory: String) {
+        let files = POSIXFileSystem(directory: directory)
+        guard let founding = try? Founding.read(from: files), founding.isLegacy,
+            founding.identity.member == member, (try? Storage.lock(files)) != nil
+        else { return }
+        Storage.unlock(files)
+        Log.shared.write(.info, "migrating the data directory to the current format")
+    }
+}

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import Raft
+
+private func snapshot(_ index: UInt64, bytes: Int = 100) -> Snapshot {
+    Snapshot(last: LogEnd(term: Term(1), index: LogIndex(index)), byteCount: bytes, checksum: 1)
+}
+
+private let epoch = MonotonicTime.zero + .seconds(1)
+
+@Suite struct LocalSnapshotsTests {
+    private func taken(_ indexes: UInt64...) -> LocalSnapshots {
+        var local = LocalSnapshots(newest: nil, logBytes: 0, minimumLogBytes: 800)
+        for index in indexes {
+            local.begin(through: snapshot(index).last, laterLogBytes: 0)
+            _ = local.finish(snapshot(index))
+        }
+        return local
+    }
+
+    @Test
+    func `a snapshot is due when the log is as large as the last one, later for a higher rank`() {
+        var local = LocalSnapshots(
+            newest: snapshot(1, bytes: 1600), logBytes: 1599, minimumLogBytes: 800)
+        #expect(!local.isDue(isSending: false, rank: 0))
+        local.noteAppended(byteCount: 1)
+        #expect(local.isDue(isSending: false, rank: 0))
+        #expect(!local.isDue(isSending: false, rank: 1))
+    }
+
+    @Test func `a snapshot is due when a short log would take long to replay`() {
+        var local = taken()
+        local.noteApplied(for: .seconds(9))
+        #expect(!local.isDue(isSending: false, rank: 0))
+        local.noteApplied(for: .seconds(1))
+        #expect(local.isDue(isSending: false, rank: 0))
+    }
+
+    @Test func `a transfer delays the next snapshot until the log is four times as long`() {
+        var local = taken()
+        local.noteAppended(byteCount: 3199)
+        #expect(!local.isDue(isSending: true, rank: 0))
+        local.noteAppended(byteCount: 1)
+        #expect(local.isDue(isSending: true, rank: 0))
+    }
+
+    @Test func `after a failure the log must grow before the next attempt`() {
+        var local = taken()
+        local.noteAppended(byteCount: 800)
+        local.begin(through: snapshot(5).last, laterLogBytes: 0)
+        local.abandon()
+        #expect(!local.isDue(isSending: false, rank: 0))
+        local.noteAppended(byteCount: 200)
+        #expect(local.isDue(isSending: false, rank: 0))
+    }
+
+    @Test func `at most four parts wait for the disk`() {
+        var local = taken()
+        local.begin(through: snapshot(5).last, laterLogBytes: 0)
+        for _ in 0..<4 {
+            #expect(local.nextStep == .part)
+            local.partQueued(isLast: false)
+        }
+        #expect(local.nextStep == .room)
+        local.partWritten()
+        #expect(local.nextStep == .part)
+    }
+
+    @Test func `a finished snapshot leaves only the later entries counted`() {
+        var local = taken()
+        local.noteAppended(byteCount: 1000)
+        local.begin(through: snapshot(5).last, laterLogBytes: 30)
+        local.noteAppended(byteCount: 12)
+        let accepted = [local.finish(snapshot(4)), local.finish(snapshot(5))]
+        #expect(accepted == [false, true])
+        #expect(local.logBytes == 42 && local.index == LogIndex(5))
+    }
+
+    @Test func `compaction waits for a slow follower for four snapshots`() {
+        var local = taken(5, 9)
+        let indexes = (0..<5).map { _ in
+            local.compactionIndex(slowestFollower: LogIndex(2)).rawValue
+        }
+        #expect(indexes == [2, 2, 2, 2, 5])
+    }
+
+    @Test(arguments: [true, false])
+    func `the snapshot in progress replaces a damaged one, unless it fails`(succeeds: Bool) {
+        var local = taken(5)
+        local.begin(through: snapshot(9).last, laterLogBytes: 0)
+        local.markDamaged(at: LogIndex(5))
+        if succeeds { _ = local.finish(snapshot(9)) } else { local.abandon() }
+        #expect(local.isRequested == !succeeds)
+    }
+
+    @Test func `only damage to the newest snapshot requests a new one`() {
+        var local = taken(5, 9)
+        local.markDamaged(at: LogIndex(5))
+        #expect(!local.isRequested && local.candidateToKeepAlone == snapshot(9))
+        local.markDamaged(at: LogIndex(9))
+        #expect(local.isRequested && local.candidateToKeepAlone == nil)
+    }
+}
+
+@Suite struct SnapshotSenderTests {
+    private let follower = HearingReplica.ids[1]
+    private let file = snapshot(5, bytes: 65)
+
+    private func offsets(_ jobs: [LogReader.Job]) -> [Int] {
+        jobs.compactMap {
+            if case .snapshot(.read(_, let offset, _, _)) = $0 { offset } else { nil }
+        }
+    }
+
+    /// The offsets that a receipt leads to; nil if it completes the transfer.
+    private func acknowledge(_ byteCount: Int, _ sender: inout SnapshotSender) -> [Int]? {
+        switch sender.acknowledge(byteCount, of: file, by: follower, at: epoch) {
+        case .continues(let jobs): offsets(jobs)
+        case .delivered: nil
+        }
+    }
+
+    @Test func `four parts are in flight, and each receipt releases more`() {
+        var sender = SnapshotSender(partBytes: 10)
+        let first = offsets(sender.start(file, to: follower, at: epoch))
+        let later = [10, 40, 65].map { acknowledge($0, &sender) }
+        #expect(first == [0, 10, 20, 30])
+        #expect(later == [[40], [50, 60], nil])
+        #expect(!sender.isSending)
+    }
+
+    @Test func `a transfer follows a follower that is ahead or has started over`() {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        let reads = [50, 0].map { acknowledge($0, &sender) }
+        #expect(reads == [[50, 60], [0, 10, 20, 30]])
+    }
+
+    @Test func `retransmission backs off to two seconds`() throws {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        var (now, waits) = (epoch, [UInt64]())
+        for _ in 0..<7 {
+            let deadline = try #require(sender.deadline)
+            waits.append((deadline - now).nanoseconds / 1_000_000)
+            now = deadline
+            let reads = offsets(sender.retransmit(at: now))
+            #expect(reads == [0, 10, 20, 30])
+        }
+        #expect(waits == [100, 200, 400, 800, 1600, 2000, 2000])
+    }
+
+    @Test func `a leader that steps down forgets its transfers and who waits`() {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        sender.postpone(HearingReplica.ids[2])
+        sender.stepDown()
+        let postponed = sender.takePostponed()
+        #expect(!sender.isSending && postponed.isEmpty)
+    }
+}
+
+@Suite struct SnapshotReceiverTests {
+    private func part(at offset: Int, of index: UInt64 = 1) -> SnapshotPart {
+        SnapshotPart(
+            term: Term(1), snapshot: snapshot(index, bytes: 300), offset: offset,
+            bytes: [UInt8](repeating: 0, count: 100))
+    }
+
+    @Test func `what comes behind a lost part is not taken`() {
+        var receiver = SnapshotReceiver()
+        let taken = [0, 200, 100, 100, 200].map { receiver.accept(part(at: $0)) != nil }
+        #expect(taken == [true, false, true, false, true])
+    }
+
+    @Test func `a late write of an earlier snapshot does not complete the current one`() {
+        var receiver = SnapshotReceiver()
+        for offset in [0, 100, 200] { _ = receiver.accept(part(at: offset)) }
+        _ = receiver.accept(part(at: 0, of: 2))
+        let current = receiver.wrote(through: 300)
+        #expect(current == nil && !receiver.isVerifying)
+    }
+
+    @Test func `after a failed write the transfer starts over a second later`() {
+        var receiver = SnapshotReceiver()
+        _ = receiver.accept(part(at: 0))
+        receiver.pause(at: epoch)
+        #expect(receiver.isPaused(at: epoch) && !receiver.isPaused(at: epoch + .seconds(1)))
+        let taken = [100, 0].map { receiver.accept(part(at: $0)) != nil }
+        #expect(taken == [false, true])
+    }
+}
