@@ -192,7 +192,7 @@ import Testing
         let total = 40_000
         client.send(String(repeating: "INCR n\r\n", count: total))
         harness.turn()
-        #expect(harness.writes.map(\.batch.count) == [16_384])
+        #expect(harness.writes.map(\.batch.count).reduce(0, +) == 16_384)
         #expect(client.interest == ConnectionInterest(reads: false, writes: false))
         harness.run()
         let answers = client.answer.split(separator: "|")
@@ -204,7 +204,7 @@ import Testing
         let clients = (0..<64).map { _ in harness.connect() }
         for client in clients { client.send(String(repeating: "INCR n\r\n", count: 1024)) }
         harness.turn()
-        #expect(harness.writes.map(\.batch.count) == [65_536])
+        #expect(harness.writes.map(\.batch.count).reduce(0, +) == 65_536)
         harness.run()
         var answers: [Substring] = []
         for client in clients {

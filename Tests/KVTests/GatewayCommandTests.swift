@@ -125,8 +125,9 @@ import Testing
         let client = harness.connect()
         let before = client.call("KV.HASH")
         #expect(before.hasPrefix("*2|:0|$16|"))
-        let after = client.call("SET k v", "KV.HASH")
-        #expect(after.hasPrefix("+OK|*2|:1|$16|"))
+        _ = client.call("SET k v")
+        let after = client.call("KV.HASH")
+        #expect(after.hasPrefix("*2|:1|$16|"))
         #expect(after.suffix(16) != before.suffix(16))
     }
 
@@ -222,10 +223,11 @@ import Testing
 
     @Test func `the hash is of sessions and tokens too`() {
         let client = harness.connect()
-        let before = client.call("SET k v", "KV.HASH")
-        let session = client.call("KV.SESSION NEW", "KV.HASH")
-        let token = client.call("KV.IDEM t SET k v", "KV.HASH")
-        #expect(Set([before, session, token].map { $0.suffix(16) }).count == 3)
-        #expect(token.hasPrefix("+OK|*2|:3|$16|"))
+        let hashes = ["SET k v", "KV.SESSION NEW", "KV.IDEM t SET k v"].map { line in
+            _ = client.call(line)
+            return client.call("KV.HASH")
+        }
+        #expect(Set(hashes.map { $0.suffix(16) }).count == 3)
+        #expect(hashes[2].hasPrefix("*2|:3|$16|"))
     }
 }

@@ -24,6 +24,7 @@ import Testing
         #expect(refusal.hasPrefix("-CLUSTERDOWN this member's disk"))
         #expect(refusal.hasSuffix("; not executed"))
         harness.backEnd.endDiversion()
+        harness.turn()
         #expect(client.call("GET k") == "$1|v")
     }
 
@@ -168,8 +169,8 @@ import Testing
     }
 
     @Test func `until the member serves, commands on data are refused as by a Redis that loads`() {
-        let client = harness.connect()
         harness.restart(isServing: false) { $0.password = nil }
+        let client = harness.connect()
         #expect(client.call("GET k").hasPrefix("-LOADING "))
         #expect(client.call("SET k v").hasSuffix("not executed"))
         #expect(client.call("SELECT 0", "ECHO x") == "+OK|$1|x")
@@ -201,6 +202,7 @@ import Testing
         busy.ask("SET k v")
         harness.turn()
         harness.backEnd.drain()
+        harness.turn()
         busy.ask("SET k w")
         harness.turn()
         #expect(idle.isClosed)

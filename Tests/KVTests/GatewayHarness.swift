@@ -16,7 +16,7 @@ import KVStateMachine
     let queues: FakeQueues?
     /// The machine version that the node reports.
     var machineVersion = KVStore.machineVersions.upperBound {
-        didSet { refreshStatus() }
+        didSet { learnStatus() }
     }
     /// Whether a few writes may wait for more, as in a server. Most tests want to decide what a batch is.
     var isPatient = false {
@@ -65,7 +65,16 @@ import KVStateMachine
     }
 
     func startServing() {
+        // Without a leader, the gateway proposes no memory limit of its own accord.
+        statusChanges.append { $0.leader = nil }
         backEnd.startServing()
+        turn()
+        statusChanges.removeLast()
+        learnStatus()
+    }
+
+    private func learnStatus() {
+        backEnd.member.learn(status)
         turn()
     }
 

@@ -81,6 +81,7 @@ import Testing
         var new = GatewayOptions()
         new.password = PasswordHash(of: Array("other".utf8))
         harness.backEnd.change(from: GatewayOptions(), to: new)
+        harness.turn()
         let client = harness.connect()
         #expect(client.call("AUTH \"open sesame\"", "AUTH other", "GET k") == "\(wrong)|+OK|$-1")
     }
@@ -117,6 +118,7 @@ import Testing
         harness.restart(isServing: false) { $0.password = nil }
         let early = harness.connect()
         harness.backEnd.applied(harness.node.applier.machine, at: harness.node.applier.index)
+        harness.turn()
         #expect(early.call("KV.SNAPSHOT").hasPrefix("-LOADING"))
         #expect(harness.connect().call("AUTH new", "KV.SNAPSHOT") == "+OK|+OK")
         harness.changeStatus { $0.commitIndex = $0.appliedIndex.next }

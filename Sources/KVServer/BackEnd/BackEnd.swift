@@ -8,7 +8,7 @@ package import Raft
 /// It runs on the thread that applies the log, and is the only part of the gateway that touches the store. All commands of
 /// one iteration, from all connections, become one proposal and one read. It does no I/O and reads no clock.
 package final class BackEnd {
-    private let member: MemberState
+    let member: MemberState
     private let clients: ClientTable
     private let memory: ClientMemory
     private let inFlight: InFlightLimit

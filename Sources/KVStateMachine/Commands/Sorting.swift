@@ -7,16 +7,23 @@ extension CommandSpec {
         .longWrite(
             182, "sort", -2, [.denyoom, .expands], .generic, since: "1.0.0",
             "Sort the elements of a list, a set or a sorted set, and get or store them",
+            syntax: """
+                key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] \
+                [STORE destination]
+                """,
             complexity: cost, from: 4, check: check(storing: true)
         ) { store, call throws(KVError) in
             let key = call.key()
             let options = try SortOptions(&call, storing: true)
             return SortedReply(
-                try SortedElements(of: key, options, for: call, in: store), call.command)
+                try SortedElements(of: key, options, for: call, in: store), call.command,
+                in: store.allocator)
         }.notingOwnChanges,
         .read(
             183, "sort_ro", -2, [], .generic, since: "7.0.0",
-            "Sort the elements of a list, a set or a sorted set", complexity: cost, from: 4,
+            "Sort the elements of a list, a set or a sorted set",
+            syntax: "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
+            complexity: cost, from: 4,
             check: check(storing: false)
         ) { store, call throws(KVError) in
             let key = call.key()
@@ -294,10 +301,11 @@ private struct SortedReply: LongWork {
     private var sorted: SortedElements
     private var reply: ReplyBuilder?
     /// What is to be stored, as far as it is in it.
-    private let list = PackedTree(.list)
+    private let list: PackedTree
     private let command: CommandID
 
-    init(_ sorted: SortedElements, _ command: CommandID) {
+    init(_ sorted: SortedElements, _ command: CommandID, in allocator: SlabAllocator) {
+        list = PackedTree(.list, in: allocator)
         self.sorted = sorted
         self.command = command
     }

@@ -82,6 +82,12 @@ final class ClientServer: @unchecked Sendable {
         backEnd.startServing()
     }
 
+    /// Takes over changed settings. They apply to every command that arrives after this call.
+    func change(from old: GatewayOptions, to new: GatewayOptions) {
+        backEnd.change(from: old, to: new)
+        gateway.flush()
+    }
+
     /// Starts or stops sending clients to other members; see ``DiskStallWatch``.
     func divertClients(_ isDiverting: Bool) {
         if isDiverting { backEnd.divertClients() } else { backEnd.endDiversion() }
@@ -124,7 +130,7 @@ final class ClientServer: @unchecked Sendable {
         gateway.flush()
         if onServing != nil, backEnd.isServing { onServing.take()?() }
         spareMemory.look(at: now) {
-            node.glance { $0.statistics.allocatedBytes + $0.deferredBytes } + backEnd.heldBytes
+            node.glance { $0.statistics.allocatedBytes } + backEnd.heldBytes
         }
         var deadline = gateway.nextDeadline?.nanoseconds
         if let stageEnd = advanceShutdown(now) { deadline = min(stageEnd, deadline ?? .max) }

@@ -113,17 +113,12 @@ final class Server: @unchecked Sendable {
             id, peer: options.advertisedPeerAddress,
             client: options.advertisedClientAddress ?? options.advertised(ports.client.address),
             http: options.advertisedHTTPAddress ?? options.advertised(ports.http.address))
-        let start: Start?
-        do throws(RaftError) {
-            start = try CopyGuard.start(of: id, options, credentials?.context)
-        } catch {
-            KVD.fail(KVD.ExitCode(error), error.message)
-        }
+        MigrationNotice.log(for: id, in: options.dataDirectory)
         let contact = addresses.contact + (ports.sentinel?.contact ?? "")
         transport = TCPTransport(
             loop: loop, listen: options.peerAddress, at: options.advertisedPeerAddress,
-            secret: options.clusterSecret, tls: credentials,
-            contact: contact + (start.map { " \($0.name)" } ?? ""))
+            secret: options.clusterSecret, tls: credentials, contact: contact)
+        transport.allowStartInContact()
     }
 
     private func run() -> Never {
@@ -132,6 +127,7 @@ final class Server: @unchecked Sendable {
         do throws(RaftError) {
             var configuration = NodeConfiguration(
                 member: id, initialMembers: options.initialMembers)
+            configuration.inquiryAddresses = options.inquiryAddresses
             if let limit = options.clockJumpLimit { configuration.options.clockJumpLimit = limit }
             configuration.options.core.setElectionTimeout(options.electionTimeout)
             configuration.options.core.usesLeases = options.usesLeases
@@ -322,7 +318,7 @@ final class Server: @unchecked Sendable {
             log.change(to: options.logLevel, options.logFormat)
             let old = gatewayOptions
             gatewayOptions = makeGatewayOptions()
-            clients?.backEnd.change(from: old, to: gatewayOptions)
+            clients?.change(from: old, to: gatewayOptions)
             for record in new.warnings { log.write(.warning, record) }
             log.write(.info, change.record)
             warnOfLimits()

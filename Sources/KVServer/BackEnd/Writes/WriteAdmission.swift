@@ -100,10 +100,14 @@ final class WriteAdmission {
         return mayReply(with: reservation.answerBytes, to: command, of: client) ? nil : .wait
     }
 
-    /// False if the command has to wait for the outcome of one of the client's earlier commands.
+    /// False if the command has to wait for the client to read, or for the outcome of one of its earlier commands.
     private func mayReply(with bytes: Int, to command: LogCommand, of client: Client) -> Bool {
         let options = member.options
         guard client.writes.valueReplies < options.maximumLogReads else { return false }
+        guard max(client.outputBytes, client.backlog.replyBytes) < options.maximumOutputBytes else {
+            client.awaitOutput()
+            return false
+        }
         // A long reply is better created when it can be sent: by a read, after the writes before it.
         if command.readConsistency != nil, bytes > options.assuredBytes { return false }
         // A client may exceed the budget with one long reply, but not with a pipeline of them.
