@@ -107,6 +107,8 @@ public struct ClientProfile: Hashable, Sendable {
     public var publish = false
     /// Whether some users maintain collections that no other user touches.
     public var collect = false
+    /// Whether one user is an operator, which sends administrative requests.
+    public var operate = false
 
     /// Creates a profile with a few clients and a light load.
     public init() {}

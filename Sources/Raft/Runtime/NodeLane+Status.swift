@@ -5,32 +5,12 @@ internal import Platform
 // What a node says of itself.
 extension NodeLane where Machine: ~Copyable {
     func status(at now: Moment) -> NodeStatus {
-        let core = member.replica?.core
-        let id = member.configuration.member
-        return NodeStatus(
-            member: id, cluster: member.replica?.cluster,
-            role: core?.role ?? .follower,
-            isLearner: core?.configuration.learners.contains(id) ?? false,
-            term: core?.term ?? .zero, leader: core?.leader,
-            commitIndex: core?.commitIndex ?? .zero, appliedIndex: applier.index,
-            stateHash: applier.stateHash, stateAge: member.replica?.stateAge(at: now),
-            lastIndex: core?.log.lastIndex ?? .zero,
-            snapshotIndex: member.replica?.snapshotIndex ?? .zero,
-            isTakingSnapshot: member.replica?.isTakingSnapshot ?? false,
-            logBytes: member.replica?.logBytes ?? 0, voters: core?.configuration.voters ?? [],
-            learners: core?.configuration.learners ?? [],
-            diskSilence: member.diskSilence(at: now), isDiskFull: member.isDiskFull,
-            clusterTime: member.replica?.clusterTime(at: now) ?? .zero,
-            wallClockOffset: member.replica?.wallClockOffset(at: now),
-            clockAlarm: member.replica?.clockAlarm,
-            machineVersion: member.replica?.versions.machine,
-            machineVersions: applier.abilities.machine,
-            configuration: core?.configuration,
-            configuredAt: core?.configurations.newest.index ?? .zero,
-            followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }
-                ?? [], waitingBytes: member.replica?.outbox.byteCount ?? 0,
-            proposalTimes: proposalTimes.histogram,
-            logWriteTimes: logLane?.writeTimes ?? DurationHistogram(), turnTimes: turnTimes)
+        var status = member.status(
+            appliedIndex: applier.index, stateHash: applier.stateHash, at: now)
+        status.proposalTimes = proposalTimes.histogram
+        status.logWriteTimes = logLane?.writeTimes ?? DurationHistogram()
+        status.turnTimes = turnTimes
+        return status
     }
 
     /// Notes how the node is doing, for those who ask when it has ended.

@@ -62,6 +62,7 @@ extension ProfileField {
         ProfileField("clients.transact", \.clients.transact),
         ProfileField("clients.publish", \.clients.publish),
         ProfileField("clients.collect", \.clients.collect),
+        ProfileField("clients.operate", \.clients.operate),
     ]
 
     private static let sessions = [

@@ -35,6 +35,8 @@ extension SimulationProfile {
         profile.clients.publish = messages.next(below: 3) == 0
         var collections = random.split("collections")
         profile.clients.collect = collections.next(below: 3) == 0
+        var operators = random.split("operators")
+        profile.clients.operate = operators.next(below: 3) == 0
         profile.drawAddresses(random.split("addresses"))
         var steps = random.split("steps")
         if steps.next(below: 2) == 0 { profile.member.applySteps = Int(1 + steps.next(below: 4)) }

@@ -9,6 +9,9 @@ public import Raft
 /// `takeOperation()`, `takeBatch()` and `takeRead()` until they return `nil`. After the member has
 /// run, it delivers the results and calls `flush()`. This class is not thread-safe.
 open class SimulatedServer<Machine: StateMachine & ~Copyable>: SimulatedConnections {
+    /// The node that an ``EventLoopServer`` calls instead of overriding the `take` and `finish` methods.
+    package var node: SimulatedNode<Machine>?
+
     /// Called with the results of some of a batch's commands.
     /// - Parameters:
     ///   - token: The token that the server gave the batch.

@@ -105,6 +105,12 @@ protocol MachineHost: AnyObject {
     /// Something happens to a member's server.
     func tell(_ server: Int, _ event: ServerEvent)
 
+    /// Connects the node of a member's new server to its state machine; nil if the server has no node.
+    func attachNode(of server: Int) -> NodeCalls?
+
+    /// The applied index and the state hash that a status reports; nil while an entry is partly applied.
+    func wholeState(_ member: Int) -> (index: LogIndex, hash: UInt64?)?
+
     /// The next round that a member's server wants carried out.
     func takeRound(of server: Int) -> ServerRound?
 
@@ -172,7 +178,8 @@ enum ServerEvent {
 enum ServerRound {
     case operate(UInt64, SessionOperation)
     case propose(UInt64, ProposalBatch, digests: [UInt32])
-    case read(UInt64, ReadConsistency)
+    case read(UInt64, ReadConsistency, timeout: Interval?)
+    case admin(AdminCall)
 }
 
 /// How a command of a server's round ended.

@@ -18,17 +18,39 @@ extension Machines where Machine: ~Copyable {
         }
     }
 
+    func attachNode(of server: Int) -> NodeCalls? {
+        let station = stations[server]
+        guard let node = station.server?.node else { return nil }
+        node.station = station
+        node.calls.server = station.server as? any EventLoopServer
+        seats[server].calls = node.calls
+        return node.calls
+    }
+
+    func wholeState(_ member: Int) -> (index: LogIndex, hash: UInt64?)? {
+        let station = stations[member]
+        return station.applier.isHalfway ? nil : (station.applier.index, station.applier.stateHash)
+    }
+
     func takeRound(of server: Int) -> ServerRound? {
-        guard let server = seats[server].server else { return nil }
-        if let (token, operation) = server.takeOperation() { return .operate(token, operation) }
-        if let (token, batch) = server.takeBatch() {
-            recorder?.asks(batch) { reader throws(DecodingFailure) in
+        let round = nextRound(of: seats[server])
+        if let recorder, case .propose(_, let batch, _)? = round {
+            recorder.asks(batch) { reader throws(DecodingFailure) in
                 try Machine.readCommand(from: &reader)
             }
+        }
+        return round
+    }
+
+    private func nextRound(of seat: ServerSeat) -> ServerRound? {
+        if let calls = seat.calls { return calls.due.popFirst() }
+        guard let server = seat.server else { return nil }
+        if let (token, operation) = server.takeOperation() { return .operate(token, operation) }
+        if let (token, batch) = server.takeBatch() {
             return .propose(token, batch, digests: batch.digests)
         }
         guard let read = server.takeRead() else { return nil }
-        return .read(read.token, read.consistency)
+        return .read(read.token, read.consistency, timeout: nil)
     }
 
     func finish(_ round: UInt64, ordinal: Int, of server: Int, _ end: ServerCommandEnd) {
@@ -39,6 +61,9 @@ extension Machines where Machine: ~Copyable {
                 station.outputs[place].outcome.result(at: index)
             case .failed(let error): .failure(error)
             }
+        if let node = station.server?.node {
+            return node.finish(round, ProposalResult(ordinal: ordinal, result: result))
+        }
         station.server?.finish(round, [ProposalResult(ordinal: ordinal, result: result)])
     }
 
@@ -49,10 +74,15 @@ extension Machines where Machine: ~Copyable {
             case .output(let place, _): station.outputs[place].outcome.session
             case .failed(let error): .failure(error)
             }
+        if let calls = seats[server].calls {
+            calls.operations.removeValue(forKey: operation)?(result)
+            return
+        }
         station.server?.finish(operation, operation: result)
     }
 
     func finishRead(_ round: UInt64, of server: Int, _ error: ReadError?) {
+        if let calls = seats[server].calls { return calls.finishRead(round, error) }
         let station = stations[server]
         if let error {
             station.server?.fail(round, error)

@@ -97,6 +97,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         station.outputs = []
         station.server = front?.makeServer(on: ids[member], at: now)
         seats[member].server = station.server
+        seats[member].calls = nil
     }
 
     /// Gives a member a machine as it is before the first entry.
@@ -338,6 +339,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
 /// Where a member's server is found without looking the type of its machine up.
 final class ServerSeat {
     var server: SimulatedConnections?
+    var calls: NodeCalls?
 }
 
 extension ProposalBatch {

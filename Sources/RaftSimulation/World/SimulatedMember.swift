@@ -108,6 +108,8 @@ final class SimulatedMember {
     var transfers: [(token: UInt64, until: MonotonicTime)] = []
     /// Who wants other members, and when it has to be told on the member's boot clock.
     var membershipCalls: [(token: UInt64, until: MonotonicTime)] = []
+    /// The pending calls of its server; nil unless that is an ``EventLoopServer``.
+    var nodeCalls: NodeCalls?
     /// By when calls end because their callers give them up.
     var limits: [CallLimit] = []
 
@@ -166,6 +168,9 @@ final class SimulatedMember {
         _modify { yield &process.replica }
     }
 
+    /// True while a server reads the state over several iterations, so that no entry may be applied.
+    var isBeingRead: Bool { nodeCalls?.reading.isEmpty == false }
+
     /// Whom it follows, and in which term; nil if it takes no part.
     var standing: RoleState? { replica?.glanceAtRole() }
 
@@ -202,6 +207,7 @@ final class SimulatedMember {
         limits.removeAll()
         transfers.removeAll()
         membershipCalls.removeAll()
+        nodeCalls = nil
         logWriter = nil
         logWaiting.removeAll()
         logTaken.removeAll()

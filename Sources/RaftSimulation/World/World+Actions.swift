@@ -58,7 +58,7 @@ extension World {
     ) {
         member.stream = member.replica?.stream
         member.applying.removeAll()
-        member.snapshots.removeAll()
+        member.snapshots = [origin.last.index]
         member.snapshotBytes = state == nil ? 0 : nil
         requireWhole(member)
         if state == nil { judgeFounding(of: member, at: origin) }
@@ -82,6 +82,7 @@ extension World {
     }
 
     private func hear(_ event: NodeEvent, from member: SimulatedMember) {
+        member.nodeCalls?.server?.observe(event)
         switch event {
         case .ready: if machines.hasFront { machines.tell(member.position, .ready) }
         case .diskSilent: judgeDiskNews(isSilent: true, member)
@@ -97,8 +98,9 @@ extension World {
         case .diskTrouble: member.hadDiskTrouble = true
         case .snapshotTaken(let index, let byteCount):
             mark(.snapshotTaken)
+            // A snapshot at the same index replaces the previous one.
+            if index != member.snapshots.last { member.ownSnapshots += 1 }
             judgeCompaction(of: member, through: index, byteCount)
-            member.ownSnapshots += 1
         case .snapshotGivenUp: break
         case .snapshotInstalled: mark(.snapshotInstalled)
         case .stateMissing: mark(.stateMissing)

@@ -82,10 +82,11 @@ extension World {
     }
 
     func observe(
-        _ call: Int, _ consistency: ReadConsistency, _ member: SimulatedMember, _ moment: Moment
+        _ call: Int, _ consistency: ReadConsistency, _ member: SimulatedMember, _ moment: Moment,
+        timeout: Interval? = nil
     ) {
         guard member.isServing else { return finish(call, .unavailable) }
-        let impatience = impatience(of: call)
+        let impatience = timeout.map(Impatience.deadline) ?? impatience(of: call)
         let admission = member.replica?.read(
             UInt64(call), consistency, deadline: deadline(impatience, moment), at: moment)
         switch admission {
@@ -158,7 +159,9 @@ extension World {
         trace.add(.answered, member.id, at: now, UInt64(call), index.rawValue)
         switch calls.calls[call].origin {
         case .hand, .client, .session: machines.observe(call, on: member.position)
-        case .server(let round, _): machines.finishRead(round, of: member.position, nil)
+        case .server(let round, _):
+            machines.finishRead(round, of: member.position, nil)
+            if member.isBeingRead { member.replica?.holdReads() }
         case .probe, .operation: break
         }
         finish(call, .answered(index))

@@ -31,6 +31,7 @@ extension World {
         member.forget(process(of: member))
         machines.reset(
             member.position, running: versions(of: member), at: member.moment(now).monotonic)
+        member.nodeCalls = machines.attachNode(of: member.position)
         member.beginLife()
         member.logWriter = LogWriter(
             fileSystem: member.disk, member: member.id, group: profile.options.group,

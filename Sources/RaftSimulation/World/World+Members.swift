@@ -32,17 +32,20 @@ extension World {
             known.hasVote($0) ? .demote($0) : .promote($0)
         }
         guard !changes.isEmpty else { return false }
+        return (try? beginChange(changes, asking: member)) != nil
+    }
+
+    /// Starts a membership change, and returns its token.
+    func beginChange(
+        _ changes: [MembershipChange], asking member: SimulatedMember
+    ) throws(MembershipError) -> UInt64 {
         let moment = member.moment(now)
         membershipCount += 1
-        do throws(MembershipError) {
-            try member.process.changeMembers(changes, after: nil, for: membershipCount, at: moment)
-        } catch {
-            return false
-        }
+        try member.process.changeMembers(changes, after: nil, for: membershipCount, at: moment)
         let patience = profile.options.proposalTimeout
         member.membershipCalls.append((membershipCount, until: moment.monotonic + patience))
         plan(member, after: pace.turn.draw(&member.random))
-        return true
+        return membershipCount
     }
 
     /// Those who wanted other members are told.
@@ -55,6 +58,7 @@ extension World {
                     expected: "one result")
             }
             member.membershipCalls.remove(at: place)
+            member.nodeCalls?.memberships.removeValue(forKey: token)?(result)
             switch result {
             case .success(let outcome):
                 guard outcome.index > logs.lastCommitted else { continue }

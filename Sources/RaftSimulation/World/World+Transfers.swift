@@ -8,19 +8,21 @@ extension World {
     /// - Parameter successor: Who is wanted; nil for whoever can soonest.
     func transfer(asking member: SimulatedMember, to successor: FaultTarget?) -> Bool {
         guard member.isServing else { return false }
+        // A successor without a vote is refused, for example.
+        return (try? beginTransfer(asking: member, to: successor.map { resolve($0).id })) != nil
+    }
+
+    /// Starts a leadership transfer, and returns its token.
+    func beginTransfer(
+        asking member: SimulatedMember, to successor: MemberID?
+    ) throws(TransferError) -> UInt64 {
         let moment = member.moment(now)
         transferCount += 1
-        do throws(TransferError) {
-            try member.process.transferLeadership(
-                to: successor.map { resolve($0).id }, for: transferCount, at: moment)
-        } catch {
-            // Whoever has no vote, for one.
-            return false
-        }
+        try member.process.transferLeadership(to: successor, for: transferCount, at: moment)
         let patience = profile.options.core.electionTimeoutMaximum * 2
         member.transfers.append((transferCount, until: moment.monotonic + patience))
         plan(member, after: pace.turn.draw(&member.random))
-        return true
+        return transferCount
     }
 
     /// Those who wanted another leader are told.
@@ -34,6 +36,7 @@ extension World {
                 return
             }
             member.transfers.remove(at: place)
+            member.nodeCalls?.transfers.removeValue(forKey: token)?(result)
             switch result {
             case .success: mark(.handedOver)
             case .failure: mark(.notHandedOver)

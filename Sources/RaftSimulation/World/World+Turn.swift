@@ -15,12 +15,14 @@ extension World {
         }
         beginServerTurn(member, moment)
         for input in inputs where member.life == life { take(input, member, moment) }
+        collectNodeCalls(member, moment)
         _ = collectRounds(member, moment)
         member.process.endTurn(at: moment)
         let didSomething = carryOut(member, moment)
         guard member.life == life, failure == nil else { return }
         // Deliveries, completions and calls count when they come in; a timer if something came of it.
         if inputs.isEmpty, didSomething { events += 1 }
+        continueReading(member)
         if applyNext(member, moment) {
             member.process.endTurn(at: moment)
             _ = carryOut(member, moment)
@@ -54,7 +56,11 @@ extension World {
     /// When a member wants to be woken, in the world's time.
     func deadline(of member: SimulatedMember) -> MonotonicTime? {
         guard member.isUp else { return nil }
-        return member.process.nextDeadline(at: member.moment(now)).map(member.worldTime)
+        let own = member.process.nextDeadline(at: member.moment(now))
+        guard let other = member.nodeCalls?.server?.nextDeadline else {
+            return own.map(member.worldTime)
+        }
+        return member.worldTime(min(other, own ?? other))
     }
 
     /// A loop whose deadline has passed after it has looked at it would spin.
@@ -94,7 +100,9 @@ extension World {
             member.process.take(done, at: moment)
             // As in a node, a state machine begins before anybody asks for something.
             if case .recovered = done { _ = carryOut(member, moment) }
-        case .read(let done): member.process.take(done, at: moment)
+        case .read(let done):
+            member.process.take(done, at: moment)
+            finishSnapshotRead(done, member)
         case .applied:
             applySlice(member, moment)
             if !member.applying.isEmpty { planApplying(member) }
@@ -227,6 +235,7 @@ extension World {
     /// Applies what a member has in hand, up to an entry that is not done yet.
     private func applySlice(_ member: SimulatedMember, _ moment: Moment) {
         guard let stream = member.stream, member.process.takesPart else { return }
+        guard !member.isBeingRead else { return }
         events += 1
         var entries: [LogEntry] = []
         swap(&entries, &member.applying)
@@ -248,6 +257,7 @@ extension World {
                     digest: { _ in stateHash == 0 ? nil : .hash(stateHash) }, at: moment)
                 judgeVersion(of: member, after: entry, in: result.version, says: said)
                 acknowledge(result.own, entry, member)
+                reportStatus(of: member, moment)
             } catch {
                 return member.process.couldNotApply(error)
             }

@@ -146,7 +146,7 @@ extension World {
 
     // Not inlined: what it touches would be got ready before it is known that there is a round.
     @inline(never)
-    private func take(_ round: ServerRound, of member: SimulatedMember, _ moment: Moment) {
+    func take(_ round: ServerRound, of member: SimulatedMember, _ moment: Moment) {
         switch round {
         case .operate(let token, let operation):
             mark(.operationOfServer)
@@ -170,16 +170,19 @@ extension World {
             noteCalls(from: first)
             trace.add(.proposed, member.id, at: now, UInt64(first), UInt64(digests.count))
             propose(first, batch, member, moment)
-        case .read(let token, let consistency):
+        case .read(let token, let consistency, let timeout):
             let call = makeRead(
                 consistency, on: member, for: .server(token: token, ordinal: 0))
-            observe(call, consistency, member, moment)
+            observe(call, consistency, member, moment, timeout: timeout)
+        case .admin(let call): take(call, of: member, moment)
         }
     }
 
     /// Sends what a member's server has for its clients.
     func flushServer(_ member: SimulatedMember, _ moment: Moment) {
         guard machines.hasFront else { return }
+        // A snapshot may have replaced a partly applied entry.
+        reportStatus(of: member, moment)
         for output in machines.flush(member.position) {
             switch output {
             case .send(let stream, let bytes):
@@ -195,5 +198,6 @@ extension World {
         if collectRounds(member, moment) {
             plan(member, after: pace.turn.draw(&member.random))
         }
+        planForServer(member)
     }
 }

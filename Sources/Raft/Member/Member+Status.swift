@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension Member {
+    /// Returns the member's status, without the histograms, which its driver measures.
+    /// - Parameters:
+    ///   - appliedIndex: The last entry that the state machine has applied completely.
+    ///   - stateHash: The hash of the state at that index.
+    package func status(appliedIndex: LogIndex, stateHash: UInt64?, at now: Moment) -> NodeStatus {
+        let core = replica?.core
+        let id = configuration.member
+        return NodeStatus(
+            member: id, cluster: replica?.cluster, role: core?.role ?? .follower,
+            isLearner: core?.configuration.learners.contains(id) ?? false,
+            term: core?.term ?? .zero, leader: core?.leader,
+            commitIndex: core?.commitIndex ?? .zero, appliedIndex: appliedIndex,
+            stateHash: stateHash, stateAge: replica?.stateAge(at: now),
+            lastIndex: core?.log.lastIndex ?? .zero, snapshotIndex: replica?.snapshotIndex ?? .zero,
+            isTakingSnapshot: replica?.isTakingSnapshot ?? false, logBytes: replica?.logBytes ?? 0,
+            voters: core?.configuration.voters ?? [], learners: core?.configuration.learners ?? [],
+            diskSilence: diskSilence(at: now), isDiskFull: isDiskFull,
+            clusterTime: replica?.clusterTime(at: now) ?? .zero,
+            wallClockOffset: replica?.wallClockOffset(at: now), clockAlarm: replica?.clockAlarm,
+            machineVersion: replica?.versions.machine, machineVersions: abilities.machine,
+            configuration: core?.configuration,
+            configuredAt: core?.configurations.newest.index ?? .zero,
+            followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }
+                ?? [], waitingBytes: replica?.outbox.byteCount ?? 0)
+    }
+}

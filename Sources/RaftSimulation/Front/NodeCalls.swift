@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// A ``SimulatedServer`` that shares an event loop with its node, and calls it through ``SimulatedServer/node``.
+///
+/// In each iteration the simulator calls `beginTurn`, delivers client input, calls ``collect()``, lets the member work and
+/// calls `flush()`.
+package protocol EventLoopServer: AnyObject {
+    /// Called after the client input of an iteration, before the member works.
+    func collect()
+
+    /// Called for each event that a `RaftNode` would report.
+    func observe(_ event: NodeEvent)
+
+    /// The latest time of the next iteration on the member's clock, or nil. A time in the past asks for one at once.
+    var nextDeadline: MonotonicTime? { get }
+}
+
+/// A request of a server that neither proposes commands nor reads the state.
+enum AdminCall {
+    case status((NodeStatus) -> Void)
+    case takeSnapshot
+    case readSnapshot(LogReader.SnapshotJob, ([UInt8]?) -> Void)
+    case transfer(MemberID?, (Result<MemberID, TransferError>) -> Void)
+    case changeMembers([MembershipChange], (Result<MembershipOutcome, MembershipError>) -> Void)
+}
+
+/// Owns the calls of a ``SimulatedNode`` that have not ended, as far as they do not depend on the state machine type.
+///
+/// The dictionaries are only looked up.
+final class NodeCalls {
+    /// A read that has been admitted. Its body returns true when it has seen enough.
+    struct Reader {
+        let body: () -> Bool
+        let failure: (ReadError) -> Void
+    }
+
+    weak var server: (any EventLoopServer)?
+    /// Requests that the member takes after the server's next `collect()`.
+    var queued: [ServerRound] = []
+    /// Requests that the member takes in this iteration.
+    var due = Queue<ServerRound>()
+    /// Hands a read to the member at once. It is set only during `collect()`, and only if the member can take one.
+    var runInline: ((ServerRound) -> Void)?
+    var readers: [UInt64: Reader] = [:]
+    /// A read that needs several iterations, and those behind it. The state does not change until they are done.
+    var reading = Queue<Reader>()
+    var operations: [UInt64: (Result<SessionID, ProposalError>) -> Void] = [:]
+    /// Callers that wait until an entry has been applied completely.
+    var statuses: [(NodeStatus) -> Void] = []
+    /// The first of these is being read.
+    var snapshotReads = Queue<(job: LogReader.SnapshotJob, completion: ([UInt8]?) -> Void)>()
+    var transfers: [UInt64: (Result<MemberID, TransferError>) -> Void] = [:]
+    var memberships: [UInt64: (Result<MembershipOutcome, MembershipError>) -> Void] = [:]
+
+    var isEmpty: Bool {
+        queued.isEmpty && due.isEmpty && readers.isEmpty && reading.isEmpty && operations.isEmpty
+            && statuses.isEmpty && snapshotReads.isEmpty && transfers.isEmpty && memberships.isEmpty
+    }
+
+    /// Runs a read that the member has admitted, or queues it behind one that needs several iterations.
+    func finishRead(_ token: UInt64, _ error: ReadError?) {
+        guard let reader = readers.removeValue(forKey: token) else { return }
+        if let error { return reader.failure(error) }
+        if !reading.isEmpty || !reader.body() { reading.append(reader) }
+    }
+
+    /// Continues the reads that need several iterations.
+    func continueReading() {
+        while let reader = reading.first, reader.body() { reading.removeFirst(1) }
+    }
+
+    /// Drops all callbacks without calling them.
+    func removeAll() {
+        queued = []
+        due = Queue()
+        readers = [:]
+        reading = Queue()
+        operations = [:]
+        statuses = []
+        snapshotReads = Queue()
+        transfers = [:]
+        memberships = [:]
+    }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// The simulated counterpart of `RaftNode`: one incarnation of a member, as its ``EventLoopServer`` calls it.
+///
+/// The methods mean what those of `RaftNode` mean. The member takes requests after the server's next `collect()`.
+package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
+    private struct Proposal {
+        var unanswered: Int
+        let completion: ([ProposalResult<Machine.Output>]) -> Void
+    }
+
+    let calls = NodeCalls()
+    /// The owner of the state machine and of the server, which sets this before the first iteration.
+    weak var station: Machines<Machine>.Station?
+    /// Only looked up.
+    private var proposals: [UInt64: Proposal] = [:]
+    private var lastToken: UInt64 = 0
+
+    package init() {}
+
+    /// True if no call waits for its callback.
+    package var isIdle: Bool { proposals.isEmpty && calls.isEmpty }
+
+    /// Drops the pending callbacks, which may refer to the owner of this node. Call it when the server ends.
+    package func close() {
+        proposals = [:]
+        calls.removeAll()
+    }
+
+    package func glance(_ body: (borrowing Machine) -> Void) {
+        guard let station else { preconditionFailure("the node's member has not started") }
+        body(station.applier.machine)
+    }
+
+    package func submit(
+        _ batch: ProposalBatch, completion: @escaping ([ProposalResult<Machine.Output>]) -> Void
+    ) {
+        guard !batch.isEmpty else { return }
+        lastToken += 1
+        proposals[lastToken] = Proposal(unanswered: batch.count, completion: completion)
+        calls.queued.append(.propose(lastToken, batch, digests: batch.digests))
+    }
+
+    package func submit(
+        _ operation: SessionOperation,
+        completion: @escaping (Result<SessionID, ProposalError>) -> Void
+    ) {
+        lastToken += 1
+        calls.operations[lastToken] = completion
+        calls.queued.append(.operate(lastToken, operation))
+    }
+
+    /// - Parameter atOnce: Whether a read that need not wait may run before this method returns.
+    package func readInParts(
+        _ consistency: ReadConsistency, timeout: Interval?, atOnce: Bool,
+        body: @escaping (borrowing Machine, LogIndex) -> Bool,
+        failure: @escaping (ReadError) -> Void
+    ) {
+        lastToken += 1
+        calls.readers[lastToken] = NodeCalls.Reader(
+            body: { [weak station] in
+                guard let station else { return true }
+                return body(station.applier.machine, station.applier.index)
+            }, failure: failure)
+        let read = ServerRound.read(lastToken, consistency, timeout: timeout)
+        if atOnce, calls.queued.isEmpty, let runInline = calls.runInline { return runInline(read) }
+        calls.queued.append(read)
+    }
+
+    package func status(_ body: @escaping (NodeStatus) -> Void) {
+        calls.queued.append(.admin(.status(body)))
+    }
+
+    package func takeSnapshot() { calls.queued.append(.admin(.takeSnapshot)) }
+
+    package func readSnapshot(
+        at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void
+    ) {
+        calls.queued.append(
+            .admin(.readSnapshot(.lend(index, from: offset, count: count), completion)))
+    }
+
+    package func transferLeadership(
+        to successor: MemberID?, completion: @escaping (Result<MemberID, TransferError>) -> Void
+    ) {
+        calls.queued.append(.admin(.transfer(successor, completion)))
+    }
+
+    package func changeMembers(
+        _ changes: [MembershipChange],
+        completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
+    ) {
+        calls.queued.append(.admin(.changeMembers(changes, completion)))
+    }
+
+    /// Delivers the result of one command of a batch.
+    func finish(_ token: UInt64, _ result: ProposalResult<Machine.Output>) {
+        guard var proposal = proposals.removeValue(forKey: token) else { return }
+        proposal.unanswered -= 1
+        if proposal.unanswered > 0 { proposals[token] = proposal }
+        proposal.completion([result])
+    }
+}
