@@ -116,7 +116,7 @@ let package = Package(
             name: "RaftSimulationTests",
             dependencies: [
                 "Raft", "RaftSimulation", "RaftTransport", "Platform", "KVSimulation",
-                "Linearizability", "KVStateMachine", "Certificates", "Fuzzing",
+                "Linearizability", "KVStateMachine", "KVServer", "RESP", "Certificates", "Fuzzing",
             ],
             exclude: ["Cases"],
             swiftSettings: common),

@@ -25,14 +25,18 @@ final class KVFront: SimulatedFront<VersionedStore> {
     var transfers: [Int: KVTransfers] = [:]
     /// What heralds have heard.
     var news = KVNews()
+    /// What the operator has been told.
+    var admin = AdminChecker()
     /// How many keys are in use at a time: few enough that users meet.
     let keyCount: Int
     /// How many keys were used so far.
     private var usedKeys = 0
     private var sequenceCount = 0
     private var random: SplitMix64
+    private let memoryLimits: SplitMix64
 
     init(random: SplitMix64) {
+        memoryLimits = random.split("memory limits")
         self.random = random
         keyCount = 1 << Int(1 + self.random.next(below: 4))
     }
@@ -71,11 +75,16 @@ final class KVFront: SimulatedFront<VersionedStore> {
     override func makeServer(
         on member: MemberID, at now: MonotonicTime
     ) -> SimulatedServer<VersionedStore> {
-        KVServerOfMember(random: SplitMix64(seed: random.next()), now: now)
+        // Members record their limits in the log. A limit survives restarts, so that a restart causes no write.
+        var limits = memoryLimits.split("member", UInt64(member.rawValue))
+        let limit = limits.next(below: 8) == 0 ? 1 << 30 + Int(limits.next(below: 1000)) : nil
+        return KVServerOfMember(
+            front: self, memoryLimit: limit, random: SplitMix64(seed: random.next()), now: now)
     }
 
     override func makeUser(_ number: Int, _ profile: ClientProfile) -> any SimulatedUser {
         var random = random.split("user", UInt64(number))
+        if profile.operate, number == 2 { return KVOperator(front: self, random: random) }
         if profile.transact, number % 2 == 0 {
             return KVTeller(number: number, front: self, random: random)
         }

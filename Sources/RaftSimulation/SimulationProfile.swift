@@ -107,7 +107,7 @@ public struct ClientProfile: Hashable, Sendable {
     public var publish = false
     /// Whether some users maintain collections that no other user touches.
     public var collect = false
-    /// Whether one user is an operator, which sends administrative requests.
+    /// Whether some users are operators, which send administrative requests.
     public var operate = false
 
     /// Creates a profile with a few clients and a light load.

@@ -185,7 +185,8 @@ package final class BackEnd {
 
     // MARK: One iteration
 
-    func beginIteration(now: MonotonicTime) {
+    /// ``Gateway/collect(now:)`` calls this. The simulator also does, in an iteration that only the node has caused.
+    package func beginIteration(now: MonotonicTime) {
         member.beginIteration(now: now)
         memory.beginIteration()
     }

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import KVStateMachine
+import Raft
+
+extension GatewayOptions {
+    /// Draws the options of one incarnation of a member. Most limits are tiny in some incarnations.
+    static func draw(_ random: inout SplitMix64) -> GatewayOptions {
+        var options = GatewayOptions()
+        // The programs of a world differ in something else than the commands they know.
+        options.machineVersion = KVStore.machineVersions.upperBound
+        if random.next(below: 4) == 0 { options.maximumPipeline = Int(1 + random.next(below: 4)) }
+        if random.next(below: 4) == 0 { options.maximumLogReads = Int(1 + random.next(below: 3)) }
+        if random.next(below: 4) == 0 {
+            options.maximumOutputBytes = Int(1 + random.next(below: 200))
+        }
+        if random.next(below: 4) == 0 {
+            options.maximumInFlightBytes = Int(1 + random.next(below: 500))
+        }
+        if random.next(below: 4) == 0 {
+            options.maximumUnreadBytes = Int(1 + random.next(below: 100))
+        }
+        var memory = random.split("memory")
+        if memory.next(below: 4) == 0 {
+            // Values are sent from where they lie, and what is long goes one by one.
+            options.clientMemory = Int(1000 + memory.next(below: 8000))
+            options.assuredBytes = Int(1 + memory.next(below: 200))
+        }
+        // Parts of a turn's commands then have fates of their own.
+        if random.next(below: 2) == 0 { options.chunkBytes = Int(1 + random.next(below: 200)) }
+        return options
+    }
+}
