@@ -55,8 +55,6 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
         }
     }
 
-    deinit { node?.close() }
-
     // MARK: Clients
 
     override func connected(_ connection: Connection) {

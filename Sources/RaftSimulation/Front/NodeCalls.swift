@@ -70,17 +70,4 @@ final class NodeCalls {
     func continueReading() {
         while let reader = reading.first, reader.body() { reading.removeFirst(1) }
     }
-
-    /// Drops all callbacks without calling them.
-    func removeAll() {
-        queued = []
-        due = Queue()
-        readers = [:]
-        reading = Queue()
-        operations = [:]
-        statuses = []
-        snapshotReads = Queue()
-        transfers = [:]
-        memberships = [:]
-    }
 }

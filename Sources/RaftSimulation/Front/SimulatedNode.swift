@@ -23,12 +23,6 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     /// True if no call waits for its callback.
     package var isIdle: Bool { proposals.isEmpty && calls.isEmpty }
 
-    /// Drops the pending callbacks, which may refer to the owner of this node. Call it when the server ends.
-    package func close() {
-        proposals = [:]
-        calls.removeAll()
-    }
-
     package func glance(_ body: (borrowing Machine) -> Void) {
         guard let station else { preconditionFailure("the node's member has not started") }
         body(station.applier.machine)

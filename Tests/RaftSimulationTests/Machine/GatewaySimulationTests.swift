@@ -9,21 +9,26 @@ import Testing
 @testable import RaftSimulation
 
 @Suite struct `The gateway in the simulator` {
-    private func simulation(seed: UInt64, seconds: UInt64) -> Simulation<VersionedStore> {
+    private func simulation(seed: UInt64) -> Simulation<VersionedStore> {
         var profile = SimulationProfile()
         profile.clients.count = 3
         profile.clients.pause = Delay(.milliseconds(200), .milliseconds(900))
         profile.clients.operate = true
-        profile.duration = .seconds(seconds)
         return Simulation(
             seed: seed, profile: profile, environment: (), workload: .usersAndSessions)
     }
 
     @Test func `answers every kind of admin request`() throws {
-        let simulation = simulation(seed: 1, seconds: 25)
-        let cluster = simulation.makeCluster()
-        simulation.run(on: cluster)
+        let cluster = simulation(seed: 1).makeCluster()
         let front = try #require(cluster.machines.front as? KVFront)
+        cluster.start()
+        cluster.startClients()
+        _ = cluster.run(within: .seconds(200)) {
+            front.admin.answered.count == AdminRequest.Kind.allCases.count
+                && front.admin.comparedHashes > 0
+        }
+        cluster.settle(within: .seconds(30))
+        cluster.audit()
         #expect(cluster.failure == nil)
         #expect(front.admin.answered == Set(AdminRequest.Kind.allCases))
         #expect(front.admin.comparedHashes > 0)
@@ -34,7 +39,7 @@ import Testing
         weak var backEnd: AnyObject?
         weak var station: AnyObject?
         do {
-            var simulation = simulation(seed: seed, seconds: 1)
+            var simulation = simulation(seed: seed)
             simulation.profile.clients.pause = .microseconds(100, 1000)
             let cluster = simulation.makeCluster()
             cluster.start()
