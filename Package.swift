@@ -125,7 +125,8 @@ let package = Package(
             name: "RaftSimulationTests",
             dependencies: [
                 "Raft", "RaftSimulation", "RaftTransport", "Platform", "KVSimulation",
-                "Linearizability", "KVStateMachine", "Certificates", "Fuzzing", "SwiftRaftJSON",
+                "Linearizability", "KVStateMachine", "KVServer", "RESP", "Certificates", "Fuzzing",
+                "SwiftRaftJSON",
             ],
             exclude: ["Cases"],
             swiftSettings: common),
