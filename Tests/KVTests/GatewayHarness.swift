@@ -35,8 +35,6 @@ import KVStateMachine
         queues = ioThreads == 0 ? nil : FakeQueues(frontEnds: ioThreads)
         gateway = Gateway(options, node: node, queues: queues, now: .zero)
         attach()
-        // As a node does at its start.
-        backEnd.applied(node.applier.machine, at: .zero)
         startServing()
     }
 
@@ -65,6 +63,8 @@ import KVStateMachine
     }
 
     func startServing() {
+        // A node shows its state to its observers before it is ready.
+        backEnd.applied(node.applier.machine, at: node.applier.index)
         // Without a leader, the gateway proposes no memory limit of its own accord.
         statusChanges.append { $0.leader = nil }
         backEnd.startServing()

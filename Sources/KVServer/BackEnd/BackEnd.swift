@@ -68,7 +68,6 @@ package final class BackEnd {
     package func startServing() {
         member.node.status { [self] status in
             observe(status)
-            member.learn(member.node.inspect { $0.users })
             member.changeView { $0.isServing = $0.diversion == nil }
             nextStatusAt = member.now
         }

@@ -70,13 +70,13 @@ struct ClusterRequests {
                         ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)"
                     }
                     let role = status.configuration?.standing(of: peer.id).rawValue ?? ""
-                    let words = [
+                    let fields = [
                         "id", "\(peer.id)", "role", role, "leads",
                         peer.id == status.leader ? "1" : "0", "peer", peer.address, "client",
                         client ?? "",
                     ]
-                    writer.beginMap(words.count / 2, to: &out)
-                    for word in words { writer.bulk(word, to: &out) }
+                    writer.beginMap(fields.count / 2, to: &out)
+                    for field in fields { writer.bulk(field, to: &out) }
                 }
             }
         }

@@ -56,14 +56,14 @@ final class ValueLoans {
     }
 
     private func evictOldest() {
-        var counted: Set<ObjectIdentifier> = []
+        var counted: Set<UnsafeRawPointer?> = unsafe []
         orphanedBytes = 0
         // The newest first, so that those over the limit are the oldest.
         for (_, loan) in loans.filter(\.value.value.isGivenUp).sorted(by: { $0.key > $1.key }) {
-            let value = ObjectIdentifier(loan.value)
-            if counted.contains(value) { continue }
+            let address = unsafe loan.value.bytes.baseAddress
+            if unsafe counted.contains(address) { continue }
             if orphanedBytes + loan.value.count <= limit {
-                counted.insert(value)
+                unsafe counted.insert(address)
                 orphanedBytes += loan.value.count
             } else {
                 loan.client.evict()
