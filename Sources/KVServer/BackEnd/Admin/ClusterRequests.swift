@@ -70,13 +70,13 @@ struct ClusterRequests {
                         ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)"
                     }
                     let role = status.configuration?.standing(of: peer.id).rawValue ?? ""
-                    let fields = [
+                    let row = [
                         "id", "\(peer.id)", "role", role, "leads",
                         peer.id == status.leader ? "1" : "0", "peer", peer.address, "client",
                         client ?? "",
                     ]
-                    writer.beginMap(fields.count / 2, to: &out)
-                    for field in fields { writer.bulk(field, to: &out) }
+                    writer.beginMap(row.count / 2, to: &out)
+                    for cell in row { writer.bulk(cell, to: &out) }
                 }
             }
         }
