@@ -70,7 +70,7 @@ struct ClusterRequests {
                         ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)"
                     }
                     let role = status.configuration?.standing(of: peer.id).rawValue ?? ""
-                    let row = [
+                    let row: [String] = [
                         "id", "\(peer.id)", "role", role, "leads",
                         peer.id == status.leader ? "1" : "0", "peer", peer.address, "client",
                         client ?? "",
