@@ -34,7 +34,10 @@ def call(member, *words):
 def too_many_clients(cluster):
     with ExitStack() as stack:
         connections = [stack.enter_context(cluster.members[0].connect()) for _ in range(CLIENTS + 1)]
-        expect(isinstance(connections[-1].receive(), wire.ReplyError), "one client too many was not refused")
+        # With I/O threads, the refused one need not be the last.
+        ready, _, _ = select.select([connection.socket for connection in connections], [], [], 10)
+        refused = [connection.receive() for connection in connections if connection.socket in ready]
+        expect(refused and isinstance(refused[0], wire.ReplyError), "one client too many was not refused")
     yield
 
 

@@ -138,8 +138,9 @@ struct AdminChecker {
 
     private static func isMemberList(_ reply: Value) -> Bool {
         guard let rows = reply.elements?.map({ $0.elements?.compactMap(\.text) ?? [] }),
-            rows.allSatisfy({ $0.count == 10 && $0[7] == "member-\($0[1])" })
+            rows.allSatisfy({ $0.count == 10 && $0[7].hasPrefix("member-") })
         else { return false }
+        // An address names a machine. The cluster assigns ids independently of that.
         return Set(rows.map { $0[1] }).count == rows.count && rows.count { $0[5] == "1" } <= 1
     }
 
