@@ -243,15 +243,15 @@ import Testing
         var deferred = DeferredRequests()
         for number: UInt32 in 0..<4 {
             let request = Request(
-                reply: number, version: .resp2, bytes: 0..<0, body: .other(.admin(.time)))
+                reply: number, version: .resp2, bytes: 0..<0, body: .other)
             [UInt8](repeating: UInt8(number), count: 2).withUnsafeBytes {
-                deferred.append(request, $0)
+                deferred.append(request, nil, $0)
             }
         }
         var started: [[UInt8]] = []
         for limit: UInt32 in [2, 4] {
             #expect(!deferred.isEmpty)
-            deferred.drain { request, bytes in
+            deferred.drain { request, _, bytes in
                 guard request.reply < limit else { return .wait }
                 started.append(Array(bytes))
                 return .done

@@ -195,15 +195,29 @@ package final class BackEnd {
         member.statistics.add(frontEnd: batch.statistics)
         let frontEnd = batch.frontEnd
         unsafe batch.payload.bytes.withUnsafeBytes { payload in
-            for message in batch.messages {
-                switch message {
+            var next = 0
+            for entry in batch.entries {
+                switch entry {
                 case .request(let slot, let request):
-                    unsafe runner.receive(request, payload, from: clients[frontEnd, slot])
-                case .notice(let slot, let notice): receive(notice, frontEnd, slot)
-                case .clientLines(let listing, let text):
-                    admin.addClientLines(text, from: frontEnd, to: listing)
+                    unsafe runner.receive(request, nil, payload, from: clients[frontEnd, slot])
+                case .message:
+                    unsafe receive(batch.messages[next], payload, frontEnd)
+                    next += 1
                 }
             }
+        }
+    }
+
+    @inline(never)
+    private func receive(
+        _ message: RequestBatch.Message, _ payload: UnsafeRawBufferPointer, _ frontEnd: Int
+    ) {
+        switch message {
+        case .request(let slot, let request, let details):
+            unsafe runner.receive(request, details, payload, from: clients[frontEnd, slot])
+        case .notice(let slot, let notice): receive(notice, frontEnd, slot)
+        case .clientLines(let listing, let text):
+            admin.addClientLines(text, from: frontEnd, to: listing)
         }
     }
 

@@ -36,18 +36,27 @@ final class RequestRunner {
     }
 
     @inline(__always)
-    func receive(_ request: Request, _ payload: UnsafeRawBufferPointer, from client: Client) {
+    func receive(
+        _ request: Request, _ details: RequestDetails?, _ payload: UnsafeRawBufferPointer,
+        from client: Client
+    ) {
         let bytes = unsafe UnsafeRawBufferPointer(rebasing: payload[request.bytes])
-        if client.deferred.isEmpty, case .done = unsafe start(request, bytes, of: client) { return }
-        unsafe client.deferRequest(request, bytes, limit: member.options.maximumUnreadBytes)
+        if client.deferred.isEmpty, case .done = unsafe start(request, details, bytes, of: client) {
+            return
+        }
+        unsafe client.deferRequest(
+            request, details, bytes, limit: member.options.maximumUnreadBytes)
     }
 
     /// Starts the client's deferred requests, until one has to wait again.
     func resume(_ client: Client) {
-        unsafe client.resumeDeferred { unsafe start($0, $1, of: client) }
+        unsafe client.resumeDeferred { unsafe start($0, $1, $2, of: client) }
     }
 
-    private func start(_ request: Request, _ bytes: UnsafeRawBufferPointer, of client: Client)
+    private func start(
+        _ request: Request, _ details: RequestDetails?, _ bytes: UnsafeRawBufferPointer,
+        of client: Client
+    )
         -> Step
     {
         let ticket = Ticket(client: client, reply: request.reply, version: request.version)
@@ -60,8 +69,13 @@ final class RequestRunner {
                     rebasing: bytes[LogCommand.headerBytes...])
                 return unsafe read(command.id, arguments, consistency, ticket)
             }
-            return unsafe admission.propose(command, bytes, ticket)
-        case .other(let other): return unsafe start(other, bytes, ticket)
+            let extra: LogDetails? = if case .log(let extra) = details { extra } else { nil }
+            return unsafe admission.propose(command, extra, bytes, ticket)
+        case .other:
+            guard case .other(let other) = details else {
+                preconditionFailure("a request lacks its details")
+            }
+            return unsafe start(other, bytes, ticket)
         }
     }
 
@@ -90,9 +104,9 @@ final class RequestRunner {
             // It is proposed on its own, ahead of the iteration's batch.
             guard client.reads.count == 0, client.writes.count == 0 else { return .wait }
             writes.submit(operation, ticket)
-        case .blocking(let command, let request, let isStale):
+        case .blocking(let command, let details, let request, let isStale):
             guard inFlight.admits(client) else { return .wait }
-            blocked.begin(command, unsafe Array(bytes), request, isStale: isStale, ticket)
+            blocked.begin(command, details, unsafe Array(bytes), request, isStale: isStale, ticket)
         case .revisions(let database, let keys, let consistency):
             guard mayRead(client) else { return .wait }
             let byteCount = keys.reduce(0) { $0 + $1.count }

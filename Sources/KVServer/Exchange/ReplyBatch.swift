@@ -9,12 +9,21 @@ package final class ReplyBatch: @unchecked Sendable {
     package let frontEnd: Int
 
     var header = BatchSequence.Header()
+    /// The order of everything in the batch.
+    var entries: [Entry] = []
     var messages: [Message] = []
-    /// The encoded replies that ``Reply/encoded(_:)`` refers to.
+    /// The encoded replies that ``ShortReply/encoded(_:)`` refers to.
     var payload: [UInt8] = []
     var load = MemberLoad()
     /// Cluster time in milliseconds when the batch was sent.
     var clusterTime: Int64 = 0
+
+    /// A plain value, so that the common replies cost no reference counting.
+    enum Entry {
+        case reply(ConnectionID, number: UInt32, ShortReply)
+        /// The next of the ``ReplyBatch/messages``.
+        case message
+    }
 
     enum Message {
         case reply(ConnectionID, number: UInt32, Reply)
@@ -34,10 +43,17 @@ struct MemberLoad: Equatable {
     var collectedElsewhere = 0
 }
 
-/// The answer to a ``Request``.
-enum Reply {
+/// An answer that owns no memory.
+enum ShortReply {
     /// RESP in the batch's payload. It is empty if the front end writes the reply, or if there is none.
     case encoded(Range<Int>)
+    case ok
+    case integer(Int64)
+}
+
+/// The answer to a ``Request``.
+enum Reply {
+    case short(ShortReply)
     /// RESP in a buffer of its own, which the front end can adopt without copying.
     case buffer([UInt8])
     indirect case lent(LentBytes)

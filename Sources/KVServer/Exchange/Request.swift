@@ -12,7 +12,7 @@ struct Request {
     /// The range of the request's bytes in the payload.
     var bytes: Range<Int>
     let body: Body
-    /// The bytes of the arrays in ``body``.
+    /// The bytes of the arrays in its ``RequestDetails``.
     var ownedBytes = 0
 
     /// The memory that the request takes while it waits.
@@ -23,7 +23,8 @@ struct Request {
         case read(CommandID, ReadConsistency)
         /// A write, or a read that may have to follow one through the log. The bytes are the whole command.
         case log(LogCommand)
-        indirect case other(OtherRequest)
+        /// See ``RequestDetails/other(_:)``.
+        case other
     }
 }
 
@@ -38,25 +39,36 @@ struct LogCommand {
     var hasScripts: Bool
     /// How many elements the reply may have; nil if the reply is always short.
     var answerElements: Int?
-    var details: Details?
-
-    /// What only few commands have.
-    final class Details {
-        let identity: CommandIdentity
-        /// For a transaction: its commands that reply with values.
-        let reads: [TransactionRead]?
-        /// For a transaction: bytes of replies that the front end will insert.
-        let insertedBytes: Int
-
-        init(_ identity: CommandIdentity, reads: [TransactionRead]? = nil, insertedBytes: Int = 0) {
-            self.identity = identity
-            self.reads = reads
-            self.insertedBytes = insertedBytes
-        }
-    }
 
     /// The bytes before a command's arguments in the log.
     static var headerBytes: Int { 2 }
+}
+
+/// The parts of a ``Request`` that own memory. Few requests have any, and without them a request is cheap to copy.
+indirect enum RequestDetails {
+    case log(LogDetails)
+    case other(OtherRequest)
+}
+
+/// What a ``LogCommand`` has if it can be retried, or is a transaction.
+final class LogDetails {
+    let identity: CommandIdentity
+    /// For a transaction: its commands that reply with values.
+    let reads: [TransactionRead]
+    /// For a transaction: bytes of replies that the front end will insert.
+    let insertedBytes: Int
+
+    init(_ identity: CommandIdentity, reads: [TransactionRead], insertedBytes: Int) {
+        self.identity = identity
+        self.reads = reads
+        self.insertedBytes = insertedBytes
+    }
+
+    /// The details of a single command; nil if it has no identity.
+    @inline(__always)
+    static func of(_ identity: CommandIdentity) -> LogDetails? {
+        if case .none = identity { nil } else { LogDetails(identity, reads: [], insertedBytes: 0) }
+    }
 }
 
 /// A command inside a transaction whose reply may be as long as a value.
@@ -91,7 +103,7 @@ enum CommandIdentity {
 enum OtherRequest {
     case session(SessionOperation)
     /// The bytes are the whole command.
-    case blocking(LogCommand, BlockingRequest, isStale: Bool)
+    case blocking(LogCommand, LogDetails?, BlockingRequest, isStale: Bool)
     /// Replies with ``Reply/revisions(_:)``.
     case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
     case subscribe(Topic, [[UInt8]])

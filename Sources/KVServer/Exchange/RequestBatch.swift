@@ -11,6 +11,8 @@ package final class RequestBatch: @unchecked Sendable {
 
     let frontEnd: Int
     var header = BatchSequence.Header()
+    /// The order of everything in the batch.
+    var entries: [Entry] = []
     var messages: [Message] = []
     /// The encoded commands that the requests refer to.
     var payload = ByteWriter()
@@ -18,11 +20,18 @@ package final class RequestBatch: @unchecked Sendable {
     var statistics = GatewayStatistics()
     var usage = FrontEndUsage()
 
-    enum Message {
+    /// A plain value, so that the common requests cost no reference counting.
+    enum Entry {
         case request(slot: UInt32, Request)
-        indirect case notice(slot: UInt32, Notice)
+        /// The next of the ``RequestBatch/messages``.
+        case message
+    }
+
+    enum Message {
+        case request(slot: UInt32, Request, RequestDetails)
+        case notice(slot: UInt32, Notice)
         /// A front end's lines for `CLIENT LIST`.
-        indirect case clientLines(listing: UInt64, String)
+        case clientLines(listing: UInt64, String)
     }
 
     init(frontEnd: Int) { self.frontEnd = frontEnd }

@@ -101,7 +101,10 @@ final class Connection {
     /// - Returns: The number of its reply.
     @inline(__always)
     @discardableResult
-    func send(_ body: Request.Body, from start: Int, _ kind: ReplyQueue.Kind, ownedBytes: Int = 0)
+    func send(
+        _ body: Request.Body, _ details: RequestDetails? = nil, from start: Int,
+        _ kind: ReplyQueue.Kind, ownedBytes: Int = 0
+    )
         -> UInt32
     {
         let end = context.outbox.payload.bytes.count
@@ -109,7 +112,11 @@ final class Connection {
         let request = Request(
             reply: number, version: version, bytes: start..<end, body: body, ownedBytes: ownedBytes)
         input.queued.add(request.byteCount, to: context.outbox.sequence)
-        context.outbox.send(.request(slot: id.index, request))
+        if let details {
+            context.outbox.send(.request(slot: id.index, request, details))
+        } else {
+            context.outbox.send(request, slot: id.index)
+        }
         return number
     }
 
@@ -122,7 +129,7 @@ final class Connection {
         then effect: AwaitedReply.Effect? = nil
     ) -> Step {
         let start = context.outbox.payload.bytes.count
-        let number = send(.other(request), from: start, kind, ownedBytes: byteCount)
+        let number = send(.other, .other(request), from: start, kind, ownedBytes: byteCount)
         if let effect { expect(number, effect) }
         return .done
     }

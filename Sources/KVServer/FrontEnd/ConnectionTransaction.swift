@@ -38,6 +38,9 @@ struct ConnectionTransaction {
     /// True if keys are watched or commands queued.
     var isActive: Bool { isQueuing || byteCount > 0 }
 
+    /// True if something is kept for the reply to an `EXEC`.
+    var isInFlight: Bool { !pending.isEmpty }
+
     /// The number of queued commands; -1 outside `MULTI`.
     var queuedCount: Int { isQueuing ? commands.count + inserted.count : -1 }
 
@@ -87,19 +90,19 @@ struct ConnectionTransaction {
     }
 
     /// Describes the transaction to the back end.
-    func logCommand(as identity: CommandIdentity, reading consistency: ReadConsistency)
-        -> LogCommand
-    {
+    func logCommand(as identity: CommandIdentity, reading consistency: ReadConsistency) -> (
+        command: LogCommand, details: LogDetails
+    ) {
         var isRead = commands.onlyReads && inserted.isEmpty && database == nil
         if case .none = identity {} else { isRead = false }
-        return LogCommand(
+        let command = LogCommand(
             id: Transaction.command,
             readConsistency: isRead && commands.arguments.count <= Self.longestRead
                 ? consistency : nil,
             makesDataGrow: commands.makesDataGrow, expands: commands.expands,
-            hasScripts: commands.hasScripts,
-            details: LogCommand.Details(
-                identity, reads: reads, insertedBytes: inserted.reduce(0) { $0 + $1.bytes.count }))
+            hasScripts: commands.hasScripts)
+        let insertedBytes = inserted.reduce(0) { $0 + $1.bytes.count }
+        return (command, LogDetails(identity, reads: reads, insertedBytes: insertedBytes))
     }
 
     /// Ends the transaction, and keeps its inserted replies until the reply with this number arrives.

@@ -129,10 +129,19 @@ package final class FrontEnd {
         context.receive(headerOf: batch)
         let router = ReplyRouter(connections: connections, context: context)
         unsafe batch.payload.withUnsafeBytes { payload in
-            for message in batch.messages { unsafe router.deliver(message, payload) }
+            var next = 0
+            for entry in batch.entries {
+                switch entry {
+                case .reply(let id, let number, let reply):
+                    unsafe router.deliver(reply, payload, number: number, to: id)
+                case .message:
+                    unsafe router.deliver(batch.messages[next], payload)
+                    next += 1
+                }
+            }
         }
         // A connection can append to a buffer that it has adopted only if it has the sole reference.
-        batch.messages.removeAll(keepingCapacity: true)
+        if !batch.messages.isEmpty { batch.messages.removeAll(keepingCapacity: true) }
     }
 
     /// Sends the replies that are ready, resumes stalled connections, and closes those that have ended.

@@ -10,7 +10,31 @@ struct ReplyRouter {
     let context: FrontEndContext
 
     @inline(__always)
-    func deliver(_ message: borrowing ReplyBatch.Message, _ payload: UnsafeRawBufferPointer) {
+    func deliver(
+        _ reply: ShortReply, _ payload: UnsafeRawBufferPointer, number: UInt32, to id: ConnectionID
+    ) {
+        guard let connection = connections[id] else { return }
+        guard connection.awaited == nil, !connection.transaction.isInFlight else {
+            return unsafe deliver(.reply(id, number: number, .short(reply)), payload)
+        }
+        connection.scheduleFlush()
+        connection.replies.complete(number) { unsafe write(reply, payload, to: &$0) }
+    }
+
+    @inline(__always)
+    private func write(
+        _ reply: ShortReply, _ payload: UnsafeRawBufferPointer, to out: inout [UInt8]
+    ) {
+        switch reply {
+        case .encoded(let range):
+            unsafe out.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload[range]))
+        case .ok: ReplyWriter().ok(to: &out)
+        case .integer(let value): ReplyWriter().integer(value, to: &out)
+        }
+    }
+
+    @inline(never)
+    func deliver(_ message: ReplyBatch.Message, _ payload: UnsafeRawBufferPointer) {
         switch message {
         case .reply(let id, let number, let reply):
             guard let connection = connections[id] else { return }
@@ -21,8 +45,8 @@ struct ReplyRouter {
                 unsafe complete(number, with: reply, payload, on: connection)
             }
         case .event(let id, let event):
-            if let connection = connections[id] { deliver(copy event, to: connection) }
-        case .broadcast(let broadcast): deliver(copy broadcast)
+            if let connection = connections[id] { deliver(event, to: connection) }
+        case .broadcast(let broadcast): deliver(broadcast)
         }
     }
 
@@ -34,7 +58,7 @@ struct ReplyRouter {
         switch reply {
         case .buffer(let bytes): connection.replies.complete(number, adopting: bytes)
         case .lent(let value): connection.replies.complete(number, value)
-        case .encoded, .output, .failed, .refused, .revisions:
+        case .short, .output, .failed, .refused, .revisions:
             let slot = connection.replies.slot(number)
             connection.replies.complete(number) {
                 unsafe write(reply, payload, inserted, for: slot, to: &$0)
@@ -49,8 +73,7 @@ struct ReplyRouter {
     ) {
         let writer = ReplyWriter(version: slot.version)
         switch reply {
-        case .encoded(let range):
-            unsafe out.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload[range]))
+        case .short(let reply): unsafe write(reply, payload, to: &out)
         case .buffer(let bytes): out += bytes
         case .lent: preconditionFailure("a lent value cannot be part of another reply")
         case .output(let output):

@@ -35,7 +35,14 @@ struct RequestOutbox {
     }
 
     @inline(__always)
+    mutating func send(_ request: Request, slot: UInt32) {
+        batch.entries.append(.request(slot: slot, request))
+        batch.isUrgent = true
+        hasChanges = true
+    }
+
     mutating func send(_ message: consuming RequestBatch.Message, isUrgent: Bool = true) {
+        batch.entries.append(.message)
         batch.messages.append(message)
         if isUrgent { batch.isUrgent = true }
         hasChanges = true
@@ -81,7 +88,8 @@ struct RequestOutbox {
     /// Takes back a batch that has been processed, to save allocations.
     mutating func reuse(_ used: RequestBatch) {
         guard used.payload.bytes.capacity <= Self.keptBytes else { return }
-        used.messages.removeAll(keepingCapacity: true)
+        used.entries.removeAll(keepingCapacity: true)
+        if !used.messages.isEmpty { used.messages.removeAll(keepingCapacity: true) }
         used.payload.bytes.removeAll(keepingCapacity: true)
         used.statistics = GatewayStatistics()
         used.isUrgent = false

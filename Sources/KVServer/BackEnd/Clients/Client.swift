@@ -61,11 +61,17 @@ final class Client {
     }
 
     /// - Parameter byteCount: The memory that the message takes until the front end reports it in a ``Backlog``.
-    @inline(__always)
     func send(_ message: consuming ReplyBatch.Message, byteCount: Int = 0) {
         guard isOpen else { return }
         if byteCount > 0 { inTransit.add(byteCount, to: outbox.sequence) }
         outbox.send(message, byteCount: byteCount)
+    }
+
+    @inline(__always)
+    func send(_ reply: ShortReply, number: UInt32, byteCount: Int) {
+        guard isOpen else { return }
+        if byteCount > 0 { inTransit.add(byteCount, to: outbox.sequence) }
+        outbox.add(.reply(connection, number: number, reply), byteCount: byteCount)
     }
 
     func send(_ event: ConnectionEvent, byteCount: Int = 0) {
@@ -114,8 +120,10 @@ final class Client {
     func beginResuming() { isScheduled = false }
 
     /// Keeps a request for later, and pauses the front end once the deferred requests have `limit` bytes.
-    func deferRequest(_ request: Request, _ bytes: UnsafeRawBufferPointer, limit: Int) {
-        unsafe deferred.append(request, bytes)
+    func deferRequest(
+        _ request: Request, _ details: RequestDetails?, _ bytes: UnsafeRawBufferPointer, limit: Int
+    ) {
+        unsafe deferred.append(request, details, bytes)
         outbox.charge(self)
         guard !isPaused, deferred.byteCount >= limit else { return }
         isPaused = true
@@ -123,7 +131,7 @@ final class Client {
     }
 
     /// Offers the deferred requests to `start` in order, until one has to wait.
-    func resumeDeferred(_ start: (Request, UnsafeRawBufferPointer) -> Step) {
+    func resumeDeferred(_ start: (Request, RequestDetails?, UnsafeRawBufferPointer) -> Step) {
         guard !deferred.isEmpty else { return }
         var requests = DeferredRequests()
         swap(&requests, &deferred)
@@ -137,9 +145,9 @@ final class Client {
     /// Refuses the deferred requests that a user may not make; all of them if it is nil.
     func recheckDeferred(as user: User?) {
         var kept = DeferredRequests()
-        unsafe resumeDeferred { request, bytes in
+        unsafe resumeDeferred { request, details, bytes in
             if let user, unsafe request.isPermitted(for: user, bytes) {
-                unsafe kept.append(request, bytes)
+                unsafe kept.append(request, details, bytes)
             } else {
                 Ticket(client: self, reply: request.reply, version: request.version).refuse(
                     ErrorText.permissionsChanged)
@@ -147,8 +155,8 @@ final class Client {
             return .done
         }
         let limit = kept.byteCount
-        unsafe kept.drain { request, bytes in
-            unsafe deferRequest(request, bytes, limit: limit)
+        unsafe kept.drain { request, details, bytes in
+            unsafe deferRequest(request, details, bytes, limit: limit)
             return .done
         }
         schedule()
@@ -214,7 +222,7 @@ struct Ticket {
         let writer = ReplyWriter(version: version)
         guard byteCount >= Self.longReplyBytes else {
             let range = client.outbox.encode { write(writer, &$0) }
-            return send(.encoded(range), byteCount: range.count)
+            return client.send(.encoded(range), number: reply, byteCount: range.count)
         }
         var buffer: [UInt8] = []
         buffer.reserveCapacity(byteCount)
@@ -225,7 +233,17 @@ struct Ticket {
     func answer(_ buffer: [UInt8]) { send(.buffer(buffer), byteCount: buffer.count) }
 
     /// Completes the request without a reply from the back end.
-    func confirm() { send(.encoded(0..<0)) }
+    func confirm() { client.send(.encoded(0..<0), number: reply, byteCount: 0) }
+
+    /// Answers with the output of a log command.
+    @inline(__always)
+    func send(output: KVReply, byteCount: Int) {
+        if case .ok = output { return client.send(.ok, number: reply, byteCount: 0) }
+        if case .integer(let value) = output {
+            return client.send(.integer(value), number: reply, byteCount: 0)
+        }
+        send(.output(output), byteCount: byteCount)
+    }
 
     func refuse(_ text: [UInt8]) { send(.refused(text)) }
 

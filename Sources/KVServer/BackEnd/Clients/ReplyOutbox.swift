@@ -27,7 +27,7 @@ final class ReplyOutbox {
     var heldBytes: Int { usage.heldBytes + inTransit.count(in: sequence) + chargedBytes }
 
     /// True if a batch has to be sent.
-    var hasWork: Bool { !batch.messages.isEmpty || sequence.isUrgent }
+    var hasWork: Bool { !batch.entries.isEmpty || sequence.isUrgent }
 
     /// Updates the count after a change of ``Client/heldBytes``.
     @inline(__always)
@@ -45,9 +45,14 @@ final class ReplyOutbox {
         return start..<batch.payload.count
     }
 
-    @inline(__always)
     func send(_ message: consuming ReplyBatch.Message, byteCount: Int) {
         batch.messages.append(message)
+        add(.message, byteCount: byteCount)
+    }
+
+    @inline(__always)
+    func add(_ entry: ReplyBatch.Entry, byteCount: Int) {
+        batch.entries.append(entry)
         if byteCount > 0 { inTransit.add(byteCount, to: sequence) }
     }
 
@@ -92,7 +97,8 @@ final class ReplyOutbox {
     /// Takes back a batch that has been processed, to save allocations.
     func reuse(_ used: ReplyBatch) {
         guard used.payload.capacity <= Self.keptBytes else { return }
-        used.payload.removeAll(keepingCapacity: true)
+        used.entries.removeAll(keepingCapacity: true)
+        if !used.payload.isEmpty { used.payload.removeAll(keepingCapacity: true) }
         spare = used
     }
 

@@ -39,12 +39,13 @@ final class BlockedClients {
     /// Starts a blocking command. Its client has no other request until it is answered.
     /// - Parameter isStale: True if the client accepts stale reads.
     func begin(
-        _ command: LogCommand, _ bytes: [UInt8], _ request: BlockingRequest, isStale: Bool,
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,
+        isStale: Bool,
         _ ticket: Ticket
     ) {
         guard ticket.client.wantsEvents else { return ticket.confirm() }
         let blocked = BlockedCommand(
-            command, bytes, request, ticket, number: nextNumber, now: member.now)
+            command, details, bytes, request, ticket, number: nextNumber, now: member.now)
         nextNumber += 1
         commands[ticket.client.id] = blocked
         queues.add(blocked)
@@ -70,7 +71,8 @@ final class BlockedClients {
             return check(blocked, .stale)
         }
         let step = unsafe blocked.bytes.withUnsafeBytes {
-            unsafe admission.propose(blocked.command, $0, blocked.ticket, isBlockingPop: true)
+            unsafe admission.propose(
+                blocked.command, blocked.details, $0, blocked.ticket, isBlockingPop: true)
         }
         guard case .done = step else { return }
         let isRefused = client.writes.count == 0

@@ -30,6 +30,7 @@ final class BlockedCommand {
 
     let ticket: Ticket
     let command: LogCommand
+    let details: LogDetails?
     /// The command in its log format.
     var bytes: [UInt8]
     var keys: [AwaitedKey]
@@ -46,11 +47,13 @@ final class BlockedCommand {
     var endsWithError = false
 
     init(
-        _ command: LogCommand, _ bytes: [UInt8], _ request: BlockingRequest, _ ticket: Ticket,
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,
+        _ ticket: Ticket,
         number: UInt64, now: UInt64
     ) {
         self.ticket = ticket
         self.command = command
+        self.details = details
         self.bytes = bytes
         self.number = number
         keys = request.awaitedKeys(in: command.id.database)
@@ -63,7 +66,7 @@ final class BlockedCommand {
     var isRead: Bool { command.id.kind == .read }
 
     /// True if it has a session stamp, and so can be proposed only once.
-    var isStamped: Bool { command.details != nil }
+    var isStamped: Bool { details != nil }
 }
 
 extension BlockingRequest {

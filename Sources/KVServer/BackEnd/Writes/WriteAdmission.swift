@@ -33,7 +33,8 @@ final class WriteAdmission {
     /// Proposes or refuses a command. If it has to wait, its client is scheduled when it is worth trying again.
     @inline(__always)
     func propose(
-        _ command: LogCommand, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: UnsafeRawBufferPointer,
+        _ ticket: Ticket,
         isBlockingPop: Bool = false
     ) -> Step {
         let client = ticket.client
@@ -42,14 +43,16 @@ final class WriteAdmission {
         guard !client.reserved.isWaiting, inFlight.admits(client) else { return .wait }
         if writes.longCommands > 0, mustWaitForLongCommands(bytes.count, client) { return .wait }
         var reservation = WriteBatcher.Reservation(isBlockingPop: isBlockingPop)
-        if command.answerElements != nil || command.details != nil,
-            let step = unsafe estimate(&reservation, for: command, bytes, ticket)
+        if command.answerElements != nil || details != nil,
+            let step = unsafe estimate(&reservation, for: command, details, bytes, ticket)
         {
             return step
         }
         var header: CommandID?
         if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
-            let step = checkDataLimits(command, byteCount: bytes.count, ticket, header: &header)
+            let step = checkDataLimits(
+                command, hasIdentity: details != nil, byteCount: bytes.count, ticket,
+                header: &header)
         {
             return step
         }
@@ -57,7 +60,7 @@ final class WriteAdmission {
             return .wait
         }
         if command.expands { dataLimit.proposeOwnLimit() }
-        unsafe writes.append(command, bytes, header: header, reservation, ticket)
+        unsafe writes.append(command, details, bytes, header: header, reservation, ticket)
         return .done
     }
 
@@ -75,7 +78,7 @@ final class WriteAdmission {
     @inline(never)
     private func estimate(
         _ reservation: inout WriteBatcher.Reservation, for command: LogCommand,
-        _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket
+        _ details: LogDetails?, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket
     ) -> Step? {
         let client = ticket.client
         if command.hasScripts {
@@ -86,14 +89,14 @@ final class WriteAdmission {
         var estimate = ReplyEstimate(minimumValueBytes: client.writes.longest)
         if let elements = command.answerElements {
             member.node.withStore { unsafe estimate.add(command.id, arguments, elements, in: $0) }
-        } else if let reads = command.details?.reads, !reads.isEmpty {
+        } else if let reads = details?.reads, !reads.isEmpty {
             member.node.withStore { unsafe estimate.add(reads, of: arguments, in: $0) }
             guard estimate.measuredBytes <= KVStore.maximumReplyBytes else {
                 ticket.refuse(ErrorText.transactionDiscarded(because: KVError.replyTooLarge.text))
                 return .done
             }
         }
-        let inserted = command.details?.insertedBytes ?? 0
+        let inserted = details?.insertedBytes ?? 0
         reservation.answerBytes =
             estimate.bytes + (inserted > Self.freeInsertedBytes ? inserted : 0)
         guard reservation.answerBytes > 0 else { return nil }
@@ -128,7 +131,8 @@ final class WriteAdmission {
     /// - Returns: nil if the command may be proposed.
     @inline(never)
     private func checkDataLimits(
-        _ command: LogCommand, byteCount: Int, _ ticket: Ticket, header: inout CommandID?
+        _ command: LogCommand, hasIdentity: Bool, byteCount: Int, _ ticket: Ticket,
+        header: inout CommandID?
     ) -> Step? {
         var text = ErrorText.diskFull
         if !member.refusesGrowth, let limit = dataLimit.effective {
@@ -143,7 +147,7 @@ final class WriteAdmission {
         }
         // A script may be about to free memory, and the store keeps it from adding any. With an identity it is refused all
         // the same, because its retry would be a different command.
-        if command.id.isWritingScript, command.details == nil {
+        if command.id.isWritingScript, !hasIdentity {
             header = command.id
             header?.lacksRoom = true
             return nil

@@ -86,18 +86,13 @@ final class WriteBatcher {
     /// - Parameter header: The command's id, if it differs from that in the bytes.
     @inline(__always)
     func append(
-        _ command: LogCommand, _ bytes: UnsafeRawBufferPointer, header: CommandID?,
+        _ command: LogCommand, _ details: LogDetails?, _ bytes: UnsafeRawBufferPointer,
+        header: CommandID?,
         _ reservation: Reservation, _ ticket: Ticket
     ) {
         // The log adds a header, and a session stamp or a token.
-        var overhead = 96
-        switch command.details?.identity {
-        case nil, .none?:
-            batch.begin()
-            overhead = 24
-        case .numbered(let stamp), .blocking(let stamp): batch.begin(as: stamp)
-        case .named(let token): batch.begin(as: token)
-        }
+        let overhead = details == nil ? 24 : 96
+        if let details { begin(as: details.identity) } else { batch.begin() }
         let start = batch.writer.bytes.count
         unsafe batch.writer.bytes.append(contentsOf: bytes)
         if let header { batch.writer.overwrite(header.logged, at: start) }
@@ -119,6 +114,15 @@ final class WriteBatcher {
         client.writes.count += 1
         client.writes.longest = max(client.writes.longest, bytes.count)
         if command.expands { client.writes.isExpanding = true }
+    }
+
+    @inline(never)
+    private func begin(as identity: CommandIdentity) {
+        switch identity {
+        case .none: batch.begin()
+        case .numbered(let stamp), .blocking(let stamp): batch.begin(as: stamp)
+        case .named(let token): batch.begin(as: token)
+        }
     }
 
     private func reserve(
@@ -224,7 +228,7 @@ final class WriteBatcher {
         switch result {
         case .success(let applied):
             ticket.send(
-                .output(pubSub.countingReceivers(in: applied)), byteCount: command.answerBytes)
+                output: pubSub.countingReceivers(in: applied), byteCount: command.answerBytes)
         case .failure(let error): ticket.send(.failed(error))
         }
     }

@@ -35,7 +35,7 @@ enum BlockingCommands {
         let request: BlockingRequest?
         do throws(KVError) {
             command = try DataCommands.encode(
-                id, arguments, on: connection, as: identity, to: &encoded)
+                id, arguments, on: connection, to: &encoded)
             request = try BlockingRequest(id, Array(encoded.bytes[LogCommand.headerBytes...]))
         } catch {
             return connection.refuse(error)
@@ -55,7 +55,10 @@ enum BlockingCommands {
         let start = connection.context.outbox.payload.bytes.count
         connection.context.outbox.payload.write(raw: encoded.bytes)
         let number = connection.send(
-            .other(.blocking(command, request, isStale: connection.consistency == .stale)),
+            .other,
+            .other(
+                .blocking(
+                    command, .of(identity), request, isStale: connection.consistency == .stale)),
             from: start, id.kind == .read ? .read : .write)
         connection.expect(number, .blocking(byteCount: byteCount))
         connection.updateUsage()

@@ -14,15 +14,17 @@ enum DataCommands {
     ) -> Step {
         let context = connection.context
         let start = context.outbox.payload.bytes.count
-        if id.kind == .read, connection.replies.logCommandCount == 0 {
+        let isRead = if case .read = id.kind { true } else { false }
+        if isRead, connection.replies.logCommandCount == 0 {
             encode(arguments, to: &context.outbox.payload)
             connection.send(.read(id, connection.consistency), from: start, .read)
             return .done
         }
         do throws(KVError) {
             let command = try encode(
-                id, arguments, on: connection, as: identity, to: &context.outbox.payload)
-            connection.send(.log(command), from: start, id.kind == .read ? .logRead : .write)
+                id, arguments, on: connection, to: &context.outbox.payload)
+            let details = LogDetails.of(identity).map { RequestDetails.log($0) }
+            connection.send(.log(command), details, from: start, isRead ? .logRead : .write)
             return .done
         } catch {
             context.outbox.payload.bytes.removeSubrange(start...)
@@ -35,7 +37,7 @@ enum DataCommands {
     @inline(__always)
     static func encode(
         _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
-        as identity: CommandIdentity, to writer: inout ByteWriter
+        to writer: inout ByteWriter
     ) throws(KVError) -> LogCommand {
         let start = writer.bytes.count
         let answer = try unsafe KVCommand.encode(
@@ -49,13 +51,14 @@ enum DataCommands {
             writer.overwrite(id.logged, at: start)
             writer.write(counted: caller.name)
         }
-        var command = LogCommand(
-            id: id, readConsistency: id.kind == .read ? connection.consistency : nil,
+        let consistency: ReadConsistency? =
+            if case .read = id.kind { connection.consistency } else { nil }
+        return LogCommand(
+            id: id, readConsistency: consistency,
             makesDataGrow: id.makesDataGrow, expands: id.expands,
             hasScripts: id.isScripting && answer.elementCount != nil,
             answerElements: answer.elementCount)
-        if case .none = identity {} else { command.details = LogCommand.Details(identity) }
-        return command
+
     }
 
     /// Appends the arguments of a read, each after its length. The store validates them when it answers.

@@ -28,8 +28,10 @@ enum TransactionCommands {
         let transaction = connection.transaction
         let start = connection.context.outbox.payload.bytes.count
         transaction.commands.write(to: &connection.context.outbox.payload)
+        let (command, details) = transaction.logCommand(
+            as: identity, reading: connection.consistency)
         let number = connection.send(
-            .log(transaction.logCommand(as: identity, reading: connection.consistency)),
+            .log(command), .log(details),
             from: start, transaction.commands.onlyReads ? .logRead : .write)
         if let database = transaction.database { connection.expect(number, .select(database)) }
         connection.transaction.sent(
@@ -154,7 +156,7 @@ enum TransactionCommands {
         var encoded = ByteWriter()
         do throws(KVError) {
             let command = try DataCommands.encode(
-                id, arguments, on: connection, as: .none, to: &encoded)
+                id, arguments, on: connection, to: &encoded)
             connection.transaction.append(
                 command.id, encoded.bytes, answerElements: command.answerElements)
         } catch {
