@@ -6,6 +6,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 """
 
 import re
+import select
 import subprocess
 import time
 from contextlib import ExitStack, contextmanager
