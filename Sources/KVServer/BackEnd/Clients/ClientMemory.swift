@@ -5,10 +5,10 @@ internal import Raft
 
 /// Owns the member's one budget for client memory, and the queue of clients that wait for some of it.
 ///
-/// Half of ``GatewayOptions/clientMemory`` goes to whoever asks first. The rest is for the bytes that every connection is
+/// Half of ``GatewayOptions/clientMemory`` is granted in order of arrival. The rest is for the bytes that every connection is
 /// assured of, and for one *favored* connection at a time that may exceed the limit. So some client always makes progress.
 final class ClientMemory {
-    /// The bytes that are given to whoever asks.
+    /// The bytes that any client may claim.
     let limit: Int
     let loans: ValueLoans
 
