@@ -16,9 +16,19 @@ extension ReplyWriter {
     /// Appends a bulk string.
     public func bulk(_ bytes: UnsafeRawBufferPointer, to out: inout [UInt8]) {
         guard bytes.count >= 32 else { return unsafe shortBulk(bytes, to: &out) }
-        head(ASCII.dollar, Int64(bytes.count), to: &out)
-        unsafe out.append(contentsOf: bytes)
-        lineBreak(to: &out)
+        // Reserving space once costs less than doing so for each part.
+        out.append(addingCapacity: bytes.count + DecimalInteger.longest + 5) { free in
+            free.append(ASCII.dollar)
+            DecimalInteger.append(Int64(bytes.count), to: &free)
+            free.endLine()
+            unsafe free.withUnsafeMutableBufferPointer { buffer, count in
+                unsafe UnsafeMutableRawBufferPointer(
+                    rebasing: UnsafeMutableRawBufferPointer(buffer)[count...]
+                ).copyMemory(from: bytes)
+                count += bytes.count
+            }
+            free.endLine()
+        }
     }
 
     /// Most elements of collections: to ask for room seven times would be most of their cost.

@@ -5,19 +5,23 @@
 /// The reader that ``StateMachine/init(restoring:_:)`` receives streams the snapshot file through a
 /// small buffer. It behaves like a reader over an array of the whole state.
 public struct ByteReader: Sendable {
+    // A reader has four words, so that it is passed in registers. Every command is decoded with one.
+
     /// The whole array, or the buffered part of a stream.
     @usableFromInline var bytes: [UInt8]
-    /// The offset of the first element of ``bytes``. It is 0 unless the reader streams.
-    @usableFromInline var base: Int = 0
+    /// The index in ``bytes`` of the next value. A streaming reader may have moved outside its buffer.
     @usableFromInline var next: Int
-    /// The bytes from ``next`` up to this offset are in ``bytes``. It is ``end`` unless the reader streams.
-    @usableFromInline var bufferEnd: Int
-    /// Supplies the bytes that are not buffered; nil unless the reader streams.
-    @usableFromInline let stream: ByteStream?
+    /// The elements of ``bytes`` from ``next`` up to this index can be read.
+    @usableFromInline var limit: Int
+    /// The position of ``bytes`` in the stream; nil unless the reader streams.
+    @usableFromInline var window: StreamWindow?
+
+    /// The offset of the first element of ``bytes``.
+    @inlinable var base: Int { window?.base ?? 0 }
     /// The offset of the next value.
-    @inlinable public var position: Int { next }
+    @inlinable public var position: Int { base &+ next }
     /// The offset at which the readable range ends.
-    public let end: Int
+    @inlinable public var end: Int { window?.end ?? limit }
 
     /// Creates a reader over a whole array.
     @inlinable
@@ -35,22 +39,19 @@ public struct ByteReader: Sendable {
             "range \(range) of \(bytes.count) bytes")
         self.bytes = bytes
         next = range.lowerBound
-        end = range.upperBound
-        bufferEnd = range.upperBound
-        stream = nil
+        limit = range.upperBound
     }
 
     /// Creates a reader that loads its bytes on demand.
     init(streaming stream: ByteStream) {
         bytes = []
         next = 0
-        end = stream.count
-        bufferEnd = 0
-        self.stream = stream
+        limit = 0
+        window = StreamWindow(stream, base: 0)
     }
 
     /// The number of unread bytes.
-    @inlinable public var remaining: Int { end - next }
+    @inlinable public var remaining: Int { end - position }
 
     /// Reads a little-endian integer.
     ///
@@ -61,8 +62,8 @@ public struct ByteReader: Sendable {
         _: T.Type = T.self
     ) throws(DecodingFailure) -> T {
         let width = T.bitWidth / 8
-        if width > bufferEnd &- next { self = try buffering(width, "an integer of ") }
-        let at = next &- base
+        if width > limit &- next { self = try buffering(width, "an integer of ") }
+        let at = next
         next += width
         return unsafe bytes.withUnsafeBytes {
             unsafe T(littleEndian: $0.loadUnaligned(fromByteOffset: at, as: T.self))
@@ -73,9 +74,9 @@ public struct ByteReader: Sendable {
     /// - Throws: If fewer than `count` bytes remain.
     @inlinable
     public mutating func skip(_ count: Int) throws(DecodingFailure) -> Range<Int> {
-        if count < 0 || count > bufferEnd &- next { self = try buffering(count, "") }
+        if count < 0 || count > limit &- next { self = try buffering(count, "") }
         defer { next += count }
-        return next..<next + count
+        return position..<position + count
     }
 
     /// Returns a reader at the same position that has buffered the next `count` bytes, if they fit its buffer.
@@ -84,22 +85,23 @@ public struct ByteReader: Sendable {
     /// - Throws: If fewer than `count` bytes remain, or if the stream cannot be read.
     @usableFromInline @inline(never)
     func buffering(_ count: Int, _ what: String) throws(DecodingFailure) -> ByteReader {
-        guard let stream, count >= 0, count <= remaining else {
+        guard let stream = window?.stream, count >= 0, count <= remaining else {
             throw DecodingFailure("\(what)\(count) bytes, \(remaining) left", at: position)
         }
         guard count <= stream.bufferSize else { return self }
         var reader = self
-        reader.base = next
-        reader.bufferEnd = min(end, next + stream.bufferSize)
-        reader.bytes = try stream.read(next..<reader.bufferEnd)
+        reader.bytes = try stream.read(position..<min(end, position + stream.bufferSize))
+        reader.window = StreamWindow(stream, base: position)
+        reader.next = 0
+        reader.limit = reader.bytes.count
         return reader
     }
 
     /// Moves to an offset that this reader has reported before.
     mutating func seek(to offset: Int) {
-        next = offset
-        guard stream != nil else { return }
-        bufferEnd = offset < base ? offset : base + bytes.count
+        next = offset - base
+        guard window != nil else { return }
+        limit = next < 0 ? next : bytes.count
     }
 
     /// Reads `count` bytes into a new array.
@@ -127,11 +129,11 @@ public struct ByteReader: Sendable {
     /// Whether a range can be accessed without reading from a stream.
     @inlinable
     func isBuffered(_ range: Range<Int>) -> Bool {
-        stream == nil || range.lowerBound >= base && range.upperBound <= base + bytes.count
+        window == nil || range.lowerBound >= base && range.upperBound <= base + bytes.count
     }
 
     private func load(_ range: Range<Int>) throws(DecodingFailure) -> [UInt8] {
-        if let stream, !isBuffered(range) { return try stream.read(range) }
+        if let stream = window?.stream, !isBuffered(range) { return try stream.read(range) }
         return Array(bytes[range.lowerBound - base..<range.upperBound - base])
     }
 
@@ -145,7 +147,7 @@ public struct ByteReader: Sendable {
 
     /// A reader of its own over a range that this reader returned.
     func sub(_ range: Range<Int>) -> ByteReader {
-        stream == nil ? ByteReader(bytes, in: range) : ByteReader(copy(range))
+        window == nil ? ByteReader(bytes, in: range) : ByteReader(copy(range))
     }
 
     /// Calls `body` with the bytes of a range that this reader returned.

@@ -26,3 +26,19 @@ final class ByteStream: Sendable {
         return bytes
     }
 }
+
+/// The position of a streaming ``ByteReader``'s buffer in its stream.
+@usableFromInline
+final class StreamWindow: Sendable {
+    let stream: ByteStream
+    /// The offset of the buffer's first byte.
+    @usableFromInline let base: Int
+    /// The length of the stream.
+    @usableFromInline let end: Int
+
+    init(_ stream: ByteStream, base: Int) {
+        self.stream = stream
+        self.base = base
+        end = stream.count
+    }
+}
