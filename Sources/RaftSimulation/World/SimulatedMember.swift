@@ -172,6 +172,13 @@ final class SimulatedMember {
         _modify { yield &process.replica }
     }
 
+    var takesPart: Bool { inspect { $0.takesPart } }
+    var hasActions: Bool { inspect { $0.hasActions } }
+    var hasYetToServe: Bool { inspect { $0.hasYetToServe } }
+
+    /// Reads `process` in place. Calling a getter on the property itself copies the whole struct.
+    private func inspect(_ body: (inout Member) -> Bool) -> Bool { body(&process) }
+
     /// True while a server reads the state over several iterations, so that no entry may be applied.
     var isBeingRead: Bool { nodeCalls?.reading.isEmpty == false }
 

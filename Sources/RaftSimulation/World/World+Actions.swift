@@ -20,7 +20,7 @@ extension World {
             {
                 didSomething = true
             }
-        } while member.process.hasActions
+        } while member.hasActions
         return didSomething
     }
 
@@ -134,7 +134,7 @@ extension World {
             logs.spoke(frame, by: member.position, knowsTime: knowsTime)
             send(frame, from: member)
         }
-        logs.hasSpoken(member.position, takesPart: member.process.takesPart)
+        logs.hasSpoken(member.position, takesPart: member.takesPart)
         for job in output.logJobs { submit(.perform(job), to: member) }
         for job in output.readerJobs { submit(job, to: member) }
         answer(output, member)

@@ -63,7 +63,7 @@ extension World {
                     .loaded, member.id, at: now, founding.map { $0.isEstablished ? 2 : 1 } ?? 0)
             case .needsRoom:
                 // A start keeps but one snapshot then.
-                if !member.process.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
+                if !member.takesPart { member.ownSnapshots = min(member.ownSnapshots, 1) }
             case .stored, .needsSpare, .foundRoom, .failed: break
             }
             input(.log(result), to: member)

@@ -7,7 +7,7 @@ extension World {
     /// Lets the server hand in its requests, and makes them due.
     func collectNodeCalls(_ member: SimulatedMember, _ moment: Moment) {
         guard let calls = member.nodeCalls else { return }
-        if !member.process.hasYetToServe, !member.process.hasActions {
+        if !member.hasYetToServe, !member.hasActions {
             calls.runInline = { self.take($0, of: member, moment) }
         }
         calls.server?.collect()
@@ -60,7 +60,7 @@ extension World {
     /// Continues the reads that need several iterations, and holds the other reads until they are done.
     func continueReading(_ member: SimulatedMember) {
         guard let calls = member.nodeCalls, !calls.reading.isEmpty else { return }
-        guard member.process.takesPart else {
+        guard member.takesPart else {
             while let reader = calls.reading.popFirst() { reader.failure(.unavailable) }
             return
         }
@@ -85,7 +85,7 @@ extension World {
 
     private func readNextSnapshotPart(_ member: SimulatedMember, _ calls: NodeCalls) {
         while let read = calls.snapshotReads.first {
-            if member.process.takesPart { return submit(.snapshot(read.job), to: member) }
+            if member.takesPart { return submit(.snapshot(read.job), to: member) }
             calls.snapshotReads.removeFirst(1)
             read.completion(nil)
         }

@@ -78,7 +78,7 @@ extension World {
         of member: SimulatedMember, until deadline: MonotonicTime, at moment: Moment
     ) {
         // It looks whenever it sends heartbeats, as long as it does.
-        guard member.process.takesPart,
+        guard member.takesPart,
             deadline + profile.options.core.heartbeatInterval * 2 <= moment.monotonic
         else { return }
         fail(

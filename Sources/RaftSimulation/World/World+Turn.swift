@@ -119,7 +119,7 @@ extension World {
     private func receive(_ frame: Frame, _ member: SimulatedMember, _ moment: Moment) {
         var telling: (message: WireMessage, before: Replica.Glance)?
         // Nobody has to go by a lie.
-        if member.process.takesPart, logs.isTelling(frame, to: member.position),
+        if member.takesPart, logs.isTelling(frame, to: member.position),
             !member.lies.contains(frame.bytes),
             let (_, message) = try? WireMessage.decode(frame.bytes),
             let glance = member.replica?.glance()
@@ -234,7 +234,7 @@ extension World {
 
     /// Applies what a member has in hand, up to an entry that is not done yet.
     private func applySlice(_ member: SimulatedMember, _ moment: Moment) {
-        guard let stream = member.stream, member.process.takesPart else { return }
+        guard let stream = member.stream, member.takesPart else { return }
         guard !member.isBeingRead else { return }
         events += 1
         var entries: [LogEntry] = []
