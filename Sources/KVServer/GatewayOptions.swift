@@ -97,7 +97,7 @@ package struct ProcessDescription: Sendable {
     package var runID = String(repeating: "0", count: 40)
     /// Measures the resident memory of the process.
     package var residentBytes: (@Sendable () -> Int)?
-    /// Returns so many cryptographically secure random bytes as hexadecimal digits.
+    /// Returns `byteCount` cryptographically secure random bytes as hexadecimal digits.
     package var randomHexadecimal: (@Sendable (_ byteCount: Int) -> String)?
 
     /// The version of Redis whose behavior kvd has. Clients look for one.

@@ -133,7 +133,7 @@ package final class BackEnd {
         }
         // Nothing is applied during a read, so the state of a long read has been replaced.
         reads.answerer.abandonLongRead()
-        // A snapshot may be just one entry ahead, but it has no news.
+        // A snapshot may be just one entry ahead, but it carries no record of changes or messages.
         let isNext = index == member.appliedIndex.next && store.news.isWatched
         member.appliedIndex = index
         let messages = store.news.takeMessages()

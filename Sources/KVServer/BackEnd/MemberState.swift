@@ -19,7 +19,7 @@ final class MemberState {
     private(set) var time: MonotonicTime
     /// Cluster time at that moment, in milliseconds.
     private(set) var clusterTime: Int64 = 0
-    /// True while the disks have no room for more data.
+    /// True while the disks have no free space for more data.
     private(set) var refusesGrowth = false
     /// Milliseconds on the monotonic clock.
     let startedAt: UInt64

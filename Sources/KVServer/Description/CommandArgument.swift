@@ -4,6 +4,7 @@ internal import KVStateMachine
 
 /// An argument as `COMMAND DOCS` describes it. redis-cli builds its hints and its help from these.
 struct CommandArgument: Sendable {
+    /// The type of an argument, as `COMMAND DOCS` names it.
     enum Kind: String {
         case string, block
         case oneOf = "oneof"

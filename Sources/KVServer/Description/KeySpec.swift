@@ -5,6 +5,7 @@ internal import RESP
 
 /// A key specification of Redis 7: where a command has keys and what it does with them. Argument 0 is the command's name.
 struct KeySpec: Sendable {
+    /// The rule for finding keys among a command's arguments.
     enum Search: Sendable {
         /// Keys from `first` on. `last` counts from the first key, or from the end if it is negative.
         case range(first: Int, last: Int, step: Int)
@@ -14,7 +15,7 @@ struct KeySpec: Sendable {
         case after(StaticString, from: Int)
         /// The first half of the arguments after `STREAMS`.
         case streams(from: Int)
-        /// Only the command's own syntax tells.
+        /// The keys can be found only by parsing the command's own syntax.
         case unknown
     }
 

@@ -5,6 +5,7 @@
 /// An acknowledgement travels with the next batch in the other direction, and normally causes no wake-up. A side that waits
 /// for one calls ``requestAcknowledgement()``.
 struct BatchSequence {
+    /// The sequence number and acknowledgement fields of one batch.
     struct Header {
         var number: UInt64 = 0
         /// The last batch from the other side that has been processed.

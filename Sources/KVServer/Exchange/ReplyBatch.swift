@@ -18,13 +18,15 @@ package final class ReplyBatch: @unchecked Sendable {
     /// Cluster time in milliseconds when the batch was sent.
     var clusterTime: Int64 = 0
 
-    /// A plain value, so that the common replies cost no reference counting.
+    /// One item of the batch: a short reply, or a placeholder for a message. It is a plain value, so that the common
+    /// replies cost no reference counting.
     enum Entry {
         case reply(ConnectionID, number: UInt32, ShortReply)
         /// The next of the ``ReplyBatch/messages``.
         case message
     }
 
+    /// A reply, event or broadcast that is stored outside the entries because it may own memory.
     enum Message {
         case reply(ConnectionID, number: UInt32, Reply)
         indirect case event(ConnectionID, ConnectionEvent)
@@ -77,7 +79,7 @@ enum Reply {
 
 /// A message for one connection that answers no request.
 enum ConnectionEvent {
-    /// A Pub/Sub message: so many bulk strings, which are the same in RESP2 and RESP3.
+    /// A Pub/Sub message: `count` bulk strings, which are the same in RESP2 and RESP3.
     case message(count: Int, [UInt8], isOnlyForSentinelClients: Bool)
     case change(ChangeEvent)
     /// Whether the front end has to stop sending requests, because too many wait in the back end.

@@ -18,6 +18,7 @@ struct Request {
     /// The memory that the request takes while it waits.
     var byteCount: Int { bytes.count + ownedBytes + MemoryLayout<Request>.stride }
 
+    /// The kind of a request, which determines how the back end runs it.
     enum Body {
         /// A read behind no unanswered log command. The bytes are its arguments.
         case read(CommandID, ReadConsistency)
@@ -50,7 +51,7 @@ indirect enum RequestDetails {
     case other(OtherRequest)
 }
 
-/// What a ``LogCommand`` has if it can be retried, or is a transaction.
+/// The additional data of a ``LogCommand`` that can be retried or is a transaction.
 final class LogDetails {
     let identity: CommandIdentity
     /// For a transaction: its commands that reply with values.
@@ -81,9 +82,9 @@ struct TransactionRead {
     let minimumBytes: Int
 }
 
-/// How a retry of a command is recognized.
+/// The identity by which a retry of a command is recognized.
 enum CommandIdentity {
-    /// It is not: only the member itself retries the command.
+    /// The command has no identity. Only the member itself retries it.
     case none
     case numbered(SessionStamp)
     /// Numbered, and allowed to wait for an element before it is proposed.
@@ -118,6 +119,7 @@ typealias BlockingRequest = Wish
 
 /// The arguments of `KV.WATCH`.
 struct WatchRequest {
+    /// The point from which a watch starts to report changes.
     enum Start {
         /// With an initial sync of all keys.
         case beginning

@@ -20,13 +20,16 @@ package final class RequestBatch: @unchecked Sendable {
     var statistics = GatewayStatistics()
     var usage = FrontEndUsage()
 
-    /// A plain value, so that the common requests cost no reference counting.
+    /// One item of the batch: a request, or a placeholder for a message. It is a plain value, so that the common
+    /// requests cost no reference counting.
     enum Entry {
         case request(slot: UInt32, Request)
         /// The next of the ``RequestBatch/messages``.
         case message
     }
 
+    /// A request with details, a notice or a part of `CLIENT LIST`, stored outside the entries because it may own
+    /// memory.
     enum Message {
         case request(slot: UInt32, Request, RequestDetails)
         case notice(slot: UInt32, Notice)
@@ -51,7 +54,7 @@ enum Notice {
     case closing
     case disconnected
     case backlog(Backlog)
-    /// The front end needs so many bytes for the rest of a long command.
+    /// The front end needs this number of bytes for the rest of a long command.
     case wantsMemory(Int)
     /// The front end has finished sending a ``LentBytes``.
     case loanReturned(UInt64)

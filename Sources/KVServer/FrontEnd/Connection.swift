@@ -171,7 +171,8 @@ final class Connection {
 
     // MARK: Memory
 
-    /// True if the connection may collect so many more bytes in a transaction, subscriptions or the keys that it waits for.
+    /// True if the connection may hold `bytes` more bytes in a transaction, subscriptions or the keys that it waits
+    /// for.
     func canCollect(_ bytes: Int) -> Bool {
         context.canCollect(bytes) && transaction.byteCount + bytes <= KVStore.maximumCommandBytes
     }

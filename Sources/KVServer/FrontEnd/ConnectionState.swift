@@ -104,7 +104,7 @@ struct ClientInfo {
     }
 }
 
-/// Limits the rate of a connection's idempotency tokens, so that it leaves room for other clients' tokens.
+/// Limits the rate of a connection's idempotency tokens, so that it leaves free space for other clients' tokens.
 struct TokenQuota {
     private var since: UInt64 = 0
     private var count = 0
@@ -126,6 +126,7 @@ struct AwaitedReply {
     let number: UInt32
     let effect: Effect
 
+    /// The change that an awaited reply makes to its connection.
     enum Effect {
         /// `WATCH`: the reply has the revisions of these keys.
         case watchKeys([[UInt8]], database: UInt8)

@@ -32,7 +32,7 @@ final class FrontEndContext {
         for slot in outbox.takeWaitingSlots() { flushQueue.add(slot) }
     }
 
-    /// True if so many more bytes fit within ``GatewayOptions/maximumCollectedBytes``.
+    /// True if the given number of additional bytes fit within ``GatewayOptions/maximumCollectedBytes``.
     func canCollect(_ bytes: Int) -> Bool {
         outbox.usage.collectedBytes + load.collectedElsewhere + bytes <= options.collectedLimit
     }

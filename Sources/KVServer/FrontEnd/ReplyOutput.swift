@@ -16,6 +16,7 @@ struct ReplyOutput {
     private var lentBytes = 0
     private var returnedLoans: [UInt64] = []
 
+    /// A value that is sent directly from the store, with its position in the output and the number of bytes sent.
     private struct Loan {
         let value: LentBytes
         /// The offset in ``bytes`` at which the value belongs.

@@ -1,32 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a client sent and nobody could use yet: half a command, or commands behind one that waits.
+/// Owns the input of one connection that cannot be processed yet: an incomplete command, or the commands after a
+/// stalled one.
 ///
-/// Owns no memory while empty. Consuming is cheap: the front is cut off only when it is the larger
-/// part.
+/// An empty buffer holds no memory. Consuming is cheap, because the consumed prefix is removed only when it is more
+/// than half of the buffer.
 struct UnreadBytes {
     private var bytes: [UInt8] = []
     private var start = 0
-    /// Bytes that there was made room for.
+    /// The capacity that ``reserve(_:)`` has requested, in bytes.
     private var reservedBytes = 0
 
     private static var keptBytes: Int { 256 << 10 }
 
-    /// How many bytes wait.
+    /// The number of unconsumed bytes.
     var count: Int { bytes.count - start }
 
     var isEmpty: Bool { bytes.isEmpty }
 
-    /// Bytes of memory that it has asked for: what the allocator gives for that is not the same in every run.
+    /// The requested memory in bytes. The actual capacity is not used, because the allocator may vary it between runs.
     var heldBytes: Int { max(bytes.count, reservedBytes) }
 
-    /// Makes room for so many bytes in all, so that they arrive without being moved.
+    /// Reserves capacity for `count` unconsumed bytes in total, so that appending them causes no reallocation.
     mutating func reserve(_ count: Int) {
         reservedBytes = max(reservedBytes, start + count)
         bytes.reserveCapacity(reservedBytes)
     }
 
-    /// Adds bytes at the end.
+    /// Appends bytes to the buffer.
     mutating func append(_ more: UnsafeRawBufferPointer) {
         guard unsafe !more.isEmpty else { return }
         if start > bytes.count / 2 {
@@ -36,7 +37,7 @@ struct UnreadBytes {
         unsafe bytes.append(contentsOf: more)
     }
 
-    /// Offers the bytes to `body` and drops as many as it consumed.
+    /// Passes the unconsumed bytes to `body`, which returns how many it consumed, and discards those.
     mutating func consume(_ body: (UnsafeRawBufferPointer) -> Int) {
         let offered = count
         let consumed = unsafe bytes.withUnsafeBytes {
@@ -47,13 +48,13 @@ struct UnreadBytes {
         if start == bytes.count {
             self = UnreadBytes()
         } else if start > Self.keptBytes, count < start / 2 {
-            // A long command is done with: what came behind it needs less.
+            // A long command has been consumed. The remaining input fits in a smaller buffer.
             bytes = Array(bytes[start...])
             start = 0
             reservedBytes = 0
         }
     }
 
-    /// Drops everything.
+    /// Discards all bytes and frees the buffer.
     mutating func removeAll() { self = UnreadBytes() }
 }

@@ -3,9 +3,11 @@
 internal import KVStateMachine
 internal import RESP
 
-/// An answer on its way into bytes, in parts. A class: what is written already must not be copied with each of them.
+/// Owns the state of encoding one answer as RESP incrementally, in slices.
+///
+/// It is a class so that the bytes already encoded are not copied for each slice.
 final class AnswerWriting {
-    /// What is left of something that consists of others.
+    /// A partly encoded aggregate, with the index of its next element.
     private enum Rest {
         case answers([KVAnswer], next: Int)
         case replies([KVReply], KVGrouping?, next: Int)
@@ -14,14 +16,14 @@ final class AnswerWriting {
     }
 
     private let writer: ReplyWriter
-    /// The innermost comes last.
+    /// The stack of unfinished aggregates. The innermost is last.
     private var rests: [Rest] = []
     private(set) var bytes: [UInt8] = []
 
-    /// How many parts of an answer are written at once.
+    /// The approximate number of values that one slice encodes.
     private static let partsAtOnce = 16 << 10
 
-    /// Whether writing an answer takes long.
+    /// True if the answer has too many values to encode in one slice.
     static func isLong(_ answer: KVAnswer) -> Bool { size(of: answer) > partsAtOnce }
 
     private static func size(of answer: KVAnswer) -> Int {
@@ -41,8 +43,8 @@ final class AnswerWriting {
         begin(answer)
     }
 
-    /// Writes some more.
-    /// - Returns: Whether that was all.
+    /// Encodes the next slice.
+    /// - Returns: True if the answer is completely encoded.
     func proceed() -> Bool {
         var left = Self.partsAtOnce
         while left > 0, let rest = rests.popLast() {

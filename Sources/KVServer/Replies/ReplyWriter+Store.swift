@@ -5,7 +5,7 @@ internal import RESP
 internal import Raft
 
 extension ReplyWriter {
-    /// Appends what the store answered.
+    /// Appends a reply of the store as RESP.
     @inline(__always)
     func append(_ reply: KVReply, to out: inout [UInt8]) {
         switch reply {
@@ -21,7 +21,7 @@ extension ReplyWriter {
         case .unmet, .noArray: nullArray(to: &out)
         case .grouped(let replies, let grouping): append(replies, grouping, to: &out)
         case .double(let number): double(number, to: &out)
-        // A repeat: nobody has got the message again.
+        // This is the reply to a retry. The message was not delivered again, so it had no receivers.
         case .published: integer(0, to: &out)
         case .boolean(let truth): boolean(truth, to: &out)
         case .marked(let text, .status):
@@ -39,7 +39,7 @@ extension ReplyWriter {
         }
     }
 
-    /// Starts what `count` replies belong to.
+    /// Appends the header of an aggregate of `count` replies. A key and its value count as two.
     func beginGroup(_ count: Int, _ grouping: KVGrouping?, to out: inout [UInt8]) {
         switch grouping {
         case nil: beginArray(count, to: &out)
@@ -51,7 +51,8 @@ extension ReplyWriter {
         }
     }
 
-    /// Starts a pair that the reply at an index is the first of, where pairs have a beginning.
+    /// Appends a two-element array header if the reply at `index` starts a pair, and the protocol version nests the
+    /// pairs of this grouping.
     func beginPair(_ index: Int, _ grouping: KVGrouping?, to out: inout [UInt8]) {
         let version: ProtocolVersion? =
             switch grouping {
@@ -66,7 +67,8 @@ extension ReplyWriter {
     func append(
         _ reply: KVReply, inserting inserted: [InsertedReply], to out: inout [UInt8]
     ) {
-        // A repeat under the number of another transaction gets the reply to that one, which may be shorter.
+        // A retry that reuses another transaction's sequence number gets that transaction's reply, which may be
+        // shorter.
         guard case .array(let replies) = reply,
             inserted.last.map({ $0.position - (inserted.count - 1) <= replies.count }) ?? true
         else { return append(reply, to: &out) }
@@ -89,7 +91,7 @@ extension ReplyWriter {
         append(reply, to: &out)
     }
 
-    /// Appends what the store answered, from where it lies.
+    /// Appends an answer as RESP, reading its values directly from the store's memory.
     func append(_ answer: KVAnswer, to out: inout [UInt8]) {
         switch answer {
         case .value(let value): unsafe bulk(value.buffer, to: &out)
@@ -108,13 +110,13 @@ extension ReplyWriter {
         }
     }
 
-    /// Starts what elements belong to.
+    /// Appends the aggregate header for a collection's elements.
     func begin(_ elements: ElementAnswer, to out: inout [UInt8]) {
         beginGroup(elements.count, elements.grouping, to: &out)
     }
 
-    /// Appends elements without what they belong to.
-    /// - Parameter part: Which of them, if not all.
+    /// Appends a collection's elements without the aggregate header.
+    /// - Parameter part: The range of elements to append; nil for all.
     func append(
         _ elements: ElementAnswer, _ part: Range<Int>? = nil, to out: inout [UInt8]
     ) {
@@ -128,16 +130,16 @@ extension ReplyWriter {
 }
 
 extension ReplyWriter {
-    /// Starts what entries of streams belong to.
+    /// Appends the aggregate header for the entries of one or more streams.
     func begin(_ streams: [StreamAnswer], to out: inout [UInt8]) {
         beginGroup(2 * streams.count, .keyed, to: &out)
     }
 
-    /// Appends entries of streams.
+    /// Appends stream entries, each stream's key and header before its first entry.
     /// - Parameters:
-    ///   - place: How many are written already; then how many there are now.
-    ///   - most: How many to write at most.
-    /// - Returns: Whether that was all.
+    ///   - place: The number of entries already written. The call adds those that it writes.
+    ///   - most: The maximum number of entries to write.
+    /// - Returns: True if all entries have been written.
     func append(
         _ streams: [StreamAnswer], from place: inout Int, most: Int, to out: inout [UInt8]
     ) -> Bool {
@@ -172,11 +174,12 @@ extension ProposalError {
         }
     }
 
-    /// The line a client gets: whether the command was executed is the first thing it must know.
+    /// Returns the error text for the client. The text says whether the command was executed, which the client needs to
+    /// know first.
     func replyText(isQuery: Bool) -> String {
         switch self {
         case .outcomeUnknown:
-            // A read that may have been executed has still done nothing.
+            // A read has no effect even if it was executed, so its outcome is never in doubt.
             isQuery
                 ? "CLUSTERDOWN the read timed out: retry, and check that a majority of members is reachable; not executed"
                 : "INDOUBT the write may or may not take effect: check its result before you retry, or send writes with KV.IDEM to make retries safe"
@@ -213,7 +216,7 @@ extension ProposalError {
 }
 
 extension ReadError {
-    /// The line a client gets.
+    /// The error text for the client.
     var replyText: String {
         switch self {
         case .unavailable, .deadlineExceeded, .cancelled:

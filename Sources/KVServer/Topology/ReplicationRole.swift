@@ -8,6 +8,7 @@ internal import Raft
 /// On the client port every member is a master, because every member accepts writes and some clients refuse to write
 /// to a replica. On the Sentinel port only the leader is. Offsets are log indexes.
 enum ReplicationRole {
+    /// A follower as the leader lists it: its address and replication offset.
     struct Replica {
         let address: HostAndPort
         let offset: UInt64

@@ -6,6 +6,7 @@ internal import Raft
 ///
 /// The events are not replicated. Like a Sentinel, each member reports its own view to its own subscribers.
 struct SentinelEvents {
+    /// One Sentinel event: a Pub/Sub channel and the message to publish on it.
     struct Event: Equatable {
         let channel: String
         let message: String

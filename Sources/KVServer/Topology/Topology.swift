@@ -120,6 +120,7 @@ extension Topology {
 
 // Replies to CLUSTER.
 extension Topology {
+    /// A member as the replies to `CLUSTER` describe it.
     private struct Node {
         let id: MemberID
         let address: HostAndPort

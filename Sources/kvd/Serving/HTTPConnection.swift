@@ -5,9 +5,9 @@ import KVStateMachine
 import KVWeb
 import Platform
 
-/// The socket of a client that speaks HTTP: between it and the gateway stands a ``WebSession``.
+/// Owns the socket of one HTTP client, and the ``WebSession`` that translates between the client and the gateway.
 ///
-/// Confined to the loop.
+/// It is confined to its event loop's thread.
 final class HTTPConnection: IOHandler, GatewayClient {
     let id: ConnectionID
     private let socket: Socket
@@ -16,17 +16,17 @@ final class HTTPConnection: IOHandler, GatewayClient {
     private var session = WebSession(maximumValueBytes: KVStore.maximumValueBytes)
     private var gatewayInterest = ConnectionInterest(reads: true, writes: false)
     private var interest = ConnectionInterest(reads: true, writes: false)
-    /// Whether the gateway knows the connection.
+    /// True while the connection is registered with the gateway.
     private var isConnected = true
-    /// Until when, in seconds, the rest of a refused request is taken.
+    /// The time, in seconds, until which the rest of a rejected request is drained (lingering close).
     private var lingersUntil: UInt64?
-    /// Whether it is in the server's list of those to look after in this turn.
+    /// True if the connection is in the server's list of connections to flush in this event-loop iteration.
     var isDirty = false
 
-    /// So long a client may need to notice that it is refused.
+    /// The time that a client may need to notice that its request was rejected.
     private static let lingerSeconds: UInt64 = 2
 
-    /// Begins to listen to a client.
+    /// Registers the client's socket with the event loop for reading.
     init(_ id: ConnectionID, _ socket: Socket, _ server: HTTPServer) throws(SystemError) {
         self.id = id
         self.socket = socket
@@ -35,11 +35,12 @@ final class HTTPConnection: IOHandler, GatewayClient {
             socket.descriptor, interest: .read, handler: self)
     }
 
-    /// Whether it may be closed to make room.
+    /// True if the connection is idle, so the server may close it to admit a new one.
     var isIdle: Bool { session.isIdle }
-    /// Whether its client has not finished a request that it began.
+    /// True while the client has sent only part of a request.
     var isReceiving: Bool { session.isReceiving }
-    /// Whether its client leaves a response lying, or gets events: with those it can go on where it was.
+    /// True if the client has not read all of a response, or receives an event stream, which it can resume after
+    /// reconnecting.
     var isLasting: Bool { session.hasOutput || session.isWatching }
 
     func ready(_ events: ReadyEvents) {
@@ -55,7 +56,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
                 session.received(
                     UnsafeRawBufferPointer(rebasing: server.clients.buffer[..<count]), server.site)
                 pass()
-            // Who has said all still wants to hear the answer, if there is one to come.
+            // A client that has half-closed the connection still expects any pending response.
             case .endOfFile: if session.inputEnded() { close() }
             case .wouldBlock, .bufferFull: break
             }
@@ -64,7 +65,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
         }
     }
 
-    /// Hands over what the client wants of the gateway or the member.
+    /// Forwards the session's commands to the gateway, and its question about the member to the server.
     private func pass() {
         let commands = session.takeCommands()
         if !commands.isEmpty, isConnected { server.clients.received(commands, on: id) }
@@ -77,8 +78,8 @@ final class HTTPConnection: IOHandler, GatewayClient {
         }
     }
 
-    /// Sends what there is, and goes on with what waited for that. After the gateway's flush.
-    /// - Returns: Whether the gateway has something to do.
+    /// Sends pending output, and resumes the work that waited for it. Call it after the gateway's flush.
+    /// - Returns: True if the gateway has work to do.
     func flush() -> Bool {
         guard registration != nil else { return false }
         while session.hasOutput {
@@ -108,8 +109,8 @@ final class HTTPConnection: IOHandler, GatewayClient {
         return hasWork
     }
 
-    /// Closes the connection, at once or when the client has heard that it is refused: what it sends into a closed
-    /// connection would make its system drop the response.
+    /// Closes the connection, after a lingering period if the request was rejected. If the client sent more data to a
+    /// closed socket, the TCP reset would make its operating system discard the response.
     private func finish() -> Bool {
         guard session.hasRefusedInput, !session.isBroken else {
             close()
@@ -123,7 +124,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
         return true
     }
 
-    /// Closes the connection if its client is too slow.
+    /// Closes the connection if its client has timed out or the lingering period has ended.
     func look() {
         if session.isOverdue(at: server.seconds)
             || lingersUntil.map({ $0 <= server.seconds }) ?? false
@@ -135,7 +136,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
         }
     }
 
-    /// Ends the connection. Not within the gateway's flush.
+    /// Closes the connection. Do not call it during the gateway's flush.
     func close() {
         leaveGateway()
         guard let registration else { return }

@@ -17,6 +17,7 @@ final class AdminRequests {
     private var refusals = RefusalLog()
     private var listings = RoundQueue<Listing>()
 
+    /// A pending `CLIENT LIST` request, with the parts of its reply that have arrived.
     private struct Listing {
         let ticket: Ticket
         /// By front end.

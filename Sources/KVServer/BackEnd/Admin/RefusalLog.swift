@@ -5,12 +5,14 @@ internal import RESP
 
 /// Owns the entries of `ACL LOG`: the requests that this member has recently denied.
 struct RefusalLog {
+    /// Where a denied command was issued, as `ACL LOG` names it.
     enum Context: String {
         case command = "toplevel"
         case transaction = "multi"
         case script = "lua"
     }
 
+    /// One entry of `ACL LOG`, which counts similar denials together.
     private struct Item {
         var count: Int64 = 1
         let reason: String

@@ -50,7 +50,7 @@ final class Client {
 
     /// An upper bound of the bytes that wait for the client to read them.
     ///
-    /// Replies that wait for earlier ones do not count: those may be the ones that wait for room.
+    /// Replies that wait for earlier ones do not count: those may be the ones that wait for free space.
     @inline(__always)
     var outputBytes: Int { backlog.unsentBytes + transitBytes + lentBytes }
 
@@ -78,7 +78,7 @@ final class Client {
         send(.event(connection, event), byteCount: byteCount)
     }
 
-    /// Lets the front end allocate so many bytes for a long command.
+    /// Lets the front end allocate the given number of bytes for a long command.
     func grantInput(_ bytes: Int) {
         grantsInTransit.add(bytes, to: outbox.sequence)
         outbox.send(.event(connection, .memoryGranted), byteCount: bytes)

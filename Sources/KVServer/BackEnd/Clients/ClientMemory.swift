@@ -23,6 +23,7 @@ final class ClientMemory {
     /// The bytes for long replies that were granted in this iteration.
     private var grantedBytes = 0
 
+    /// A waiting client's request for memory.
     private struct Claim {
         let client: Client
         let bytes: Int
@@ -62,7 +63,7 @@ final class ClientMemory {
         loans.check(at: member.now)
     }
 
-    /// True if the client may use so many more bytes.
+    /// True if the client may use `bytes` more bytes.
     func hasRoom(for bytes: Int, _ client: Client) -> Bool {
         client.replyBytes + bytes <= assuredBytes || favored === client
             || heldBytes + bytes <= limit
@@ -73,7 +74,7 @@ final class ClientMemory {
         hasRoom(for: bytes, client) || heldBytes - client.replyBytes <= assuredBytes
     }
 
-    /// Lets the client use so many more bytes, or schedules it when it may. The caller has to count them at once.
+    /// Lets the client use `bytes` more bytes, or schedules it when it may. The caller has to count them at once.
     func reserve(_ bytes: Int, for client: Client) -> Bool {
         guard !client.reserved.isWaiting else { return false }
         let granted = client.reserved.granted
@@ -90,7 +91,7 @@ final class ClientMemory {
         if output > 0,
             output + bytes > member.options.maximumOutputBytes || !hasRoom(for: bytes, client)
         {
-            // There may be room once the client has read that.
+            // The reply may fit once the client has read its pending output.
             client.reads.awaitsEmptyOutput = true
             client.reserved.granted = 0
             return false

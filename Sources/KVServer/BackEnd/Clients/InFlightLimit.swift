@@ -8,7 +8,7 @@ final class InFlightLimit {
 
     init(_ limit: Int) { self.limit = limit }
 
-    /// True if the client may start a command. Otherwise it is scheduled when there is room.
+    /// True if the client may start a command. Otherwise it is scheduled when the bytes in flight have fallen.
     @inline(__always)
     func admits(_ client: Client) -> Bool {
         if bytes < limit { return true }

@@ -13,6 +13,7 @@ final class ValueLoans {
     /// In milliseconds.
     private var lastCheck: UInt64 = 0
 
+    /// A value that is kept alive while a front end sends it, and the client that receives it.
     private struct Loan {
         let value: LentValue
         let client: Client

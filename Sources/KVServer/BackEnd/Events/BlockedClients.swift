@@ -54,7 +54,7 @@ final class BlockedClients {
         member.node.withStore { store in
             for key in blocked.keys { queues.check(key, in: store) }
         }
-        // That there is nothing has to be confirmed.
+        // The local state may be stale, so a linearizable read has to confirm that there is no element.
         guard queues.hasSomething(for: blocked) else { return check(blocked, .linearizable) }
         blocked.stage = .woken
         resume(ticket.client)

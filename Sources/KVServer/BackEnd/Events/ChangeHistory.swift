@@ -3,19 +3,20 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Where in the order of all changes one stands: behind so many of an entry's.
+/// A position in the sequence of all key changes: a log index, and an offset into that entry's changes.
 struct ChangePosition: Comparable {
     var index: LogIndex
-    /// How many of the entry's changes come before.
+    /// The number of the entry's changes that precede this position; `Int.max` means all of them.
     var count = Int.max
 
     static func < (a: ChangePosition, b: ChangePosition) -> Bool {
         (a.index, a.count) < (b.index, b.count)
     }
 
-    /// As clients know it: a word to compare and to give back.
+    /// Returns the position as the revision string that clients compare and send back to resume a watch.
     ///
-    /// It names the cluster: one that was restored from a backup has other changes at the same places.
+    /// The string identifies the cluster, because a cluster restored from a backup has different changes at the same
+    /// positions.
     func text(in cluster: ClusterID?) -> String {
         (count == .max ? "\(index)" : "\(index).\(count)")
             + (cluster.map { "-" + String($0.high >> 40, radix: 16) } ?? "")
@@ -26,7 +27,8 @@ struct ChangePosition: Comparable {
         self.count = count
     }
 
-    /// - Returns: nil if the word is none that was given out.
+    /// Parses a revision string from ``text(in:)``, ignoring its cluster suffix.
+    /// - Returns: nil if the string is malformed.
     init?(_ text: String) {
         let parts = text.prefix { $0 != "-" }.split(
             separator: ".", omittingEmptySubsequences: false)
@@ -38,31 +40,32 @@ struct ChangePosition: Comparable {
     }
 }
 
-/// The latest changes of keys in the order of the log, for those who watch some, or come back to.
+/// Owns the most recent key changes in log order, for watchers that are connected or that resume after reconnecting.
 struct ChangeHistory {
+    /// The encoded changes of one log entry.
     private struct Entry {
         let index: LogIndex
-        /// All of the entry's, or a part.
+        /// All of the entry's changes, or one consecutive part of them.
         var changes: News.Changes
     }
 
     private var entries = Queue<Entry>()
     private var byteCount = 0
     private let limit: Int
-    /// Of all entries behind this one it knows the changes.
+    /// The history is complete for all entries after this index.
     private var start = LogIndex.zero
 
-    /// - Parameter limit: The most bytes to keep.
+    /// - Parameter limit: The maximum number of bytes to keep.
     init(limit: Int) { self.limit = limit }
 
-    /// What an entry takes besides its changes, about.
+    /// The approximate memory of an entry in bytes, excluding its changes.
     private static let overhead = 64
 
     mutating func append(_ changes: News.Changes, of index: LogIndex) {
         entries.append(Entry(index: index, changes: changes))
         byteCount += changes.bytes.count + Self.overhead
         while byteCount > limit, let first = entries.first {
-            // A queue would keep them until as many again have gone.
+            // Free the bytes now. `Queue` keeps removed elements until they make up half of its storage.
             entries[0].changes.bytes = []
             entries.removeFirst(1)
             byteCount -= first.changes.bytes.count + Self.overhead
@@ -70,19 +73,20 @@ struct ChangeHistory {
         }
     }
 
-    /// Whether it knows all changes behind a position.
+    /// True if the history contains every change after `position`.
     func reaches(back position: ChangePosition) -> Bool { position >= ChangePosition(index: start) }
 
-    /// Begins anew behind an entry.
+    /// Clears the history and restarts it after the entry at `index`.
     mutating func begin(after index: LogIndex) {
         entries.removeAll()
         byteCount = 0
         start = index
     }
 
-    /// Shows the changes behind a position that are about keys of a database with a prefix, until `body` has seen enough.
-    /// - Parameter position: Moves on to the last one that was looked at.
-    /// - Returns: Whether all were shown.
+    /// Calls `body` with each change after `position` whose key is in `database` and starts with `prefix`. Stops when
+    /// `body` returns false.
+    /// - Parameter position: Advanced to the last change that was examined.
+    /// - Returns: True if the end of the history was reached, or false if `body` stopped the iteration.
     func show(
         after position: inout ChangePosition, in database: UInt8, prefix: [UInt8],
         _ body: (ChangePosition, Change) -> Bool
@@ -115,7 +119,7 @@ struct ChangeHistory {
         return true
     }
 
-    /// Where the entries begin that don't come before an index.
+    /// Returns the offset in `entries` of the first entry whose log index is at least `index`.
     private func firstPlace(from index: LogIndex) -> Int {
         var range = 0..<entries.count
         while !range.isEmpty {

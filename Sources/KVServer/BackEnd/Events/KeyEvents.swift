@@ -2,7 +2,7 @@
 
 internal import KVStateMachine
 
-/// Changes of keys that are told as messages, as `notify-keyspace-events` names them.
+/// A set of keyspace notification classes, as configured by `notify-keyspace-events`.
 struct KeyEvents: OptionSet {
     let rawValue: UInt16
 
@@ -14,17 +14,18 @@ struct KeyEvents: OptionSet {
     static let sortedSets = KeyEvents(rawValue: 1 << 5)
     static let expired = KeyEvents(rawValue: 1 << 6)
     static let streams = KeyEvents(rawValue: 1 << 8)
-    /// On `__keyspace@0__:key`: what has become of it.
+    /// Publishes the event's name on the channel `__keyspace@<db>__:<key>`.
     static let byKey = KeyEvents(rawValue: 1 << 10)
-    /// On `__keyevent@0__:event`: of which key.
+    /// Publishes the key's name on the channel `__keyevent@<db>__:<event>`.
     static let byEvent = KeyEvents(rawValue: 1 << 11)
 
-    /// A letter for each bit. `e` and `d` are for what does not happen here: evicted keys, and those of modules.
+    /// The flag letter of each bit. `e` (evictions) and `d` (module events) are accepted, but kvd never emits those
+    /// events.
     private static let letters = Array("g$lshzxetdKE".utf8)
     private static let types = KeyEvents(rawValue: 1 << 10 - 1)
     static let all = KeyEvents(rawValue: 1 << 12 - 1)
 
-    /// What a client has given; nil if a letter means nothing.
+    /// Parses a value of `notify-keyspace-events`. Returns nil if it contains an unknown flag.
     init?(_ text: [UInt8]) {
         self = []
         for letter in text {
@@ -40,7 +41,7 @@ struct KeyEvents: OptionSet {
 
     init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    /// As Redis writes it.
+    /// The flags in the format that Redis reports.
     var text: String {
         let hasAllTypes = isSuperset(of: Self.types)
         let named = Self.letters.enumerated().filter { bit, _ in
@@ -49,12 +50,12 @@ struct KeyEvents: OptionSet {
         return (hasAllTypes ? "A" : "") + String(decoding: named.map(\.element), as: UTF8.self)
     }
 
-    /// Whether a channel, or a pattern, is about nothing else.
+    /// True if a channel or pattern refers only to keyspace notifications, that is, it starts with `__key`.
     static func areMeant(by name: [UInt8]) -> Bool { name.starts(with: "__key".utf8) }
 }
 
 extension Change {
-    /// What Redis calls that which has become of the key.
+    /// The keyspace events for this change, under their Redis names.
     var events: [(name: String, type: KeyEvents)] {
         guard let command = cause.command else {
             return kind == .expired ? [("expired", .expired)] : []
@@ -65,7 +66,7 @@ extension Change {
             let isLimited = deadline != nil && name == "set"
             return [(name, type)] + (isLimited ? [("expire", .generic)] : [])
         }
-        // The others have taken the last element.
+        // Commands on collections delete a key by removing its last element, or by storing an empty result.
         return switch command.spec.group {
         case .generic where command.name.hasPrefix("rename") || command.name == "move":
             [(name, type)]
@@ -86,7 +87,7 @@ extension Change {
             case .sortedSet: .sortedSets
             case .stream: .streams
             case .generic: .generic
-            // What a script changes is told of its commands.
+            // A script's changes are reported as events of the commands that it calls.
             case .scripting, .pubsub, .transactions, .connection, .server, .cluster: []
             }
         let isTarget = cause.isOfLaterKey
@@ -113,7 +114,7 @@ extension Change {
         case "zincrby": return ("zincr", type)
         case "bzpopmin", "zmpop", "bzmpop": return ("zpopmin", type)
         case "bzpopmax": return ("zpopmax", type)
-        // Who has read what of a stream is no change of it.
+        // Consumer group bookkeeping does not count as a change of the stream.
         case "xgroup", "xreadgroup", "xack", "xclaim", "xautoclaim": return nil
         case let name: return (name, type)
         }

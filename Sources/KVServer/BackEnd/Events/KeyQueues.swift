@@ -9,7 +9,7 @@ struct DatabaseKey: Hashable {
     let bytes: [UInt8]
 }
 
-/// What a blocked client waits for under a key.
+/// A key, and what a blocked client waits for at that key.
 struct AwaitedKey: Hashable {
     let key: DatabaseKey
     let subject: BlockingRequest.Subject
@@ -17,6 +17,7 @@ struct AwaitedKey: Hashable {
 
 /// Owns one blocking command, from its arrival until its reply.
 final class BlockedCommand {
+    /// The state of a blocking command between its arrival and its reply.
     enum Stage {
         /// A read has yet to show whether there is an element.
         case checking
@@ -24,7 +25,7 @@ final class BlockedCommand {
         case waiting
         /// There may be something. The command is to be proposed, or answered if it only reads.
         case woken
-        /// That is in progress.
+        /// The command is being proposed or answered.
         case running
     }
 

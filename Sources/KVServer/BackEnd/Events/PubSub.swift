@@ -126,7 +126,7 @@ final class PubSub {
         for word in words { ReplyWriter().bulk(word, to: &text) }
         let event = ConnectionEvent.message(
             count: words.count, text, isOnlyForSentinelClients: isOnlyForSentinelClients)
-        // The room for clients that have read everything so far.
+        // The free space for clients that have read everything so far.
         var room =
             text.count > member.options.assuredBytes ? memory.limit - memory.unreadBytes : .max
         var count: Int64 = 0

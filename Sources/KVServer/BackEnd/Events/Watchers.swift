@@ -16,6 +16,7 @@ final class Watchers {
     private var watchers: [Watcher] = []
     private var hasNewChanges = false
 
+    /// Owns one `KV.WATCH` client's key filter, position in the history and initial sync progress.
     private final class Watcher {
         let client: Client
         let database: UInt8

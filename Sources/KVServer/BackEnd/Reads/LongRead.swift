@@ -5,6 +5,7 @@ internal import RESP
 
 /// Owns the progress of a read of very many keys or elements. It runs in slices, between which the store does not change.
 final class LongRead {
+    /// The current phase of a long read, with the data that the phase needs.
     enum Stage {
         /// Looking up the keys of a command, whose arguments are in their log format.
         case keys(CommandID, [UInt8])
@@ -35,7 +36,7 @@ final class LongRead {
     var countsLookups: Bool { if case .keys = stage { true } else { false } }
 
     /// Does one slice.
-    /// - Parameter mayHold: Whether there is memory for a reply of so many bytes.
+    /// - Parameter mayHold: Whether there is memory for a reply of the given size in bytes.
     /// - Returns: The encoded reply or the error; nil if there is more to do.
     func proceed(in store: borrowing KVStore, at time: Int64, mayHold: (Int) -> Bool)
         -> Result<[UInt8], KVError>?

@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// A read whose reply waits for room.
+/// A read that is held until there is free space for its reply.
 struct HeldRead {
     let command: CommandID
     let arguments: [UInt8]
@@ -50,7 +50,7 @@ final class ReadAnswerer {
         client.schedule()
     }
 
-    /// Answers the held reads for which there is room, in order.
+    /// Answers the held reads for which there is free space, in order.
     func answerHeldReads(of client: Client, from store: borrowing KVStore) {
         client.reads.isRetrying = false
         let first = client.reads.held.firstIndex { read in
@@ -104,7 +104,7 @@ final class ReadAnswerer {
     }
 
     /// Answers a read or begins to.
-    /// - Returns: False if there is no room for the reply.
+    /// - Returns: False if there is no free space for the reply.
     private func answer(
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
         from store: borrowing KVStore
@@ -159,7 +159,7 @@ final class ReadAnswerer {
         finish(ticket)
     }
 
-    /// Begins a long read, unless another is in progress or there is no room.
+    /// Begins a long read, unless another is in progress or there is no free space.
     private func begin(reserving bytes: Int, _ ticket: Ticket, _ stage: () -> LongRead.Stage)
         -> Bool
     {

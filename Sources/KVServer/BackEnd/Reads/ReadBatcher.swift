@@ -3,11 +3,11 @@
 internal import KVStateMachine
 internal import Raft
 
-/// What the back end tracks about one client's reads that bypass the log.
+/// Owns the back end's state for one client's reads that bypass the log.
 struct ClientReads {
     /// The number of unanswered reads. The client's writes wait for them.
     var count = 0
-    /// Reads whose replies wait for room in the output, in order. They are answered from a later state.
+    /// Reads whose replies wait for free space in the output, in order. They are answered from a later state.
     var held: [HeldRead] = []
     /// True while a read for ``held`` is pending.
     var isRetrying = false
@@ -55,6 +55,7 @@ final class ReadBatcher {
     private var wantsStatus = false
     private var hasAnswered = false
 
+    /// Owns the queries that one read of the node answers, and their arguments.
     private final class Batch {
         var consistency = ReadConsistency.linearizable
         var queries: [Query] = []
@@ -63,6 +64,7 @@ final class ReadBatcher {
         var inFlightBytes = 0
     }
 
+    /// One read in a batch: a command of the store, or a task.
     private enum Query {
         case command(CommandID, arguments: Range<Int>, Ticket)
         case task(ReadTask)
@@ -138,7 +140,7 @@ final class ReadBatcher {
         batch(.stale).queries.append(.task(ReadTask(client, isOrdered: false, run, fail)))
     }
 
-    /// Reads again for a client's held reads, if there is room for a reply and no later read is pending.
+    /// Reads again for a client's held reads, if there is free space for a reply and no later read is pending.
     func retryHeldReads(of client: Client) {
         guard !client.reads.held.isEmpty, !client.reads.isRetrying, !client.reserved.isWaiting,
             client.reads.held.count == client.reads.count
@@ -202,8 +204,8 @@ final class ReadBatcher {
 
     /// Answers a batch, or continues its long read.
     ///
-    /// A linearizable batch also answers all earlier ones, whose moment has passed. So no connection sees an older state
-    /// after a newer one, in whatever order the node answers.
+    /// A linearizable batch also answers all earlier batches, because its state is recent enough for them too. So no
+    /// connection sees an older state after a newer one, in whatever order the node answers.
     /// - Returns: False if it has to be called again with the same state.
     private func answer(_ number: UInt64, from store: borrowing KVStore) -> Bool {
         hasAnswered = true

@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Rounds under way, found by number in constant time; numbers are given in order.
+/// Owns pending operations (rounds), such as read batches, and finds each by its sequence number in constant time.
 ///
-/// Rounds end in any order. One that has ended leaves a hole until all before it have ended, so the
-/// length is bounded by how long the oldest may take.
+/// Rounds are numbered consecutively and may finish in any order. A finished round leaves an empty slot until all
+/// earlier rounds have finished. The queue's length is therefore bounded by how long the oldest round can stay pending.
 struct RoundQueue<Round> {
     private var rounds: [Round?] = []
     /// The number of `rounds[0]`.
     private var firstNumber: UInt64 = 1
-    /// Holes at the front.
+    /// The number of empty slots at the front of `rounds`.
     private var start = 0
 
-    /// The number that the next round gets.
+    /// The sequence number of the next round to be appended.
     var nextNumber: UInt64 { firstNumber + UInt64(rounds.count) }
 
-    /// Whether no round is under way.
+    /// True if no round is pending.
     var isEmpty: Bool { start == rounds.count }
 
-    /// Adds a round, whose number was ``nextNumber``.
+    /// Appends a round, which gets the current ``nextNumber``.
     mutating func append(_ round: Round) { rounds.append(round) }
 
-    /// A round under way, to be looked at and changed in place; nil if it has ended.
+    /// Accesses a pending round in place; nil if the round has finished.
     subscript(number: UInt64) -> Round? {
         get { index(of: number).flatMap { rounds[$0] } }
         _modify {
@@ -34,7 +34,7 @@ struct RoundQueue<Round> {
         }
     }
 
-    /// Takes a round out that ends; nil if it has ended.
+    /// Removes and returns a pending round; nil if the round has already finished.
     mutating func take(_ number: UInt64) -> Round? {
         guard let index = index(of: number), let round = rounds[index] else { return nil }
         rounds[index] = nil
@@ -43,7 +43,7 @@ struct RoundQueue<Round> {
         return round
     }
 
-    /// Takes the oldest round out, if its number is at most `number`.
+    /// Removes and returns the oldest pending round, if its number is at most `number`.
     mutating func takeFirst(through number: UInt64) -> Round? {
         guard start < rounds.count, firstNumber + UInt64(start) <= number else { return nil }
         return take(firstNumber + UInt64(start))

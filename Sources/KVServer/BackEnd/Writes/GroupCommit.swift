@@ -9,7 +9,7 @@ internal import Raft
 /// in flight than it has. A batch of *steady* writers, which write again as soon as they are answered, waits as long as more
 /// of them keep coming back. Up to eight clients that do not pipeline never wait for each other.
 struct GroupCommit {
-    /// How a connection has written recently.
+    /// The recent write pattern of one connection.
     struct Habit {
         /// The number of consecutive writes that followed the previous reply at once.
         fileprivate var streak: UInt8 = 0
@@ -67,13 +67,13 @@ struct GroupCommit {
         return now >= end
     }
 
-    /// Records that the batch was proposed with so many commands.
+    /// Records that the batch was proposed with `count` commands.
     mutating func take(_ count: Int) {
         inFlight += count
         (start, deadline, returning, isSteady) = (nil, nil, 0, true)
     }
 
-    /// Records so many outcomes.
+    /// Records that `count` commands have their outcomes.
     mutating func finish(_ count: Int) { inFlight -= count }
 
     /// Records that all writes of a connection are answered.

@@ -138,7 +138,7 @@ final class WriteAdmission {
         if !member.refusesGrowth, let limit = dataLimit.effective {
             let size = member.node.inspect { $0.datasetBytes } + byteCount
             if size + inFlight.bytes <= limit { return nil }
-            // Whether the commands in flight need the room is known once they have been applied.
+            // Whether the commands in flight need the free space is known once they have been applied.
             guard size > limit else {
                 inFlight.awaitRelease(ticket.client)
                 return .wait

@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// What the back end tracks about one client's commands in the log.
+/// Owns the back end's state for one client's commands in the log.
 struct ClientWrites {
     /// The number of commands whose outcome is not known yet, including reads that follow writes.
     var count = 0
@@ -19,7 +19,7 @@ struct ClientWrites {
 
 /// Owns the commands on their way through the log: it gathers those of one iteration into a proposal, and reports their outcomes.
 final class WriteBatcher {
-    /// What is reserved for a command until its outcome is known.
+    /// The resources that are reserved for a command until its outcome is known.
     struct Reservation {
         /// The expected size of its reply; 0 if the reply is always short.
         var answerBytes = 0
@@ -49,6 +49,7 @@ final class WriteBatcher {
     /// The sum of ``Reservation/answerBytes`` of all commands without an outcome.
     private var answerBytes = 0
 
+    /// One command of a batch: the ticket for its reply, and the memory that is reserved for it.
     private struct Command {
         /// nil for a command of the member itself.
         let ticket: Ticket?

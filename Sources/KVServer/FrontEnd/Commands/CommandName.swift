@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The name of a command in any case, as two words: compared and looked up without allocation.
+/// A case-insensitive command name, packed into two 64-bit words so that comparison and lookup do not allocate.
 struct CommandName: Equatable {
     private let first: UInt64
-    /// The ninth to sixteenth byte; the top byte holds the length if there are fewer, which is less than any letter.
+    /// Bytes 9 to 16 of the name. For a shorter name the top byte holds the length, which is less than any letter's
+    /// code.
     private let second: UInt64
 
-    /// The most bytes a name has.
+    /// The maximum length of a name in bytes.
     static let maximumLength = 16
 
-    /// Folds a name; nil if it is empty or longer than any command's.
+    /// Packs a name in lowercase. Returns nil if the name is empty or longer than ``maximumLength``, or if its 16th
+    /// byte is below 0x20 and could be mistaken for a length.
     @inline(__always)
     init?(_ bytes: UnsafeRawBufferPointer) {
         let count = bytes.count
@@ -20,7 +22,7 @@ struct CommandName: Equatable {
         second = count < 16 ? rest | UInt64(count) << 56 : rest
     }
 
-    /// Folds a name that is known to fit.
+    /// Packs a name that is known to fit. Traps if it does not.
     init(_ name: StaticString) {
         let bytes = unsafe UnsafeRawBufferPointer(
             start: name.utf8Start, count: name.utf8CodeUnitCount)
@@ -30,7 +32,7 @@ struct CommandName: Equatable {
         self = folded
     }
 
-    /// A small number that spreads names well: the top `bits` bits of a multiplication.
+    /// Returns the name's slot in a hash table: the top `bits` bits of a multiplicative hash.
     @inline(__always)
     func slot(bits: Int) -> Int {
         let mixed = (first ^ second &* 0x9E37_79B9_7F4A_7C15) &* 0xBF58_476D_1CE4_E5B9
@@ -51,12 +53,12 @@ struct CommandName: Equatable {
         return word
     }
 
-    /// Makes the ASCII capitals of eight bytes small, all at once; other bytes stay as they are.
+    /// Converts the ASCII uppercase letters in eight bytes to lowercase in parallel. Other bytes are unchanged.
     @inline(__always)
     private static func folded(_ word: UInt64) -> UInt64 {
         let ones: UInt64 = 0x0101_0101_0101_0101
         let sevenBits = word & (ones &* 0x7F)
-        // Bit 7 of each byte: above Z; at least A; no byte of a longer alphabet.
+        // Bit 7 of each byte holds the result of a test: above Z, at least A, and (in `~word`) ASCII.
         let isAboveZ = sevenBits &+ ones &* UInt64(0x7F - UInt8(ascii: "Z"))
         let isFromA = sevenBits &+ ones &* UInt64(0x80 - UInt8(ascii: "A"))
         let isCapital = (isFromA ^ isAboveZ) & ~word & (ones &* 0x80)

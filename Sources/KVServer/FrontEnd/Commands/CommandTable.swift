@@ -3,35 +3,39 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Finds commands by name: one multiplication and one comparison, no allocation, no `String`.
+/// Owns the hash table that maps command names to commands.
+///
+/// A lookup typically takes one multiplicative hash and one comparison. For a name that fits a ``CommandName``, it does
+/// not allocate or create a `String`.
 struct CommandTable: Sendable {
-    /// Names with their commands; empty slots have none.
+    /// The slots of the table, which uses linear probing.
     private var slots: [Slot]
     private let bits: Int
-    /// The few whose names are longer than a ``CommandName``.
+    /// The few commands whose names are too long for a ``CommandName``, by lowercase name.
     private var longer: [String: Command] = [:]
 
+    /// One slot of the hash table: a name and its command, which is nil if the slot is empty.
     private struct Slot {
         var name: CommandName
         var command: Command?
     }
 
-    /// What the gateway asks of a command before it begins it.
+    /// The properties of a command that the ``Dispatcher`` checks before it starts the command.
     struct Command {
         let id: CommandID
         let kind: CommandSpec.Kind
-        /// Whether there are machine versions without it, or without its options.
+        /// True if the command, or one of its options, needs a machine version later than the first.
         let isNew: Bool
-        /// Whether its client waits until there is something to take.
+        /// True if the command can block its client until data is available.
         let isBlocking: Bool
-        /// Whether it is one for operators.
+        /// True if the command is recorded in the audit log.
         let isAudited: Bool
         let wordCounts: ClosedRange<Int>
     }
 
     /// Creates the table of ``CommandID/all``.
     init() {
-        // At most a quarter of the slots is taken.
+        // The load factor is at most 25%.
         bits = Int.bitWidth - (4 * CommandID.all.count).leadingZeroBitCount
         slots = Array(repeating: Slot(name: CommandName("-"), command: nil), count: 1 << bits)
         for id in CommandID.all where !id.spec.isInternal {
@@ -51,7 +55,7 @@ struct CommandTable: Sendable {
         }
     }
 
-    /// The command of that name, in any case.
+    /// Returns the command with this name, ignoring case; nil if there is none.
     @inline(__always)
     func find(_ bytes: UnsafeRawBufferPointer) -> Command? {
         guard let name = unsafe CommandName(bytes) else { return unsafe findLonger(bytes) }

@@ -55,7 +55,8 @@ enum MemberCommands {
     /// `KV.SNAPSHOT [READ index offset count]`
     static func snapshot(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let view = connection.context.view
-        // A member without a majority gives backups. The client may have logged in before the member had read its users.
+        // A member serves backups even without a majority. The client may have logged in before the member had read its
+        // users.
         let mayBackUp =
             view.diversion == nil && view.hasReplayedLog && connection.login.isStillValid(in: view)
         guard view.isServing || mayBackUp else { return connection.refuse(view.unavailableError) }
