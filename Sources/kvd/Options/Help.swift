@@ -23,10 +23,10 @@ enum Help {
           --id N                      This member's ID, from 1 to 65535.
           --data-dir DIR              Data directory. Created if it is missing.
           --initial-cluster LIST      IDs and peer addresses of all initial members,
-                                      such as 1=a:7379,2=b:7379,3=c:7379. Ignored once
-                                      the member has data.
-          --join HOST:PORT,...        Peer addresses of existing members. Ignored once
-                                      the member has data.
+                                      such as 1=a:7379,2=b:7379,3=c:7379. Sets the
+                                      membership only at the first start.
+          --join HOST:PORT,...        Peer addresses of existing members. Sets the
+                                      membership only at the first start.
           --join-user NAME            ACL user for --join, with the password in
                                       --password-file (default: default).
           --election-timeout MS       Time without a leader before an election starts.
@@ -97,7 +97,7 @@ enum Help {
           --client-memory BYTES       Memory for pending commands and replies of all
                                       clients (default: 256mb).
           --snapshot-log BYTES        Take a snapshot when the log exceeds both this
-                                      size and the size of the data (default: 32mb).
+                                      size and the last snapshot (default: 32mb).
 
         Other options:
           --config FILE               Read options from a file of "name = value" lines.
