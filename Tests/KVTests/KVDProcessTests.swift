@@ -115,6 +115,26 @@ import Testing
         #expect(run.status == .exited(0))
     }
 
+    @Test func `a local cluster passes --io-threads on to its members`() async throws {
+        let directory = TemporaryDirectory()
+        defer { directory.remove() }
+        let (client, peer) = (try freePort(), try freePort())
+        let run = try await ProgramRun.of(
+            "kvd",
+            [
+                "local-cluster", "--nodes", "1", "--data-dir", directory.path, "--io-threads", "3",
+                "--client-port", "\(client)", "--peer-port", "\(peer)",
+            ]
+        ) { process in
+            _ = try text(from: #require(process.standardOutput)) { $0.contains("Ctrl-C") }
+            let member = try connected(to: .loopback(port: client))
+            _ = try member.write(Array("INFO server\r\nQUIT\r\n".utf8))
+            #expect(try text(from: member) { _ in false }.contains("kvd_io_threads:3"))
+            try process.send(.kill)
+        }
+        #expect(run.status == .killed(.kill))
+    }
+
     @Test func `the members of a local cluster end with it, however it ends`() async throws {
         let directory = TemporaryDirectory()
         defer { directory.remove() }

@@ -47,6 +47,7 @@ final class LocalNode {
                 "--id", "\(number)", "--data-dir", dataDirectory, "--initial-cluster", members,
                 "--client-address", clientAddress, "--cluster-secret-file", options.secretFile,
                 "--http-address", "127.0.0.1:\(options.httpPort(ofNode: number))",
+                "--io-threads", options.ioThreads.map { "\($0)" } ?? "auto",
             ] + (options.tls?.flags ?? []),
             environment: environment, inheriting: [lifeline.childEnd], standardOutput: .pipe,
             standardError: .descriptor(log), newGroup: true)

@@ -12,9 +12,11 @@ enum Help {
               Join an existing cluster as a new member. If an unreachable member has
               the same peer address, this one replaces it.
           kvd local-cluster [--nodes 3] [--data-dir .kvd] [--client-port 6379]
-                            [--peer-port 7379] [--http-port 8080] [TLS options]
+                            [--peer-port 7379] [--http-port 8080] [--io-threads auto]
+                            [TLS options]
               Run a cluster on this machine to try kvd. Node i uses port + i - 1.
-              Ctrl-C stops the cluster and keeps its data.
+              Ctrl-C stops the cluster and keeps its data. Takes only these flags,
+              and ignores KVD_ variables and config files.
           kvd recover --data-dir DIR [--yes]
               Start a new cluster from one member's data after a majority is lost for
               good. Shows what may be lost and asks first, unless you pass --yes.

@@ -11,6 +11,8 @@ struct LocalClusterOptions: Equatable {
     var peerPort: Int
     /// nil for 8080, and others where that is taken.
     var httpPort: Int?
+    /// nil for `auto`.
+    var ioThreads: Int?
     var tls: TLSOptions?
     /// Settings that work but should be corrected.
     var warnings: [LogRecord]
@@ -20,7 +22,8 @@ struct LocalClusterOptions: Equatable {
 
     /// What can be set.
     static let names =
-        ["nodes", "data-dir", "client-port", "peer-port", "http-port"] + TLSOptions.names
+        ["nodes", "data-dir", "client-port", "peer-port", "http-port", "io-threads"]
+        + TLSOptions.names
 
     /// Reads and checks everything that was given; only flags count.
     init(_ arguments: [String]) throws(OptionsError) {
@@ -33,6 +36,7 @@ struct LocalClusterOptions: Equatable {
         clientPort = try settings["client-port"]?.integer(in: ports) ?? 6379
         peerPort = try settings["peer-port"]?.integer(in: ports) ?? 7379
         httpPort = try settings["http-port"]?.integer(in: ports)
+        ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
         tls = try TLSOptions(settings)
         let given =
             [("client", clientPort), ("peer", peerPort)] + (httpPort.map { [("http", $0)] } ?? [])
