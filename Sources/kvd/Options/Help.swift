@@ -37,10 +37,11 @@ enum Help {
           --leases                    Let the leader answer reads without a round trip.
                                       Set it on all members or on none, and only if
                                       each member's clock runs within 1% of real time.
-          --clock-jump-limit DAYS     Never move cluster time forward by more than DAYS
-                                      when the whole cluster starts. Without it, a jump
-                                      of more than 7 days needs a majority of wall
-                                      clocks that agree.
+          --clock-jump-limit DAYS     When the whole cluster starts, refuse to move
+                                      cluster time forward by more than DAYS. Without
+                                      this option, a jump of more than 7 days happens
+                                      only if the wall clocks of a majority of the
+                                      voting members agree.
 
         Network options:
           --peer-address HOST:PORT    Listen here for other members (default: this
@@ -90,8 +91,9 @@ enum Help {
                                       a running cluster to TLS.
 
         Limit options:
-          --max-memory BYTES          Refuse writes that add data beyond this size. Use
-                                      the same value on all members (default: no limit).
+          --max-memory BYTES          Refuse writes that add data beyond this size. The
+                                      smallest value among the members is the cluster's
+                                      limit (default: no limit).
           --max-clients N             Maximum number of clients (default: 10000).
           --io-threads N|auto         Threads for client connections, 0 to 64; 0 serves
                                       them on the thread that applies the log. auto is
