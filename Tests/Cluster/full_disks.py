@@ -171,6 +171,7 @@ def one_alone(cluster, disks, books):
     leader = cluster.leader()
     written = 0
     while victim.status().get("raft_disk_full") != "1":
+        fill(disk)  # The member frees its old files in the background.
         expect(books.write(leader) == 0, "one full disk of three stops everybody")
         written += BATCH
         expect(written < 100_000, f"member {victim.id} does not notice that its disk is full")
@@ -191,6 +192,7 @@ def leader_alone(cluster, disks, books):
     others = [member for member in cluster.members if member is not victim]
     written = 0
     while cluster.leader() is victim:
+        fill(disk)
         written += BATCH - books.write(others[0])
         expect(written < 100_000, f"member {victim.id} leads on without room")
     seconds = wait_for_writes(cluster, books, 10)
