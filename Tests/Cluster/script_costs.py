@@ -13,6 +13,7 @@ import environment  # noqa: F401
 import wire
 from cluster import Cluster, expect
 from script import run, say
+from usage import cpu_seconds
 
 EMPTY_LOOP = "while true do end"
 # How much longer than that one another may take.
@@ -105,23 +106,23 @@ SCRIPTS = [
 ]
 
 
-def duration(connection, text):
-    """How long a script takes until it is ended, in seconds."""
-    start = time.monotonic()
+def duration(connection, pid, text):
+    """The member's CPU time for a script until it is ended, in seconds."""
+    start = cpu_seconds(pid)
     connection.send("EVAL", text, 0)
     reply = connection.receive()
-    taken = time.monotonic() - start
+    taken = cpu_seconds(pid) - start
     expect(any(reason in str(reply) for reason in ENDED), f"{text!r} was answered {str(reply)[:200]}")
     connection.call("FLUSHALL")
     return taken
 
 
-def measure(connection, rounds):
-    usual = sorted(duration(connection, EMPTY_LOOP) for _ in range(5))[2]
+def measure(connection, pid, rounds):
+    usual = sorted(duration(connection, pid, EMPTY_LOOP) for _ in range(5))[2]
     say(f"{usual * 1000:.0f} ms  {EMPTY_LOOP}")
     costly = []
     for text in SCRIPTS:
-        taken = min(duration(connection, text) for _ in range(rounds))
+        taken = min(duration(connection, pid, text) for _ in range(rounds))
         if taken > MOST * usual:
             costly.append((taken, text))
             say(f"{taken * 1000:.0f} ms  {text}")
@@ -157,7 +158,7 @@ def body(options):
     with Cluster(1) as cluster:
         cluster.start()
         with wire.Wire(cluster.leader().client_port, timeout=60) as connection:
-            measure(connection, options.rounds)
+            measure(connection, cluster.leader().process.pid, options.rounds)
     with Cluster() as cluster:
         cluster.start()
         flood(cluster, options.clients, each=10, longest=30)
