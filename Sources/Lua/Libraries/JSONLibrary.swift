@@ -173,7 +173,10 @@ extension LuaMachine {
             case 13: output.append("\\r")
             case 0..<32, 127:
                 try surcharge(2)
-                output.append("\\u00")
+                output.append(ASCII.backslash)
+                output.append(UInt8(ascii: "u"))
+                output.append(UInt8(ascii: "0"))
+                output.append(UInt8(ascii: "0"))
                 output.append(ASCII.hexDigit(byte >> 4))
                 output.append(ASCII.hexDigit(byte & 15))
             case _: output.append(byte)
