@@ -59,7 +59,7 @@ let package = Package(
             name: "RaftSimulation",
             dependencies: ["Raft", "RaftTransport", "Platform", "SwiftRaftJSON"],
             swiftSettings: strict + unchecked),
-        .target(name: "Linearizability", swiftSettings: strict),
+        .target(name: "Linearizability", dependencies: ["SwiftRaftJSON"], swiftSettings: strict),
 
         // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.
         .target(name: "Lua", dependencies: ["SHA1Digest"], swiftSettings: strict),
