@@ -124,6 +124,7 @@ import Testing
             [
                 "local-cluster", "--nodes", "1", "--data-dir", directory.path, "--io-threads", "3",
                 "--client-port", "\(client)", "--peer-port", "\(peer)",
+                "--http-port", "\(try freePort())",
             ]
         ) { process in
             _ = try text(from: #require(process.standardOutput)) { $0.contains("Ctrl-C") }
