@@ -26,11 +26,16 @@ extension Arguments {
             try takeOwn(1, PerformanceCheck.options, PerformanceCheck.usage, from: &rest) {
                 (_, values) throws(Complaint) in .checkPerformance(try PerformanceCheck(values))
             }
+        case "check" where rest.first == Array("history".utf8):
+            try takeOwn(2, HistoryCheck.options, HistoryCheck.usage, from: &rest) {
+                .checkHistory(HistoryCheck(path: $0[1], ednPath: $1["--edn"]))
+            }
         case "check":
             try takeOwn(1, ConsistencyCheck.options, ConsistencyCheck.usage, from: &rest) {
                 (words, values) throws(Complaint) in
                 guard words[0] == "consistency" else {
-                    throw Self.usage("unknown check \"\(words[0])\": expected perf or consistency")
+                    throw Self.usage(
+                        "unknown check \"\(words[0])\": expected perf, consistency or history")
                 }
                 return .checkConsistency(try ConsistencyCheck(values))
             }

@@ -34,13 +34,15 @@ struct Arguments: Equatable {
         case bench(BenchCommand)
         case checkPerformance(PerformanceCheck)
         case checkConsistency(ConsistencyCheck)
+        case checkHistory(HistoryCheck)
         case bundle(DebugBundle)
         case completion(ShellCompletion)
 
         /// Whether it talks to a server.
         var connects: Bool {
             switch self {
-            case .help, .explain, .version, .completion, .snapshot(.status), .snapshot(.restore):
+            case .help, .explain, .version, .completion, .snapshot(.status), .snapshot(.restore),
+                .checkHistory:
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .watch,
                 .importData, .bench, .checkPerformance, .checkConsistency, .bundle:

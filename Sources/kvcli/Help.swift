@@ -33,7 +33,10 @@ enum Help {
         ("  [-d BYTES] [-P PIPELINE]", "Defaults: 3-byte values, no pipelining."),
         ("  [-r KEYS]", "Use this many random keys instead of one."),
         ("check perf", "Find the bottleneck under a write load."),
-        ("check consistency", "Test the cluster for linearizability."),
+        ("check consistency", "Test commands and transactions for anomalies."),
+        ("  [--history FILE]", "Save the transactions as JSON, or as .edn."),
+        ("check history FILE", "Check a saved history of transactions."),
+        ("  [--edn FILE]", "Also convert it to EDN for Elle."),
         ("debug bundle FILE", "Collect diagnostics for a bug report."),
     ]
 

@@ -109,6 +109,7 @@ import Raft
             return try await stoppable { () throws(Complaint) in
                 try await check.run(try await Runner(arguments, .none).everybody(), arguments)
             }
+        case .checkHistory(let check): return try check.run(arguments)
         case .bundle(let bundle):
             try await bundle.write(try await Runner(arguments, .none).everybody(), arguments)
             return .success

@@ -28,7 +28,23 @@ def check(cluster, options):
     found = re.match(r"consistent: ([\d,]+) reads and writes", output)
     expect(process.returncode == 0 and found and int(found[1].replace(",", "")) > 100,
            f"kvcli check consistency ended with {process.returncode}: {output}")
+    transactions = re.search(r"([\d,]+) committed transactions", output)
+    expect(transactions and int(transactions[1].replace(",", "")) > 50 and "Skipped transactions" not in output,
+           f"kvcli check consistency ran too few transactions: {output}")
     return output.strip(), kills
+
+
+def check_restricted_user(cluster):
+    """A user without scripts and transactions gets the single-key check, and learns what was skipped."""
+    leader = cluster.leader()
+    leader.connect().call("ACL", "SETUSER", "plain", "on", ">secret", "~*", "+@all", "-@scripting", "-@transaction")
+    done = subprocess.run(
+        [binary("kvcli"), "--endpoints", f"127.0.0.1:{leader.client_port}", "--user", "plain", "check",
+         "consistency", "--seconds", "0.3"],
+        capture_output=True, text=True, timeout=60, env=clean_environment(KVCLI_PASSWORD="secret"))
+    skipped = re.findall(r"Skipped transactions with (\w+): NOPERM", done.stdout)
+    expect(done.returncode == 0 and skipped == ["MULTI", "WATCH", "EVAL"],
+           f"the check as a restricted user ended with {done.returncode}: {done.stdout}{done.stderr}")
 
 
 def kill_leaders(cluster, seconds):
@@ -50,6 +66,7 @@ def body(options):
         output, kills = check(cluster, options)
         expect(kills > 1, f"{plural(kills, 'leader')} died")
         say(f"{plural(kills, 'leader kill')}: {output}")
+        check_restricted_user(cluster)
 
 
 def options(parser):

@@ -42,7 +42,7 @@ public struct Anomaly: Sendable, Equatable {
         /// A ``g0`` cycle that needs the real-time order.
         public static let g0Realtime: Kind = Kind("G0-realtime", "writes out of real-time order")
         /// A ``g1c`` cycle that needs the real-time order.
-        public static let g1cRealtime: Kind = Kind("G1c-realtime", "read from the future")
+        public static let g1cRealtime: Kind = Kind("G1c-realtime", "reads out of real-time order")
         /// A ``gSingle`` cycle that needs the real-time order: a stale read.
         public static let gSingleRealtime: Kind = Kind("G-single-realtime", "stale read")
         /// A ``g2`` cycle that needs the real-time order.

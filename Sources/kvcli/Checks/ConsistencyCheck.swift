@@ -7,11 +7,12 @@ import RESP
 import Raft
 import SwiftRaftJSON
 
-/// `kvcli check consistency`: reads and writes a few keys through all members at once, and looks for an order of it all
-/// that explains every answer.
+/// `kvcli check consistency`: runs single-key commands and transactions through all members at once. It checks the
+/// commands for linearizability and the transactions for strict serializability.
 struct ConsistencyCheck: Equatable {
-    static let options = ["--seconds", "-c"]
-    static let usage = "usage: check consistency [--seconds SECONDS] [-c CLIENTS-PER-MEMBER]"
+    static let options = ["--seconds", "-c", "--history"]
+    static let usage =
+        "usage: check consistency [--seconds SECONDS] [-c CLIENTS-PER-MEMBER] [--history FILE]"
 
     private static let keyCount = 4
     /// More would take long to judge, and not find more.
@@ -19,10 +20,13 @@ struct ConsistencyCheck: Equatable {
 
     var seconds = 5.0
     var clients = 3
+    /// Where the history of the transactions is saved.
+    var historyPath: String?
 
     init(_ values: [String: String] = [:]) throws(Complaint) {
         seconds = try Arguments.number("--seconds", in: values, 0.01...3600, seconds, .seconds)
         clients = Int(try Arguments.number("-c", in: values, 1...100, Double(clients)))
+        historyPath = values["--history"]
     }
 
     /// What clients asked and were told, by one clock.
@@ -35,42 +39,73 @@ struct ConsistencyCheck: Equatable {
     }
 
     func run(_ members: [String], _ arguments: Arguments) async throws(Complaint) -> ExitCode {
+        let file: HistoryFile? = try historyPath.map { path throws(Complaint) in
+            try HistoryFile(creating: path, isEDN: path.hasSuffix(".edn"))
+        }
         let record = Locked(Record())
         let prefix = "kvcli:check:\(SystemRandom.hexadecimal(byteCount: 4)):"
-        Console.note("Running reads and writes for \(seconds) s...")
+        let workload: TransactionWorkload = TransactionWorkload(
+            prefix: prefix, options: arguments.clientOptions(.none))
+        let clientCount: Int = members.count * clients
+        Console.note("Running reads, writes and transactions for \(seconds) s...")
         let start = SystemClock.monotonicNanoseconds()
         await withTaskGroup(of: Void.self) { group in
-            for number in 0..<(members.count * clients) {
-                group.addTask {
-                    await load(
-                        members[number % members.count], number, prefix, record, start, arguments)
-                }
+            for number in 0..<clientCount {
+                let member: String = members[number % members.count]
+                group.addTask { await load(member, number, prefix, record, start, arguments) }
+                group.addTask { await workload.run(client: number, at: member, seconds: seconds) }
             }
         }
         let result = record.withLock { $0 }
-        // What nobody knows of may come late, and would write a key again.
-        if result.unknown > 0 { try? await Task.sleep(for: .seconds(3)) }
-        await removeKeys(prefix, arguments)
-        if Task.isCancelled { return .interrupted }
-        guard result.count > 0 else {
+        // A write with an unknown outcome may still take effect, and would create its key again.
+        if result.unknown > 0
+            || workload.history.transactions.contains(where: { $0.outcome == .unknown })
+        {
+            try? await Task.sleep(for: .seconds(3))
+        }
+        let hasFinalReads: Bool = await workload.readLists(client: clientCount, at: members)
+        await arguments.remove((0..<Self.keyCount).map { "\(prefix)\($0)" } + workload.keys)
+        if Task.isCancelled || result.count == 0 {
+            file?.remove()
+            if Task.isCancelled { return .interrupted }
             throw Complaint(result.lastError ?? .cancelled, endpointCount: members.count)
         }
-        let verdict = KeyValueModel().check(result.history)
-        let text = Self.text(
+        let skipped: [String] =
+            workload.skipped.map { "transactions with \($0.style): \($0.reason)" }
+            + (hasFinalReads ? [] : ["the final read of the lists: a read failed"])
+        let code: ExitCode = show(
+            result, TransactionChecker.check(workload.history), skipped: skipped, members,
+            arguments.format)
+        try file?.write(workload.history)
+        return code
+    }
+
+    /// Prints the verdicts of both workloads. A violation comes first.
+    private func show(
+        _ result: Record, _ report: TransactionReport, skipped: [String], _ members: [String],
+        _ format: Arguments.Format
+    ) -> ExitCode {
+        let verdict: Verdict = KeyValueModel().check(result.history)
+        let isConsistent: Bool? = report.isConsistent ? verdict.isConsistent : false
+        let singleKeys: String = Self.text(
             verdict, members, clients: members.count * clients, count: result.count,
             unknown: result.unknown)
-        if arguments.format == .json {
-            let report = JSON.object([
-                ("consistent", .bool(verdict.isConsistent)),
-                ("operations", .integer(result.count)),
-                ("unknown", .integer(result.unknown)),
-                ("text", .string(text)),
-            ])
-            Console.write(report.outputLine, to: .standardOutput)
+        let transactions: String = Self.text(report, members)
+        let text: String =
+            (report.isConsistent ? singleKeys + transactions : transactions + "\n" + singleKeys)
+            + skipped.map { "Skipped \($0)".wrapped(to: 80).joined(separator: "\n") + "\n" }
+            .joined()
+        if format == .json {
+            let output: JSON = [
+                "consistent": .bool(isConsistent), "operations": .integer(result.count),
+                "unknown": .integer(result.unknown), "text": .string(text),
+                "transactions": report.json, "skipped": .array(skipped.map { .string($0) }),
+            ]
+            Console.write(output.outputLine, to: .standardOutput)
         } else {
             Console.show(text)
         }
-        return verdict.isConsistent == true ? .success : .failure
+        return isConsistent == true ? .success : .failure
     }
 
     /// One client that does one thing after the other at a member.
@@ -125,8 +160,24 @@ struct ConsistencyCheck: Equatable {
         await client.close()
     }
 
-    private func removeKeys(_ prefix: String, _ arguments: Arguments) async {
-        await arguments.remove((0..<Self.keyCount).map { "\(prefix)\($0)" })
+    /// The verdict on the transactions in words; empty if none ran.
+    private static func text(_ report: TransactionReport, _ members: [String]) -> String {
+        guard report.isConsistent else {
+            return """
+                \(report)
+
+                Client n uses endpoint n modulo \(members.count) of: \(members.joined(separator: ", "))
+                Times are nanoseconds since the start.
+                Please report this, with the output of: kvcli debug bundle FILE
+
+                """
+        }
+        guard report.committed > 0 else { return "" }
+        return """
+            \(report.committed.grouped) committed transactions show no violation of strict serializability.
+            \(report.aborted.grouped) more aborted, and \(report.unknown.grouped) had an unknown outcome.
+
+            """
     }
 
     /// The verdict in words.

@@ -50,7 +50,30 @@ struct Cycle {
             edge.kind == .inferredReadWrite ? "read \(old) from" : "wrote \(old) to"
         return """
             \(source) \(access) \(key), and \(target) wrote the newer \(new)
-                (a transaction with \(old) completed before one with \(new) began)
+                (\(versionOrder(of: edge, index)))
             """
+    }
+
+    /// Names the two transactions whose real-time order shows which value of a register is newer.
+    private static func versionOrder(of edge: DependencyGraph.Edge, _ index: HistoryIndex) -> String
+    {
+        /// Of the transactions that wrote or read the value, the one that `rank` puts first.
+        func access(to write: Int32, rank: (RecordedTransaction, RecordedTransaction) -> Bool)
+            -> String
+        {
+            let write: HistoryIndex.Write = index.writes[Int(write)]
+            var best: Int = write.transaction
+            for read in index.keys[Int(edge.key)].reads
+            where read.values == [write.value]
+                && rank(index.transactions[read.transaction], index.transactions[best])
+            {
+                best = read.transaction
+            }
+            return
+                "\(Wording.name(best)), which \(best == write.transaction ? "wrote" : "read") \(write.value),"
+        }
+        let earlier: String = access(to: edge.fromWrite) { $0.acknowledged < $1.acknowledged }
+        let later: String = access(to: edge.toWrite) { $0.invoked > $1.invoked }
+        return "\(earlier) completed before \(later) began"
     }
 }
