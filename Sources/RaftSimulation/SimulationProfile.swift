@@ -136,6 +136,11 @@ public struct SimulationProfile: Sendable {
     ///
     /// No client waits for the responses, but they are checked.
     public var probes = false
+    /// Whether to request snapshots and backups during the run, and to end it with directed sequences of faults.
+    ///
+    /// These sequences run after the cluster has healed. They change the membership, and they can damage
+    /// one member beyond the ``FaultBudget``.
+    public var drills = false
     /// The frequency of each kind of fault.
     public var faults = FaultProfile()
     /// The virtual time during which faults are injected.

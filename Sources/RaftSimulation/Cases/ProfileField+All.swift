@@ -13,6 +13,7 @@ extension ProfileField {
             ProfileField("eventLimit", \.eventLimit),
             ProfileField("traceLines", \.traceLines),
             ProfileField("probes", \.probes),
+            ProfileField("drills", \.drills),
         ] + network + member + clients + sessions + versions + faults + options
 
     private static let network = [

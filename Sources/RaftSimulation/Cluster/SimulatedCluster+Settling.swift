@@ -37,6 +37,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandIdleness(of: usable)
         demandStability(of: usable)
         demandRise(of: usable)
+        runDrills(among: usable, within: time)
     }
 
     /// Whoever was removed learns of it, even if it was away, and ends: unless it knows nobody who is still there.

@@ -19,6 +19,11 @@ extension SimulationProfile {
         profile.drawVersions(random.split("versions"))
         profile.drawPatience(random.split("patience"))
         profile.probes = true
+        profile.drills = true
+        var checks = random.split("state checks")
+        if checks.next(below: 3) > 0 {
+            profile.options.stateCheckInterval = .milliseconds(500 << checks.next(below: 2))
+        }
         profile.clients.count = Int(1 + random.next(below: 8))
         profile.clients.pipeline = 1 + random.next(below: 16)
         if random.next(below: 4) == 0 {

@@ -6,13 +6,16 @@ internal import Raft
 extension LogJudge {
     /// Speech needs durability: what a frame promises must be on the sender's disk.
     /// - Parameter knowsTime: Whether the member has heard a leader in its life.
-    mutating func spoke(_ frame: Frame, by member: Int, knowsTime: Bool) {
-        guard frame.channel == .control else { return }
+    /// - Returns: The message, if the frame is one of the control channel.
+    @discardableResult
+    mutating func spoke(_ frame: Frame, by member: Int, knowsTime: Bool) -> WireMessage? {
+        guard frame.channel == .control else { return nil }
         let message: WireMessage
         do throws(DecodingFailure) {
             message = try WireMessage.decode(frame.bytes).1
         } catch {
-            return fail("a member's own frames decode", found: "\(error)", expected: "a message")
+            fail("a member's own frames decode", found: "\(error)", expected: "a message")
+            return nil
         }
         let durable = ghosts[member].durable
         if !ghosts[member].uninformed.isEmpty { ghosts[member].uninformed.remove(frame.peer) }
@@ -49,6 +52,7 @@ extension LogJudge {
                 "what a member says is on its disk", found: "\(members[member]) sent \(message)",
                 expected: "\(durable.hardState), log to \(durable.lastIndex)")
         }
+        return message
     }
 
     /// An answer to a question of an earlier life must not pass for one to a question of this life.

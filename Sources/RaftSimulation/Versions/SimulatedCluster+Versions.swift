@@ -31,7 +31,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     /// How long a member takes at most that reads all of its log back, an entry at a time.
-    private var replayTime: Interval {
+    var replayTime: Interval {
         .milliseconds(10_000 + 5 * world.logs.lastCommitted.rawValue)
     }
 

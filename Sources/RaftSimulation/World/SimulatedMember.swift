@@ -158,8 +158,10 @@ final class SimulatedMember {
     var clock = SimulatedClock()
     /// What of its machine is out of order.
     var trouble = MachineTrouble()
+    let rules: RuleChecker
 
-    init(position: Int, process: consuming Member, random: SplitMix64) {
+    init(position: Int, process: consuming Member, rules: RuleChecker, random: SplitMix64) {
+        self.rules = rules
         self.position = position
         id = process.configuration.member
         self.process = process

@@ -66,6 +66,9 @@ extension World {
         requireWhole(member)
         if state == nil { judgeFounding(of: member, at: origin) }
         logs.begins(member.position, at: origin)
+        member.rules.began(member, at: origin, member.moment(now).monotonic)
+        memberships.check(origin.step, at: origin.last.index, on: member.id)
+        corruption?.restored(from: origin.last.index, on: member.id)
         do throws(RaftError) {
             try machines.begin(member.position, at: origin, state)
         } catch {
@@ -106,8 +109,11 @@ extension World {
             judgeCompaction(of: member, through: index, byteCount)
         case .snapshotGivenUp: break
         case .snapshotInstalled: mark(.snapshotInstalled)
-        case .stateMissing: mark(.stateMissing)
+        case .stateMissing(let index):
+            mark(.stateMissing)
+            member.rules.snapshots.beganRepair(needing: index)
         case .statesDiffer(let divergence):
+            if corruption?.reported(divergence, by: member.id) != nil { return }
             fail(
                 "members have equal states after equal entries",
                 found: "\(member.id) reported: \(divergence)", expected: "no divergence")
@@ -131,12 +137,18 @@ extension World {
     ) -> Bool {
         let knowsTime = judge(output, member, moment)?.knowsClusterTime ?? false
         for frame in output.frames {
-            logs.spoke(frame, by: member.position, knowsTime: knowsTime)
+            if let message = logs.spoke(frame, by: member.position, knowsTime: knowsTime) {
+                checkRules(sending: message, to: frame.peer, member, moment)
+            }
             send(frame, from: member)
         }
         logs.hasSpoken(member.position, takesPart: member.takesPart)
+        member.rules.finishedOutput()
         for job in output.logJobs { submit(.perform(job), to: member) }
-        for job in output.readerJobs { submit(job, to: member) }
+        for job in output.readerJobs {
+            checkRules(submitting: job, member)
+            submit(job, to: member)
+        }
         answer(output, member)
         return !output.frames.isEmpty || !output.logJobs.isEmpty || !output.rejected.isEmpty
             || !output.unknown.isEmpty || !output.unreadable.isEmpty

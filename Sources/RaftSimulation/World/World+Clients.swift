@@ -29,6 +29,7 @@ extension World {
         areClientsAtWork = true
         for client in clients.indices { planClient(client) }
         startSessions()
+        if profile.drills { heap.push(.maintenance, at: now + .seconds(1)) }
     }
 
     private func planClient(_ client: Int) {

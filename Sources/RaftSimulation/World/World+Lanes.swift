@@ -129,6 +129,7 @@ extension World {
         if kept > 0 { mark(.tailKept) }
         if let state = recovered.state {
             mark(.startedFromSnapshot)
+            member.rules.snapshots.trusted(state.snapshot, in: SnapshotFiles(disk: member.disk))
             if recovered.terms.base == state.snapshot.last { member.ownSnapshots = 0 }
         }
         if recovered.isWhole { noteWhole(member) }
@@ -141,6 +142,14 @@ extension World {
 
     /// Queues a job for a member's reader lane.
     func submit(_ job: LogReader.Job, to member: SimulatedMember) {
+        if case .snapshot(let job) = job {
+            member.rules.snapshots.submitted(job)
+            if areClientsAtWork, !isSettling,
+                let fault = maintenance?.fault(during: job, on: member.id)
+            {
+                plan([fault])
+            }
+        }
         member.readerJobs.append(job)
         if member.readerJobs.count == 1 { beginReaderJob(member) }
     }
@@ -173,7 +182,7 @@ extension World {
         events += 1
         recorder?.hasRead(member, at: now)
         let ahead = member.readAhead
-        if let done = ahead ?? member.reader?.run(job) {
+        if let done = ahead ?? runChecked(job, on: member) {
             note(done, of: member)
             input(.read(done), to: member)
         }

@@ -12,6 +12,12 @@ extension World {
         guard profile.options.core.usesLeases, glance.role == .leader,
             let (end, voters) = leader.replica?.glanceAtLease(at: moment)
         else { return }
+        if end <= moment.monotonic {
+            return fail(
+                "a lease is not used after its end",
+                found: "\(leader.id) holds a lease at \(moment.monotonic.nanoseconds) ns",
+                expected: "no lease from \(end.nanoseconds) ns on")
+        }
         let ends = leader.worldTime(end)
         // No promise holds against a successor, however late the order reaches it.
         if logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {

@@ -52,6 +52,7 @@ extension World {
             return
         }
         noteStop(member)
+        member.rules.askedToStop(member)
         member.downAfterStop = time
         let moment = member.moment(now)
         member.process.stop(at: moment)

@@ -111,9 +111,12 @@ extension World {
     }
 
     func strike(_ member: SimulatedMember, _ damage: DiskDamage) -> Bool {
-        if damage.isDestroying {
-            guard mayDestroy(member) else { return false }
-        }
+        (!damage.isDestroying || mayDestroy(member)) && self.damage(member, damage)
+    }
+
+    /// Damages a member's disk, whatever the fault budget allows.
+    /// - Returns: False if the disk has no such data.
+    func damage(_ member: SimulatedMember, _ damage: DiskDamage) -> Bool {
         let paths = member.disk.damage(damage)
         guard !paths.isEmpty else { return false }
         guard damage.isDestroying else { return true }

@@ -32,16 +32,20 @@ extension World {
             known.hasVote($0) ? .demote($0) : .promote($0)
         }
         guard !changes.isEmpty else { return false }
-        return (try? beginChange(changes, asking: member)) != nil
+        let isConditional = profile.drills && membershipCount % 3 == 2
+        let expected = isConditional ? member.replica?.glance().configuredAt : nil
+        return (try? beginChange(changes, after: expected, asking: member)) != nil
     }
 
     /// Starts a membership change, and returns its token.
     func beginChange(
-        _ changes: [MembershipChange], asking member: SimulatedMember
+        _ changes: [MembershipChange], after expected: LogIndex? = nil,
+        asking member: SimulatedMember
     ) throws(MembershipError) -> UInt64 {
         let moment = member.moment(now)
         membershipCount += 1
-        try member.process.changeMembers(changes, after: nil, for: membershipCount, at: moment)
+        try member.process.changeMembers(changes, after: expected, for: membershipCount, at: moment)
+        memberships.called(changes, after: expected, token: membershipCount)
         let patience = profile.options.proposalTimeout
         member.membershipCalls.append((membershipCount, until: moment.monotonic + patience))
         plan(member, after: pace.turn.draw(&member.random))
@@ -58,6 +62,7 @@ extension World {
                     expected: "one result")
             }
             member.membershipCalls.remove(at: place)
+            memberships.answered(token, with: try? result.get())
             member.nodeCalls?.memberships.removeValue(forKey: token)?(result)
             switch result {
             case .success(let outcome):
@@ -86,6 +91,7 @@ extension World {
         guard let configuration = try? entry.configuration(),
             let cluster = members.lazy.compactMap({ $0.replica?.cluster }).first
         else { return }
+        memberships.committed(configuration, at: entry.index)
         let origin = Origin(
             last: LogEnd(term: entry.term, index: entry.index), time: entry.time,
             configuration: configuration, configuredAt: entry.index, versions: Versions())

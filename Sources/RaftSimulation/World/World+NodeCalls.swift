@@ -22,7 +22,7 @@ extension World {
         case .status(let body):
             calls.statuses.append(body)
             reportStatus(of: member, moment)
-        case .takeSnapshot: member.replica?.wantSnapshot()
+        case .takeSnapshot: requestSnapshot(on: member)
         case .readSnapshot(let job, let completion):
             calls.snapshotReads.append((job, completion))
             if calls.snapshotReads.count == 1 { readNextSnapshotPart(member, calls) }

@@ -41,6 +41,7 @@ extension World {
             judgeMemberships(of: member, at: moment)
             judgePending(member)
             judgeBounds(of: member, glance)
+            member.rules.finishedIteration(of: member, glance, at: moment.monotonic)
             trace.add(
                 .turn, member.id, at: now, glance.log.lastIndex.rawValue,
                 glance.commitIndex.rawValue, glance.applied.rawValue,
@@ -93,6 +94,7 @@ extension World {
             } else {
                 member.process.take(event, at: moment)
             }
+            if case .disconnected(let peer) = event { member.rules.disconnected(from: peer) }
             if case .connected(let peer, let channel) = event {
                 judgeConnection(to: peer, channel, member)
             }
@@ -102,6 +104,7 @@ extension World {
             if case .recovered = done { _ = carryOut(member, moment) }
         case .read(let done):
             member.process.take(done, at: moment)
+            if case .snapshotFailed = done { member.rules.snapshots.abandoned() }
             finishSnapshotRead(done, member)
         case .applied:
             applySlice(member, moment)
@@ -126,7 +129,7 @@ extension World {
         {
             telling = (message, glance)
         }
-        member.process.take(.received(frame), at: moment)
+        member.rules.deliver(frame, to: member, at: moment)
         guard let (message, before) = telling, let after = member.replica?.glance() else { return }
         logs.heard(message, from: frame.peer, by: member.position, before: before, after: after)
     }
@@ -184,6 +187,9 @@ extension World {
             } catch {
                 fail("what is committed can be applied", found: "\(error)", expected: "an output")
             }
+        }
+        if leads, logs.ghosts[member.position].isReconfigured, let core = member.replica?.core {
+            memberships.appended(by: core, at: moment.monotonic)
         }
         if !output.logJobs.isEmpty {
             logs.checkCommitsWritten(by: member.position, jobs: output.logJobs.count)
@@ -252,9 +258,11 @@ extension World {
                 stateHash = result.stateHash
                 if result.wantsSnapshot { member.replica?.machineWantsSnapshot() }
                 logs.applied(entry, stateHash: stateHash, by: member.position)
+                let checksum =
+                    corruption?.checksum(stateHash, on: member.id, at: entry.index) ?? stateHash
                 let said = member.process.applied(
                     entry, own: result.own.last, deadline: result.deadline,
-                    digest: { _ in stateHash == 0 ? nil : .hash(stateHash) }, at: moment)
+                    digest: { _ in stateHash == 0 ? nil : .hash(checksum) }, at: moment)
                 judgeVersion(of: member, after: entry, in: result.version, says: said)
                 acknowledge(result.own, entry, member)
                 reportStatus(of: member, moment)

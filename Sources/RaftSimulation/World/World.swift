@@ -26,6 +26,11 @@ final class World {
     var floors = CommitFloors()
     var times: TimeJudge
     var versionJudge: VersionJudge
+    var memberships: MembershipChecker
+    /// The corruption that a drill has put into a member's state, if any.
+    var corruption: StateCorruption?
+    /// Nil unless the profile has drills.
+    var maintenance: Maintenance?
     var trace: Trace
     let docket: Docket
     var marks = Array(repeating: 0, count: SimulationMark.allCases.count)
@@ -88,6 +93,10 @@ final class World {
         calls = CallJudge(members: ids.count, docket: docket)
         times = TimeJudge(docket: docket)
         versionJudge = VersionJudge(docket: docket)
+        memberships = MembershipChecker(initialMembers: peers, docket: docket)
+        if profile.drills {
+            maintenance = Maintenance(profile, random: random.split("maintenance"))
+        }
         trace = Trace(lines: profile.traceLines)
         sessionClients = (0..<profile.sessions.count).map {
             SessionClient(
@@ -107,6 +116,7 @@ final class World {
                     abilities: Abilities(machine: programs),
                     logOptions: Self.logOptions(profile), location: "", random: random,
                     secret: 0),
+                rules: RuleChecker(id, options: profile.options.core, docket: docket),
                 random: random.split("member", UInt64(id.rawValue)))
         }
         for member in members {
@@ -196,6 +206,9 @@ final class World {
         case .trouble(let member): troubleMayEnd(members[member])
         case .probe(let member, let life):
             if let member = alive(member, life) { probe(member) }
+        case .maintenance:
+            guard !isSettling, let pause = maintenance?.request(in: self) else { return }
+            heap.push(.maintenance, at: now + pause)
         case .client(let client): callNext(client)
         case .session(let client): continueSession(client)
         case .giveUp(let call, let number, let member, let life):

@@ -30,6 +30,8 @@ enum WorldEvent {
     case trouble(member: Int)
     /// A member that may have missed something is asked.
     case probe(member: Int, life: Int)
+    /// An operator requests a snapshot or a backup.
+    case maintenance
     /// A client makes its next calls.
     case client(Int)
     /// The caller of a call that a member knows by a number wants it no more.

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// A drill in which one member's state is silently corrupted. The member must notice that, and rebuild its state.
+struct CorruptionDrill {
+    private let drill: Drill
+    private var world: World { drill.world }
+    private var interval: Interval { world.profile.options.stateCheckInterval }
+
+    init(_ drill: Drill) { self.drill = drill }
+
+    /// Whether the members compare their states often, and after any entry.
+    var isPossible: Bool {
+        guard let leader = drill.leader else { return false }
+        return interval <= .seconds(2) && world.machines.wholeState(leader.position)?.hash != nil
+            && drill.healthy.count(where: drill.isVoter) > 1
+    }
+
+    func run() {
+        guard let victim = drill.random.pick(drill.healthy.filter(drill.isDispensable)) else {
+            return
+        }
+        if drill.flip() { drill.snapshot(victim) }
+        compareStates()
+        if drill.flip() { drill.snapshot(victim) }
+        world.corruption = StateCorruption(
+            of: victim.id, from: world.logs.lastCommitted.next, docket: world.docket)
+        for _ in 0..<drill.random.below(3) {
+            drill.transfer()
+            drill.snapshot(victim)
+        }
+        if world.corruption?.hasCorruptSnapshot == true, drill.random.below(3) == 0 {
+            drill.restart(victim)
+        }
+        // A message with a checksum may be lost, and a transfer may fail.
+        for _ in 0..<10 where world.corruption?.isActive == true && drill.leader != nil {
+            compareStates(snapshotting: drill.flip() ? victim : nil)
+        }
+        if world.corruption?.isActive == true {
+            return world.fail(
+                "a member with a corrupt state notices that, and rebuilds its state",
+                found: "\(victim.id) still has the corrupt state after 10 comparisons",
+                expected: "the state of the other members")
+        }
+        if drill.flip() { drill.snapshot(victim) }
+        drill.restart(victim)
+    }
+
+    /// Appends the first entry of a new interval, after which the members compare their states.
+    /// - Parameter member: A member that takes a snapshot as soon as it has applied that entry.
+    private func compareStates(snapshotting member: SimulatedMember? = nil) {
+        world.run(for: interval)
+        if let member, let leader = drill.leader {
+            let index = world.logs.lastCommitted
+            _ = world.transfer(asking: leader, to: nil)
+            drill.wait(.seconds(1)) { world.machines.applied(member.position).index > index }
+            world.requestSnapshot(on: member)
+            world.plan(member, after: .milliseconds(0))
+        } else {
+            drill.transfer()
+        }
+        world.run(for: .milliseconds(100))
+        drill.converge("a member with a corrupt state notices that, and rebuilds its state")
+    }
+}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// A directed sequence of faults on a cluster that has converged and gets no writes.
+///
+/// Random faults seldom produce these sequences. And where writes keep coming, a later snapshot or election often hides
+/// that a member would have waited for ever.
+final class Drill {
+    let world: World
+    var random: SplitMix64
+    private let members: [SimulatedMember]
+    /// Fails the run with the given property unless the given members converge.
+    private let demand: (String, [SimulatedMember]) -> Void
+
+    init(
+        _ world: World, among members: [SimulatedMember], random: SplitMix64,
+        demand: @escaping (String, [SimulatedMember]) -> Void
+    ) {
+        (self.world, self.members, self.random, self.demand) = (world, members, random, demand)
+    }
+
+    /// The members that have been neither lost nor removed.
+    var healthy: [SimulatedMember] { members.filter { !$0.isLost && world.isMember($0) } }
+
+    /// The leader, unless the run has failed.
+    var leader: SimulatedMember? { world.failure == nil ? world.leader : nil }
+
+    func isVoter(_ member: SimulatedMember) -> Bool {
+        world.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
+    }
+
+    /// Whether the other members have a majority without this one.
+    func isDispensable(_ member: SimulatedMember) -> Bool {
+        world.logs.decides(healthy.filter { $0 !== member }.map(\.id))
+    }
+
+    func flip() -> Bool { random.below(2) == 0 }
+
+    /// Runs until a condition holds or the time is over, and returns whether the condition holds.
+    @discardableResult
+    func wait(_ time: Interval = .seconds(5), until condition: () -> Bool) -> Bool {
+        let end = world.now + time
+        while !condition() {
+            guard world.step(before: end) else { return condition() }
+        }
+        return true
+    }
+
+    /// Requires that the healthy members converge, except for one that is down on purpose.
+    func converge(_ property: String, without absent: SimulatedMember? = nil) {
+        demand(property, healthy.filter { $0 !== absent })
+    }
+
+    /// Has a member take a snapshot, and waits for it.
+    func snapshot(_ member: SimulatedMember) {
+        guard member.isServing else { return }
+        world.requestSnapshot(on: member)
+        world.plan(member, after: .milliseconds(0))
+        let isDone = wait(.seconds(30)) { member.replica?.isTakingSnapshot != true }
+        guard !isDone else { return }
+        world.fail(
+            "a requested snapshot is taken though nobody writes",
+            found: "\(member.id) has not finished its snapshot after 30 s", expected: "a snapshot")
+    }
+
+    /// Appends an entry without a command, by transferring leadership to the given voter or to any other.
+    func transfer(to wanted: SimulatedMember? = nil, without absent: SimulatedMember? = nil) {
+        guard let leader else { return }
+        let voters = healthy.filter { $0 !== leader && $0 !== absent && isVoter($0) }
+        guard let successor = wanted ?? random.pick(voters), successor !== leader else { return }
+        _ = world.transfer(asking: leader, to: .member(successor.id))
+        wait { leader.transfers.isEmpty }
+        converge("a leader is found after a transfer", without: absent)
+    }
+
+    func restart(_ member: SimulatedMember, without absent: SimulatedMember? = nil) {
+        world.crash(member, flip() ? .kill : .powerCut(.draw(&random)))
+        world.start(member)
+        converge("a member catches up after a restart", without: absent)
+    }
+}
+
+extension SimulatedCluster where Machine: ~Copyable {
+    /// Runs one or two drills, if the profile asks for drills and every member that runs is healthy.
+    func runDrills(among members: [SimulatedMember], within time: Interval) {
+        guard failure == nil, world.profile.drills else { return }
+        let drill = Drill(world, among: members, random: SplitMix64(seed: seed).split("drills")) {
+            self.demand($0, of: $1, max(time, self.replayTime))
+        }
+        let healthy = drill.healthy
+        guard healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil }),
+            world.members.allSatisfy({ member in !member.isUp || healthy.contains { $0 === member }
+            }),
+            world.logs.decides(healthy.map(\.id)),
+            let configuration = world.leader?.replica?.core.configuration,
+            configuration.change == nil, configuration.joining.isEmpty
+        else { return }
+        drill.converge("a healed majority elects a leader, ends every call, and converges")
+        switch drill.random.below(3) {
+        case 0: MembershipDrills(drill).overwriteChange()
+        case 1: MembershipDrills(drill).demoteAndPromote()
+        default: MembershipDrills(drill).delaySuccessor()
+        }
+        // A machine that reads its state from the snapshot would go down with that file.
+        let repairs = RepairDrills(drill, mayDamageLeader: Machine._disk == nil)
+        switch drill.random.below(4) {
+        case 0: repairs.leaveFollowerBehind()
+        case 1: repairs.damageMember()
+        default:
+            let corruption = CorruptionDrill(drill)
+            if corruption.isPossible { corruption.run() } else { repairs.damageMember() }
+        }
+    }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Drills for membership changes and leadership transfers. They need no spare members.
+struct MembershipDrills {
+    private let drill: Drill
+    private var world: World { drill.world }
+
+    init(_ drill: Drill) { self.drill = drill }
+
+    /// A leader that nobody hears appends a change. The next leader overwrites it, and the first one restarts.
+    func overwriteChange() {
+        guard let leader = drill.leader, drill.isDispensable(leader),
+            let subject = drill.random.pick(drill.healthy.filter { $0 !== leader }),
+            let term = leader.standing?.term
+        else { return }
+        let target = FaultTarget.member(leader.id)
+        world.strike(
+            .partition(drill.flip() ? .mute(target) : .isolate(target), lasting: .seconds(2)))
+        let change: MembershipChange =
+            drill.isVoter(subject) && drill.flip() ? .demote(subject.id) : .remove(subject.id)
+        _ = try? world.beginChange([change], asking: leader)
+        world.run(for: .milliseconds(50))
+        if drill.flip() { drill.snapshot(leader) }
+        drill.wait { leader.standing?.term != term }
+        drill.converge("an uncommitted membership change is overwritten")
+        if world.isMember(leader) { drill.restart(leader) }
+    }
+
+    /// A voter becomes a learner, serves a read, and is promoted while another voter is paused.
+    func demoteAndPromote() {
+        let voters = drill.healthy.filter(drill.isVoter)
+        guard drill.leader != nil, voters.count > 1, let subject = drill.random.pick(voters),
+            let asked = drill.random.pick(drill.healthy)
+        else { return }
+        change(.demote(subject.id), asking: asked)
+        _ = world.read(.linearizable, on: subject, for: .probe)
+        drill.converge("a learner serves reads")
+        if drill.flip() {
+            drill.snapshot(subject)
+            drill.restart(subject)
+        }
+        guard let leader = drill.leader else { return }
+        if let slow = drill.random.pick(voters.filter { $0 !== leader && $0 !== subject }) {
+            world.strike(.pause(.member(slow.id), lasting: .milliseconds(200)))
+        }
+        change(.promote(subject.id), asking: leader)
+    }
+
+    /// The successor is paused for so long that the leader gives the transfer up before the order arrives.
+    func delaySuccessor() {
+        guard let leader = drill.leader,
+            let successor = drill.random.pick(
+                drill.healthy.filter { $0 !== leader && drill.isVoter($0) })
+        else { return }
+        let pause = world.profile.options.core.electionTimeoutMinimum * 2
+        world.strike(.pause(.member(successor.id), lasting: pause))
+        _ = world.transfer(asking: leader, to: .member(successor.id))
+        // Reads must not keep the leader from giving up.
+        for _ in 0..<8 {
+            _ = world.read(.linearizable, on: leader, for: .probe)
+            world.run(for: Interval(nanoseconds: pause.nanoseconds / 7))
+        }
+        drill.converge("a leader is found after a transfer")
+    }
+
+    private func change(_ change: MembershipChange, asking member: SimulatedMember) {
+        guard drill.leader != nil else { return }
+        _ = try? world.beginChange([change], asking: member)
+        drill.wait { member.membershipCalls.isEmpty }
+        drill.converge("a membership change that has begun is finished")
+    }
+}

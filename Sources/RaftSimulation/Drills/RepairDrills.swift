@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Drills in which a member needs a snapshot from the leader, and the first attempt fails.
+struct RepairDrills {
+    private let drill: Drill
+    private let mayDamageLeader: Bool
+    private var world: World { drill.world }
+
+    init(_ drill: Drill, mayDamageLeader: Bool) {
+        (self.drill, self.mayDamageLeader) = (drill, mayDamageLeader)
+    }
+
+    /// A follower's log or newest snapshot is damaged, and the follower restarts.
+    func damageMember() {
+        guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
+        // Two snapshots of the same entry must not cost the log of the snapshot before them.
+        for _ in 0..<drill.random.below(3) { drill.snapshot(victim) }
+        if drill.flip() { drill.snapshot(leader) }
+        if drill.flip() { drill.transfer(without: victim) }
+        drill.converge("a leader is found after a transfer")
+        guard drill.leader != nil, drill.leader !== victim else { return }
+        if drill.random.below(3) == 0, mayDamageLeader, damage(victim, .rot, .snapshot) {
+            world.checkBackup(of: victim, &drill.random)
+            if drill.flip() {
+                // A full disk must not make the member delete the only intact snapshot.
+                world.strike(.fillDisk(.member(victim.id), .everything, lasting: .seconds(1)))
+                drill.transfer(without: victim)
+                world.run(for: .seconds(1))
+            }
+        } else {
+            guard damage(victim, .rot, .log) else { return }
+        }
+        world.crash(victim, .kill)
+        victim.disk.dropCaches()
+        drill.converge("the other members go on without a damaged one", without: victim)
+        bringBack(victim)
+    }
+
+    /// The leader compacts entries that a follower lacks.
+    func leaveFollowerBehind() {
+        guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
+        world.crash(victim, .kill)
+        drill.transfer(without: victim)
+        drill.snapshot(leader)
+        // A restart begins a new segment, so that the next snapshot can delete the earlier ones.
+        world.run(for: .milliseconds(200))
+        drill.restart(leader, without: victim)
+        if drill.leader === leader { drill.transfer(without: victim) }
+        drill.transfer(to: leader, without: victim)
+        // Compaction waits for a follower for two seconds.
+        world.run(for: .milliseconds(2100))
+        drill.snapshot(leader)
+        bringBack(victim)
+    }
+
+    private func pickVictim(besides leader: SimulatedMember) -> SimulatedMember? {
+        drill.random.pick(drill.healthy.filter { $0 !== leader && drill.isDispensable($0) })
+    }
+
+    /// Starts a member that may need a snapshot, and either damages that snapshot or interrupts its transfer.
+    private func bringBack(_ victim: SimulatedMember) {
+        guard let leader = drill.leader else { return }
+        let isInterrupted = !mayDamageLeader || drill.flip()
+        if !isInterrupted {
+            drill.snapshot(leader)
+            _ = damage(leader, drill.flip() ? .rot : .unreadable, .snapshot)
+        }
+        let parts = victim.rules.snapshots.acceptedParts + drill.random.below(2)
+        world.start(victim)
+        if isInterrupted,
+            drill.wait(.seconds(1), until: { victim.rules.snapshots.acceptedParts > parts }),
+            let (_, fault) = drill.random.pick(
+                Maintenance.interruptions(of: victim.id, &drill.random))
+        {
+            // A pending read keeps a member that shuts down running for a while.
+            _ = world.read(.linearizable, on: victim, for: .probe)
+            world.run(for: Interval(nanoseconds: drill.random.next(below: 200_000)))
+            world.strike(fault)
+        }
+        drill.wait(.seconds(2)) { victim.isLost || victim.isServing }
+        drill.converge("a member gets a snapshot from the leader though nobody writes")
+    }
+
+    private func damage(
+        _ member: SimulatedMember, _ kind: DiskDamage.Kind, _ place: DiskDamage.Place
+    ) -> Bool {
+        world.damage(member, DiskDamage(kind, place, choice: drill.random.next()))
+    }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Checks how one member writes, receives, keeps and reads out its snapshots. It outlives the member's restarts.
+struct SnapshotChecker {
+    private let id: MemberID
+    private let docket: Docket
+    /// The indexes of the snapshots that came from other members. Never iterated.
+    private var received: Set<LogIndex> = []
+    /// The offset after the last part of a snapshot that the member has accepted.
+    private var nextOffset = 0
+    /// The index that a snapshot must cover while the member waits for repair.
+    private var neededIndex = LogIndex.zero
+    /// The index that a requested snapshot must cover; nil if none is outstanding.
+    private var requestedIndex: LogIndex?
+    /// The number of parts of incoming snapshots that the member has accepted.
+    private(set) var acceptedParts = 0
+
+    init(_ id: MemberID, docket: Docket) { (self.id, self.docket) = (id, docket) }
+
+    mutating func beganServing() { (neededIndex, requestedIndex) = (.zero, nil) }
+
+    mutating func beganRepair(needing index: LogIndex) { neededIndex = index }
+
+    // MARK: Requests
+
+    mutating func requested(through index: LogIndex) { requestedIndex = index }
+
+    /// A snapshot that has failed is not owed any more.
+    mutating func abandoned() { requestedIndex = nil }
+
+    var hasRequest: Bool { requestedIndex != nil }
+
+    /// Call this method when the member has no snapshot in progress or pending.
+    mutating func checkRequest(newest: LogIndex) {
+        guard let index = requestedIndex.take(), newest < index else { return }
+        docket.note(
+            "a requested snapshot covers all entries that were applied before the request",
+            found: "the newest snapshot of \(id) covers entry \(newest)",
+            expected: "entry \(index)")
+    }
+
+    // MARK: Jobs
+
+    mutating func submitted(_ job: LogReader.SnapshotJob) {
+        switch job {
+        case .receive(let bytes, let offset):
+            if offset != 0, offset != nextOffset {
+                docket.note(
+                    "the parts of a snapshot are written in order",
+                    found: "\(id) writes at offset \(offset)", expected: "0 or \(nextOffset)")
+            }
+            nextOffset = offset + bytes.count
+            acceptedParts += 1
+        case .adopt(let snapshot):
+            guard snapshot.last.index < neededIndex else { break }
+            docket.note(
+                "a repair uses a snapshot that covers the lost entries",
+                found: "\(id) installs the snapshot at \(snapshot.last.index)",
+                expected: "at least \(neededIndex)")
+        case .write(.abandon): abandoned()
+        case .write, .read, .lend, .verify, .keepOnly: break
+        }
+    }
+
+    /// Checks the files after the member has written or received a snapshot.
+    /// - Parameter earlier: The snapshots that were on the disk before.
+    mutating func added(
+        _ snapshot: Snapshot, isReceived: Bool, to earlier: [LogIndex], in files: SnapshotFiles
+    ) {
+        let index = snapshot.last.index
+        if isReceived { received.insert(index) } else { received.remove(index) }
+        let expected = Array((earlier.filter { $0 != index } + [index]).sorted().suffix(2))
+        if files.indexes != expected {
+            docket.note(
+                "a member keeps its two newest snapshots", found: "\(id) has \(files.indexes)",
+                expected: "\(expected)")
+        }
+        guard expected.contains(index) else { return }
+        trusted(snapshot, in: files)
+        guard !files.isDurable(snapshot) else { return }
+        docket.note(
+            "a snapshot is durable before it counts",
+            found: "the snapshot at \(index) on \(id) would not survive a power failure",
+            expected: "a synced file in a synced directory")
+    }
+
+    /// Checks a snapshot that the member has just read and found intact.
+    func trusted(_ snapshot: Snapshot, in files: SnapshotFiles) {
+        if let bytes = files.bytes(at: snapshot.last.index), SnapshotFiles.isIntact(bytes) {
+            return
+        }
+        docket.note(
+            "a member trusts only an intact snapshot",
+            found: "\(id) accepted the damaged snapshot at \(snapshot.last.index)",
+            expected: "the member reports the damage")
+    }
+
+    /// Checks that the log continues every snapshot that the member wrote and still has.
+    /// - Parameter base: The last entry that the compaction has removed.
+    func compacted(through base: LogIndex, in files: SnapshotFiles) {
+        guard let index = files.indexes.first(where: { $0 < base && !received.contains($0) })
+        else { return }
+        docket.note(
+            "after a compaction the log continues every snapshot that is kept",
+            found: "\(id) keeps the snapshot at \(index), and compacts through \(base)",
+            expected: "all entries after \(index) stay")
+    }
+
+    /// Reads a snapshot in parts as a backup does, and checks that the result is either intact or refused.
+    func checkBackup(
+        of index: LogIndex, partBytes: Int, by reader: inout LogReader, in files: SnapshotFiles
+    ) {
+        guard let file = files.bytes(at: index) else { return }
+        var backup: [UInt8] = []
+        var isRefused = false
+        while backup.count < file.count, !isRefused {
+            let done = reader.run(.snapshot(.lend(index, from: backup.count, count: partBytes)))
+            if case .snapshotDamaged? = done {
+                isRefused = true
+            } else if case .snapshotLent(let part?)? = done, !part.isEmpty {
+                backup += part
+            } else {
+                // The disk has failed a read.
+                return
+            }
+        }
+        let isIntact = SnapshotFiles.isIntact(file)
+        guard isIntact ? backup != file : !isRefused else { return }
+        docket.note(
+            "a backup is an exact copy of an intact snapshot, or fails",
+            found: "the backup of snapshot \(index) on \(id) \(isRefused ? "failed" : "succeeded")",
+            expected: isIntact ? "the bytes of the file" : "an error that names the damage")
+    }
+}

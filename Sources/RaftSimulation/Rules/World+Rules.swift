@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+// Shows the rule checkers what members send, and what their reader threads do.
+extension World {
+    func checkRules(
+        sending message: WireMessage, to peer: MemberID, _ member: SimulatedMember, _ moment: Moment
+    ) {
+        if case .message(let message) = message {
+            member.rules.sent(message, to: peer, by: member, &logs, at: moment.monotonic)
+        } else if case .membership(.dismissal(let index)) = message {
+            memberships.dismissed(peer, since: index, by: member.id)
+        }
+    }
+
+    /// Checks a job that a replica has put into its output.
+    func checkRules(submitting job: LogReader.Job, _ member: SimulatedMember) {
+        if case .snapshot(.write(.begin(let origin, _))) = job {
+            checkCapture(origin, member)
+        } else if case .removeSegments = job, let core = member.replica?.core {
+            let base = core.log.base.index
+            member.rules.snapshots.compacted(through: base, in: SnapshotFiles(disk: member.disk))
+            let index = max(base, member.rules.originIndex)
+            memberships.check(core.configurations.step(at: index), at: index, on: member.id)
+        }
+    }
+
+    private func checkCapture(_ origin: Origin, _ member: SimulatedMember) {
+        memberships.check(origin.step, at: origin.last.index, on: member.id)
+        corruption?.captured(at: origin.last.index, on: member.id)
+        let (index, time) = machines.applied(member.position)
+        let last = LogEnd(term: logs.committed[Int(index.rawValue)].mark.term, index: index)
+        let version = machines.version(member.position)
+        guard (origin.last, origin.time, origin.versions.machine) != (last, time, version) else {
+            return
+        }
+        fail(
+            "a snapshot's metadata describes the state that it holds",
+            found: "\(member.id) wrote \(origin.last), \(origin.time), \(origin.versions)",
+            expected: "\(last), \(time), machine version \(version)")
+    }
+
+    /// Runs a job of the reader thread, and checks the snapshot files that it leaves.
+    func runChecked(_ job: LogReader.Job, on member: SimulatedMember) -> LogReader.Done? {
+        guard case .snapshot(let snapshotJob) = job else { return member.reader?.run(job) }
+        switch snapshotJob {
+        case .write(.finish), .adopt, .keepOnly, .verify: break
+        case .write, .read, .lend, .receive: return member.reader?.run(job)
+        }
+        let files = SnapshotFiles(disk: member.disk)
+        let earlier = files.indexes
+        let done = member.reader?.run(job)
+        if case .snapshotFinished(let snapshot, _)? = done {
+            member.rules.snapshots.added(snapshot, isReceived: false, to: earlier, in: files)
+        } else if case .snapshotAdopted(let snapshot, nil)? = done {
+            member.rules.snapshots.added(snapshot, isReceived: true, to: earlier, in: files)
+            corruption?.received(snapshotAt: snapshot.last.index, on: member.id)
+        } else if case .keptOnly(let snapshot, nil)? = done {
+            member.rules.snapshots.trusted(snapshot, in: files)
+        } else if case .verify(let snapshot) = snapshotJob, done == nil {
+            member.rules.snapshots.trusted(snapshot, in: files)
+        }
+        return done
+    }
+
+    /// Asks a member for a snapshot, as an operator does.
+    func requestSnapshot(on member: SimulatedMember) {
+        guard member.takesPart, let applied = member.replica?.glance().applied else { return }
+        member.replica?.wantSnapshot()
+        member.rules.snapshots.requested(through: applied)
+    }
+
+    /// Takes a backup of a member's newest snapshot. It reads a copy of the disk, so the member is not affected.
+    func checkBackup(of member: SimulatedMember, _ random: inout SplitMix64) {
+        guard member.isServing, let identity = member.replica?.identity else { return }
+        let files = SnapshotFiles(disk: member.disk.clone())
+        guard let index = files.indexes.last, let size = files.bytes(at: index)?.count else {
+            return
+        }
+        var reader = LogReader(fileSystem: files.disk, identity: identity, options: logOptions)
+        member.rules.snapshots.checkBackup(
+            of: index, partBytes: 1 + size / 16 + random.below(size + 1), by: &reader, in: files)
+    }
+}
