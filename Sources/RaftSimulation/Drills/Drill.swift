@@ -82,7 +82,7 @@ final class Drill {
 }
 
 extension SimulatedCluster where Machine: ~Copyable {
-    /// Runs one or two drills, if the profile asks for drills and every member that runs is healthy.
+    /// Runs a few drills, if the profile asks for drills and every member that runs is healthy.
     func runDrills(among members: [SimulatedMember], within time: Interval) {
         guard failure == nil, world.profile.drills else { return }
         let drill = Drill(world, among: members, random: SplitMix64(seed: seed).split("drills")) {
@@ -111,5 +111,6 @@ extension SimulatedCluster where Machine: ~Copyable {
             let corruption = CorruptionDrill(drill)
             if corruption.isPossible { corruption.run() } else { repairs.damageMember() }
         }
+        if drill.random.below(4) == 0 { MembershipDrills(drill).removeAbsentMember() }
     }
 }

@@ -65,6 +65,31 @@ struct MembershipDrills {
         drill.converge("a leader is found after a transfer")
     }
 
+    /// A member is removed while it is down, and comes back, sometimes with a damaged log.
+    func removeAbsentMember() {
+        guard let leader = drill.leader,
+            let subject = drill.random.pick(
+                drill.healthy.filter { $0 !== leader && drill.isDispensable($0) })
+        else { return }
+        world.crash(subject, .kill)
+        _ = try? world.beginChange([.remove(subject.id)], asking: leader)
+        drill.wait { leader.membershipCalls.isEmpty }
+        drill.converge("a membership change that has begun is finished", without: subject)
+        // The leader stops replicating to a removed member that does not answer.
+        world.run(for: world.profile.options.core.electionTimeoutMaximum)
+        if drill.flip() {
+            _ = world.damage(subject, DiskDamage(.rot, .log, choice: drill.random.next()))
+        }
+        world.start(subject)
+        guard !world.isMember(subject), !drill.wait(.seconds(30), until: { !subject.isUp }) else {
+            return
+        }
+        world.fail(
+            "who was removed learns of it",
+            found: "removed member \(subject.id) is still running after 30 s",
+            expected: "the member exits")
+    }
+
     private func change(_ change: MembershipChange, asking member: SimulatedMember) {
         guard drill.leader != nil else { return }
         _ = try? world.beginChange([change], asking: member)

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Checks that a leader confirms its leadership before it answers a follower's read (dissertation §6.4).
+/// Checks that a majority confirms a leader before it answers a follower's read or takes a lease (dissertation §6.4).
 struct ReadIndexChecker {
     private struct Key: Hashable {
         let peer: MemberID
@@ -21,6 +21,9 @@ struct ReadIndexChecker {
     private let docket: Docket
     private var term = Term.zero
     private var sentRound: UInt64 = 0
+    /// When each heartbeat round of ``term`` was first sent, in ascending order.
+    private var sentTimes: [(round: UInt64, time: MonotonicTime)] = []
+    private var checkedLeaseEnd = MonotonicTime.zero
     /// The highest round that each peer has answered in ``term``. Never iterated.
     private var answeredRounds: [MemberID: UInt64] = [:]
     /// Kept for the whole term, because a repeated request is answered again. Never iterated.
@@ -28,9 +31,31 @@ struct ReadIndexChecker {
 
     init(_ id: MemberID, docket: Docket) { (self.id, self.docket) = (id, docket) }
 
-    mutating func sent(_ heartbeat: Heartbeat) {
-        if heartbeat.term > term { (term, answeredRounds, requests) = (heartbeat.term, [:], [:]) }
+    mutating func sent(_ heartbeat: Heartbeat, at now: MonotonicTime) {
+        if heartbeat.term > term {
+            (term, answeredRounds, requests, sentTimes) = (heartbeat.term, [:], [:], [])
+        }
         sentRound = heartbeat.round
+        if sentTimes.last?.round != sentRound { sentTimes.append((sentRound, now)) }
+    }
+
+    /// Checks that a majority has answered a heartbeat that was sent late enough for the lease, at any allowed drift.
+    mutating func checkLease(
+        until end: MonotonicTime, among voters: Configuration, _ options: CoreOptions
+    ) {
+        guard end != checkedLeaseEnd, !sentTimes.isEmpty else { return }
+        checkedLeaseEnd = end
+        let drift = Double(options.clockDrift) / 1_000_000
+        let timeout = Double(options.electionTimeoutMinimum.nanoseconds)
+        let duration = Interval(nanoseconds: UInt64(timeout * (1 - drift) / (1 + drift)) + 1)
+        let round = sentTimes.reversed().prefix { $0.time + duration >= end }.last?.round
+        if let round, voters.quorumSatisfies({ $0 == id || answeredRounds[$0] ?? 0 >= round }) {
+            return
+        }
+        docket.note(
+            "a lease runs from a heartbeat that a majority has answered, less the clock drift",
+            found: "\(id) holds a lease until \(end.nanoseconds) ns",
+            expected: "an end at most \(duration.nanoseconds) ns after such a heartbeat was sent")
     }
 
     mutating func received(_ reply: HeartbeatReply, from peer: MemberID) {

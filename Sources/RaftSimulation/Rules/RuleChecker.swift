@@ -89,7 +89,7 @@ final class RuleChecker {
         _ logs: inout LogJudge, at now: MonotonicTime
     ) {
         switch message {
-        case .heartbeat(let heartbeat): reads.sent(heartbeat)
+        case .heartbeat(let heartbeat): reads.sent(heartbeat, at: now)
         case .readIndexReply(let reply):
             guard let electorate = logs.ghosts[member.position].electorates.last else { return }
             let term = logs.ghosts[member.position].memory.mark(at: reply.index)?.term
@@ -101,6 +101,10 @@ final class RuleChecker {
             .transferRequest, .timeoutNow:
             break
         }
+    }
+
+    func holdsLease(until end: MonotonicTime, among voters: Configuration) {
+        reads.checkLease(until: end, among: voters, options)
     }
 
     func finishedOutput() { elections.finishedOutput() }

@@ -91,6 +91,11 @@ extension World {
             UInt64(call), consistency, deadline: deadline(impatience, moment), at: moment)
         switch admission {
         case .readable:
+            if consistency == .linearizable, member.replica?.glanceAtLease(at: moment) == nil {
+                fail(
+                    "only a lease lets a linearizable read skip the confirmation",
+                    found: "\(member.id) answered call \(call) at once", expected: "the read waits")
+            }
             if machines.applied(member.position).index < logs.lastCommitted { mark(.readOld) }
             answer(call, member)
         case .waits: begin(call..<call + 1, as: UInt64(call), impatience, member, moment)

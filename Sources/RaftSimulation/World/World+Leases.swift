@@ -18,6 +18,7 @@ extension World {
                 found: "\(leader.id) holds a lease at \(moment.monotonic.nanoseconds) ns",
                 expected: "no lease from \(end.nanoseconds) ns on")
         }
+        leader.rules.holdsLease(until: end, among: voters)
         let ends = leader.worldTime(end)
         // No promise holds against a successor, however late the order reaches it.
         if logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Raft
 import Testing
 
 // PreVote and CheckQuorum together (dissertation §6.2, §9.6; pitfalls 6 to 8).
@@ -65,7 +66,21 @@ import Testing
     }
 
     // §6.2. It is not answered; the leader learns of the higher term when it next speaks to the candidate.
-    @Test func `a vote request in a higher term is nothing to those who hear a leader`() {
+    @Test(arguments: [0, 1])
+    func `a member that hears a live leader keeps its term and vote`(position: Int) throws {
+        var cluster = CoreCluster(voters: 3, options: CoreOptions())
+        cluster.now = cluster.members[0].core?.deadline ?? .zero
+        cluster.step(cluster.members[0].id, .deadlinePassed)
+        cluster.runUntilQuiet()
+        let before = try #require(cluster.members[position].core)
+        let request = VoteRequest(term: before.term.next, logEnd: before.logEnd, isTransfer: false)
+        cluster.step(
+            before.id, .receivedPromise(.voteRequest(request), from: cluster.members[2].id))
+        #expect(before.leader == cluster.members[0].id)
+        #expect(cluster.members[position].core?.hardState == before.hardState)
+    }
+
+    @Test func `a member that has not heard its leader for an election timeout grants its vote`() {
         play(
             """
             > members 3
@@ -85,7 +100,7 @@ import Testing
             > write 3
               3->1 vote? t2 log 1@1
               3->2 vote? t2 log 1@1
-            # The leader was only slow.
+            # The leader has heard nobody either, and steps down.
             > timeout 1
               1 loses its reads
               1 is follower t1
