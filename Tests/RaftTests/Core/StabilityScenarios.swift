@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
 import Testing
+
+@testable import Raft
 
 // PreVote and CheckQuorum together (dissertation §6.2, §9.6; pitfalls 6 to 8).
 @Suite struct `Stability scenarios` {
