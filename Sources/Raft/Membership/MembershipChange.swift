@@ -113,7 +113,12 @@ private struct MembershipDraft {
         case .promote(let member):
             try require(member)
             guard !hasVote(member) else { throw .votesAlready(member) }
-            newcomers.append(member)
+            // A voter whose demotion is still pending keeps its vote. It must not be listed as joining too.
+            if current.voters.contains(member) {
+                voters.append(member)
+            } else {
+                newcomers.append(member)
+            }
         case .demote(let member):
             try require(member)
             guard hasVote(member) else { throw .learnsAlready(member) }
@@ -165,7 +170,8 @@ private struct MembershipDraft {
         let voters = takesVotes ? voters + newcomers : voters
         let joining = takesVotes ? joining : joining + newcomers
         guard !voters.isEmpty else { throw .noVoterLeft }
-        guard voters.count + joining.count <= Configuration.mostVoters,
+        // Until a pending change is complete, the current voters count toward the limit too.
+        guard max(voters.count, current.voters.count) + joining.count <= Configuration.mostVoters,
             staying.count <= Configuration.mostMembers
         else { throw .tooMany }
         let isLasting = Set(voters) == Set(current.voters)

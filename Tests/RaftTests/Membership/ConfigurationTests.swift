@@ -47,6 +47,18 @@ import Testing
         #expect(last.change == nil && last.begun == nil && last.completed == nil)
     }
 
+    @Test func `promoting a voter whose demotion is pending cancels the demotion`() throws {
+        let pending = try changed(founders, .demote(id(3)))
+        #expect(pending.change?.isJoint == false)
+        #expect(try changed(pending, .promote(id(3))) == founders)
+    }
+
+    @Test func `the limit on voters counts those whose demotion is pending`() throws {
+        let nine = Configuration(founders: (1...9).map { Self.peer($0) })
+        let pending = try changed(nine, .demote(id(9)))
+        #expect(throws: MembershipError.tooMany) { try changed(pending, .add(address: "new:1")) }
+    }
+
     @Test func `no id is given out twice`() throws {
         let more = try changed(founders, .add(address: "new:1", isLearner: true))
         let less = try changed(more, .remove(id(4)))
