@@ -140,7 +140,7 @@ private struct Goal: Equatable {
     mutating func apply(_ change: MembershipChange) {
         switch change {
         case .add(let address, let isLearner):
-            let replaced = addresses.first { $0.value == address }?.key  // unordered: addresses are unique
+            let replaced = addresses.first { $0.value == address }?.key  // unordered: unique
             let votes = !isLearner && replaced.map(voters.contains) ?? true
             if let replaced { apply(.remove(replaced)) }
             highestID += 1
