@@ -58,7 +58,7 @@ class Mutant:
 
 
 def load(folder=FOLDER):
-    """All mutants, ordered by name; each has a number of its own, from 1."""
+    """All mutants, ordered by name; each has a number of its own, which follows from its name."""
     entries = []
     for path in sorted(folder.glob("*.toml")):
         with open(path, "rb") as file:
@@ -67,7 +67,7 @@ def load(folder=FOLDER):
             except (tomllib.TOMLDecodeError, KeyError) as error:
                 raise CatalogueError(f"{path.name}: {error}") from None
     entries.sort(key=lambda entry: _order(entry.get("name", "")))
-    mutants = [_mutant(number, entry) for number, entry in enumerate(entries, start=1)]
+    mutants = [_mutant(_number(entry["name"]), entry) for entry in entries]
     names = [mutant.name for mutant in mutants]
     for name in names:
         if names.count(name) > 1:
@@ -80,6 +80,12 @@ def _order(name):
     if not match:
         raise CatalogueError(f"{name!r} is no mutant's name: M, a number, perhaps a letter")
     return int(match[1]), match[2]
+
+
+def _number(name):
+    """100 for M1 and 401 for M4a. A new mutant changes no other's number, so fewer files are built again."""
+    digits, letter = _order(name)
+    return 100 * digits + (ord(letter) - ord("a") + 1 if letter else 0)
 
 
 def _mutant(number, entry):
