@@ -27,6 +27,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
     var news = KVNews()
     /// What the operator has been told.
     var admin = AdminChecker()
+    private let workloads: Workloads
     /// How many keys are in use at a time: few enough that users meet.
     let keyCount: Int
     /// How many keys were used so far.
@@ -37,6 +38,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
 
     init(random: SplitMix64) {
         memoryLimits = random.split("memory limits")
+        workloads = Workloads(random: random.split("workloads"))
         self.random = random
         keyCount = 1 << Int(1 + self.random.next(below: 4))
     }
@@ -79,10 +81,23 @@ final class KVFront: SimulatedFront<VersionedStore> {
         var limits = memoryLimits.split("member", UInt64(member.rawValue))
         let limit = limits.next(below: 8) == 0 ? 1 << 30 + Int(limits.next(below: 1000)) : nil
         return KVServerOfMember(
-            front: self, memoryLimit: limit, random: SplitMix64(seed: random.next()), now: now)
+            front: self, monitor: workloads.makeMonitor(of: member), memoryLimit: limit,
+            random: SplitMix64(seed: random.next()), now: now)
     }
 
     override func makeUser(_ number: Int, _ profile: ClientProfile) -> any SimulatedUser {
+        guard profile.count > Workloads.userCount else { return makeProfileUser(number, profile) }
+        // A pipeline of no calls turns the profile's own clients off.
+        workloads.runsOnlyTransactions = profile.pipeline == 0
+        var own = profile
+        own.count -= Workloads.userCount
+        guard number < own.count else {
+            return workloads.makeUser(number - own.count) ?? IdleUser()
+        }
+        return workloads.runsOnlyTransactions ? IdleUser() : makeProfileUser(number, own)
+    }
+
+    private func makeProfileUser(_ number: Int, _ profile: ClientProfile) -> any SimulatedUser {
         var random = random.split("user", UInt64(number))
         if profile.operate, number == 2 { return KVOperator(front: self, random: random) }
         if profile.transact, number % 2 == 0 {
@@ -112,6 +127,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
             let answer = value(of: key, in: 0, of: machine).map(KeyValueAnswer.value) ?? .null
             history.return(read, answer, at: now.nanoseconds)
         }
+        workloads.inspect(called: called, now: now) { machine.store.query($0, $1) }
         for teller in transfers.keys.sorted() {
             let database = Self.database(of: teller)
             var numbers: [Int64] = []
@@ -140,6 +156,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
                 expected: "a valid reply to the command")
         }
         if let wrongAnswer { return wrongAnswer }
+        if let violation = workloads.verdict() { return violation }
         for twin in repeats {
             if timeBounds.early >= .seconds(3) {
                 history.returnUnknown(twin)

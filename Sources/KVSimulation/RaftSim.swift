@@ -7,7 +7,7 @@ import RaftSimulation
 package enum RaftSim {
     static let command = SimulationCommand<VersionedStore>(
         name: "raftsim", environment: (),
-        workload: .usersAndSessions)
+        workload: .usersAndSessions, profiles: NamedProfile.withWorkloads)
 
     /// Does what the command line says, and ends the process.
     package static func main() { command.main() }

@@ -177,6 +177,8 @@ package final class BackEnd {
     package var datasetLimit: Int? { dataLimit.effective }
     /// True if no request is waiting or in flight.
     package var isIdle: Bool { clients.all.allSatisfy(\.isIdle) && blocked.count == 0 }
+    /// True from the arrival of a client's blocking command until its outcome.
+    package func isBlocked(clientID: UInt64) -> Bool { blocked.contains(clientID: clientID) }
 
     var inFlightBytes: Int { inFlight.bytes }
     var collectedBytes: Int { memory.collectedBytes }

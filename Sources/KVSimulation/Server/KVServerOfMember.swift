@@ -18,6 +18,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
     private let sockets: [SimulatedSockets]
     private var threads: [SimulatedIOThread] = []
     private let front: KVFront
+    private let monitor: WaitMonitor
     private var random: SplitMix64
     private var now: MonotonicTime
     private var leader: MemberID?
@@ -25,12 +26,17 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
     private var isAwake = false
 
     /// - Parameter memoryLimit: The member's `--max-memory`.
-    init(front: KVFront, memoryLimit: Int?, random: SplitMix64, now: MonotonicTime) {
+    init(
+        front: KVFront, monitor: WaitMonitor, memoryLimit: Int?, random: SplitMix64,
+        now: MonotonicTime
+    ) {
         self.front = front
+        self.monitor = monitor
         self.random = random
         self.now = now
         var options = GatewayOptions.draw(&self.random)
         options.maximumDatasetBytes = memoryLimit
+        monitor.isShortOfMemory = options.clientMemory < GatewayOptions().clientMemory
         let threadCount = Int(self.random.next(below: 4))
         let node = SimulatedNode<VersionedStore>()
         group = SimulatedGroupNode(node)
@@ -88,11 +94,16 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
             gateway.frontEnds[0].beginIteration(now: now)
             sockets[0].poll(for: gateway.frontEnds[0], queues: nil)
         }
+        observeBeforeArrival()
         gateway.collect(now: now)
     }
 
     override func flush() -> [ServerOutput] {
-        if isAwake { gateway.flush() }
+        if isAwake {
+            observeBeforeArrival()
+            gateway.flush()
+        }
+        observeBlockedClients()
         isAwake = false
         for thread in threads { thread.runIfDue(at: now) }
         var outputs: [ServerOutput] = []
@@ -119,9 +130,22 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
         if queues == nil { gateway.frontEnds[0].beginIteration(now: now) }
     }
 
+    private func observeBeforeArrival() {
+        if monitor.expectsArrival { group.withStore { monitor.observeBeforeArrival($0) } }
+    }
+
+    private func observeBlockedClients() {
+        guard !monitor.isEmpty else { return }
+        group.withStore { store in
+            monitor.endIteration(at: now, isIdle: node?.isIdle == true, store) {
+                gateway.backEnd.isBlocked(clientID: $0)
+            }
+        }
+    }
+
     /// Reports a request that is unanswered although nothing is going to wake any thread.
     private func checkWakeUp() {
-        guard nextDeadline == nil, node?.isIdle == true,
+        guard nextDeadline == nil, node?.isIdle == true, !monitor.hasWaitWithoutTimeout,
             !gateway.frontEnds.allSatisfy(\.isIdle)
         else { return }
         front.wrongAnswer =
@@ -141,6 +165,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
 
     override func applied(_ machine: borrowing VersionedStore, at index: LogIndex) {
         wake()
+        monitor.observe(machine.store, at: index)
         gateway.backEnd.applied(machine.store, at: index)
     }
 

@@ -31,6 +31,8 @@ final class BlockedClients {
 
     var count: Int { commands.count }
 
+    func contains(clientID: UInt64) -> Bool { commands[clientID] != nil }
+
     var hasClientsToWake: Bool { queues.hasChanges }
 
     /// The next deadline in milliseconds.

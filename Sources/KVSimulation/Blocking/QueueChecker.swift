@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RESP
+import Raft
+
+/// Owns the history of the shared lists and sorted sets, and checks where their elements went.
+///
+/// Elements are unique numbers. Producers add them in ascending order at the right end, or with the number as the score.
+struct QueueChecker {
+    /// Elements that one command adds.
+    struct Push {
+        let target: WaitTarget
+        let elements: ClosedRange<Int>
+        let sent: MonotonicTime
+        /// nil if the outcome is unknown.
+        var acknowledged: MonotonicTime?
+    }
+
+    /// An element that a client got.
+    struct Pop {
+        let element: Int
+        let source: WaitTarget
+        /// The keys that the command named before the source.
+        var skipped: [WaitTarget] = []
+        /// nil for an element that was left at the end of the run.
+        var isLeft: Bool?
+        /// True if the element went to the list ``QueueChecker/processingKey``.
+        var isMove = false
+        var sent = MonotonicTime(nanoseconds: .max)
+        var received = MonotonicTime(nanoseconds: .max)
+    }
+
+    static let property = "each element is popped once, from the right key and end"
+    /// The destination of `BLMOVE` in each database.
+    static let processingKey = "processing"
+
+    private var pushes: [Int: Push] = [:]
+    private var pops: [Pop] = []
+    /// How many elements each database may have lost to pops with an unknown outcome.
+    private var allowedLosses: [UInt8: Int] = [:]
+    private var hasFinalState = false
+
+    /// Adds a push that was or may have been executed.
+    mutating func add(_ push: Push) {
+        for element in push.elements { pushes[element] = push }
+    }
+
+    mutating func add(_ pop: Pop) { pops.append(pop) }
+
+    mutating func allowLoss(of count: Int, in database: UInt8) {
+        allowedLosses[database, default: 0] += count
+    }
+
+    /// Adds the elements that are left at the end of the run.
+    mutating func inspect(_ targets: [WaitTarget], _ query: StoreQuery) {
+        hasFinalState = true
+        for target in targets {
+            let command = [target.kind == .list ? "LRANGE" : "ZRANGE", target.key, "0", "-1"]
+            for text in query(target.database, command).texts {
+                pops.append(Pop(element: Int(text) ?? -1, source: target))
+            }
+        }
+    }
+
+    /// - Returns: A description of the first violation.
+    func violation() -> String? {
+        var byElement: [Int: [Pop]] = [:]
+        for pop in pops { byElement[pop.element, default: []].append(pop) }
+        for pop in pops {
+            let name =
+                "element \(pop.element) of '\(pop.source.key)' in database \(pop.source.database)"
+            guard let push = pushes[pop.element],
+                push.target == pop.source || isMoved(push, to: pop.source)
+            else { return "\(name) was never pushed there" }
+            let others = byElement[pop.element] ?? []
+            if others.count(where: { $0.source == pop.source }) > 1
+                || others.count(where: { !$0.isMove }) > 1
+            {
+                return "\(name) was popped twice, or is still there after its pop"
+            }
+            guard pop.isLeft != nil, let other = pops.first(where: { isDue($0, before: pop, push) })
+            else { continue }
+            return "\(name) was popped before element \(other.element) of '\(other.source.key)'"
+        }
+        return hasFinalState ? loss(byElement) : nil
+    }
+
+    private func isMoved(_ push: Push, to target: WaitTarget) -> Bool {
+        target.key == Self.processingKey && target.database == push.target.database
+            && push.target.kind == .list
+    }
+
+    /// True if another element was certainly there during a pop, and should have been popped instead.
+    private func isDue(_ other: Pop, before pop: Pop, _ push: Push) -> Bool {
+        guard other.sent > pop.received, let its = pushes[other.element], its.target == other.source
+        else { return false }
+        let wasThere = its.acknowledged.map { $0 < pop.sent } ?? false
+        if wasThere, pop.skipped.contains(other.source) { return true }
+        guard other.source == pop.source, push.target == pop.source else { return false }
+        if its.elements == push.elements { return (other.element < pop.element) == pop.isLeft }
+        if pop.isLeft == true { return its.acknowledged.map { $0 < push.sent } ?? false }
+        return wasThere && push.acknowledged.map { $0 < its.sent } ?? false
+    }
+
+    private func loss(_ byElement: [Int: [Pop]]) -> String? {
+        var lost: [UInt8: [Int]] = [:]
+        for (element, push) in pushes.sorted(by: { $0.key < $1.key }) where push.acknowledged != nil
+        {
+            if byElement[element]?.contains(where: { !$0.isMove }) == true { continue }
+            lost[push.target.database, default: []].append(element)
+        }
+        for (database, elements) in lost.sorted(by: { $0.key < $1.key }) {
+            let allowed = allowedLosses[database] ?? 0
+            guard elements.count > allowed else { continue }
+            return "database \(database) lost the elements \(elements), "
+                + "but pops with an unknown outcome explain only \(allowed)"
+        }
+        return nil
+    }
+}

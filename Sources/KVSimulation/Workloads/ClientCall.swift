@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RESP
+import Raft
+import RaftSimulation
+
+/// A pipeline of commands that a ``WorkloadUser`` sends, and the handler of its replies.
+struct ClientCall {
+    var database: UInt8
+    var commands: [[String]]
+    /// The time between two commands; nil to send all at once.
+    var gap: Interval?
+    /// How long the user waits for the replies before it disconnects.
+    var timeout = Interval.milliseconds(1500)
+    /// Takes the result, and may return a call to make next on the same connection.
+    var finish: (CallResult) -> ClientCall?
+
+    /// Wraps commands in `MULTI` and `EXEC`.
+    static func transaction(_ commands: [[String]]) -> [[String]] {
+        [["MULTI"]] + commands + [["EXEC"]]
+    }
+}
+
+/// The replies to a ``ClientCall``.
+struct CallResult {
+    /// What is known about a command.
+    enum Outcome: Equatable {
+        /// The command was executed. The reply may be an error of the command itself.
+        case reply(Value)
+        case notExecuted
+        /// The command may take effect at any time, or never.
+        case unknown
+
+        init(_ reply: Value) {
+            self =
+                switch reply.errorCode {
+                case "INDOUBT", "REPLYGONE": .unknown
+                case "BUSY", "CLUSTERDOWN", "EXECABORT", "LOADING", "NOSPACE", "OOM": .notExecuted
+                case _: .reply(reply)
+                }
+        }
+    }
+
+    let replies: [Value]
+    /// False if the connection ended before the last reply.
+    let isComplete: Bool
+    let now: MonotonicTime
+
+    /// The outcome of the last command.
+    var outcome: Outcome {
+        guard isComplete, let last = replies.last else { return .unknown }
+        return Outcome(last)
+    }
+}
+
+/// The connection on which a call is about to be sent.
+struct CallContext {
+    let user: Int
+    /// The connection's `CLIENT ID`.
+    let clientID: UInt64
+    /// The monitor of the server at the other end.
+    let monitor: WaitMonitor?
+    let now: MonotonicTime
+}
+
+/// Keeps the first violation that a workload's checker finds.
+final class Violations {
+    private(set) var first: SimulationFailure?
+
+    func report(_ property: String, found: String, expected: String) {
+        first = first ?? SimulationFailure(property: property, found: found, expected: expected)
+    }
+}
+
+extension Value {
+    /// The first word of an error; nil for any other reply.
+    var errorCode: String? {
+        guard case .error(let text) = self else { return nil }
+        return String(text.prefix { $0 != " " })
+    }
+
+    /// The texts of an array's elements.
+    var texts: [String] { elements?.map(\.outline) ?? [] }
+
+    /// The reply as one line, in which strings and numbers look alike and an error is only its code.
+    var outline: String {
+        if let elements { return "[" + elements.map(\.outline).joined(separator: " ") + "]" }
+        return errorCode ?? text ?? "nil"
+    }
+
+    /// An element of an array; null if there is none.
+    subscript(position position: Int) -> Value {
+        guard let elements, elements.indices.contains(position) else { return .null }
+        return elements[position]
+    }
+
+    /// A field of a map that was sent as a flat array; null if there is none.
+    subscript(field name: String) -> Value {
+        let names = stride(from: 0, to: elements?.count ?? 0, by: 2)
+        return names.first { self[position: $0].text == name }.map { self[position: $0 + 1] }
+            ?? .null
+    }
+}
+
+extension SplitMix64 {
+    mutating func number(in range: ClosedRange<Int>) -> Int {
+        range.lowerBound + Int(next(below: UInt64(range.count)))
+    }
+
+    mutating func isOne(in count: UInt64) -> Bool { next(below: count) == 0 }
+
+    /// - Parameter choices: At least one.
+    mutating func one<Choice>(of choices: [Choice]) -> Choice {
+        choices[number(in: 0...choices.count - 1)]
+    }
+}
