@@ -139,7 +139,7 @@ public struct SimulationProfile: Sendable {
     /// Whether to request snapshots and backups during the run, and to end it with directed sequences of faults.
     ///
     /// These sequences run after the cluster has healed. They change the membership, and they can damage
-    /// one member beyond the ``FaultBudget``.
+    /// one member beyond the ``FaultBudget``. They are skipped if the profile has no fault rates.
     public var drills = false
     /// The frequency of each kind of fault.
     public var faults = FaultProfile()

@@ -84,7 +84,9 @@ final class Drill {
 extension SimulatedCluster where Machine: ~Copyable {
     /// Runs a few drills, if the profile asks for drills and every member that runs is healthy.
     func runDrills(among members: [SimulatedMember], within time: Interval) {
-        guard failure == nil, world.profile.drills else { return }
+        guard failure == nil, world.profile.drills, !world.profile.faults.rates.isEmpty else {
+            return
+        }
         let drill = Drill(world, among: members, random: SplitMix64(seed: seed).split("drills")) {
             self.demand($0, of: $1, max(time, self.replayTime))
         }
