@@ -90,13 +90,14 @@ final class BlockingWorkload {
             Self.queueTargets.contains(target)
             ? queues.pop(target, milliseconds: milliseconds, at: context.now, &random)
             : streams.read(target, milliseconds: milliseconds, context, &random)
-        let patience =
+        let replyTimeout =
             random.isOne(in: 10)
             ? random.next(below: 500) : (milliseconds == 0 ? 5000 : milliseconds) + 1500
         let record = context.monitor?.begin(wait, clientID: context.clientID)
         waits.append(OpenWait(user: context.user, targets: wait.targets, monitor: context.monitor))
         return ClientCall(
-            database: target.database, commands: [wait.command], timeout: .milliseconds(patience)
+            database: target.database, commands: [wait.command],
+            timeout: .milliseconds(replyTimeout)
         ) { [self] result in
             waits.removeAll { $0.user == context.user }
             if let record { context.monitor?.finish(record, result) }
