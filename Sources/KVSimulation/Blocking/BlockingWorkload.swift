@@ -11,18 +11,24 @@ final class BlockingWorkload {
         let monitor: WaitMonitor?
         /// True once a producer has chosen it because its member is behind.
         var isServed = false
+        /// True if its member was stalled at the last sample.
+        var isStalled = false
     }
 
     private static let queueTargets = QueueWorkload.targets + QueueWorkload.inboxes
     private static let sharedTargets = QueueWorkload.targets + SharedStreamWorkload.targets
     /// For this long, most new waits are for the same key.
     private static let focusNanoseconds: UInt64 = 3_000_000_000
+    /// Snapshots are expensive to simulate, so producers force a compaction at most this often.
+    private static let compactionInterval = Interval.milliseconds(600)
 
     private let queues: QueueWorkload
     private let streams: SharedStreamWorkload
     private let random: SplitMix64
     /// Oldest first.
     private var waits: [OpenWait] = []
+    private var stalledMembers = StalledMembers()
+    private var nextCompaction = MonotonicTime.zero
 
     init(_ violations: Violations, random: SplitMix64) {
         queues = QueueWorkload(violations)
@@ -40,9 +46,45 @@ final class BlockingWorkload {
         guard let target = targetOnLaggingMember() ?? drawTarget(&random) else {
             return ClientCall(database: 0, commands: [["PING"]]) { _ in nil }
         }
-        return Self.queueTargets.contains(target)
+        return produce(for: target, context, &random)
+    }
+
+    private func produce(for target: WaitTarget, _ context: CallContext, _ random: inout SplitMix64)
+        -> ClientCall
+    {
+        Self.queueTargets.contains(target)
             ? queues.produce(for: target, at: context.now, &random)
             : streams.produce(for: target.key, &random)
+    }
+
+    /// Samples the members on which clients wait.
+    /// - Returns: True if ``produceAndCompact(_:_:)`` has a call to make.
+    func sampleStalls(at now: MonotonicTime) -> Bool {
+        for position in waits.indices {
+            guard let monitor = waits[position].monitor else { continue }
+            waits[position].isStalled = stalledMembers.sample(monitor, at: now)
+        }
+        return now >= nextCompaction && waits.contains(where: \.isStalled)
+    }
+
+    /// Adds elements for a client that waits on a stalled member, and compacts the leader's log, so that the stalled
+    /// member gets the elements in a snapshot.
+    /// - Returns: nil if no such call is due, or if the connection is not to the likely leader.
+    func produceAndCompact(_ context: CallContext, _ random: inout SplitMix64) -> ClientCall? {
+        guard context.monitor?.isFirst == true,
+            sampleStalls(at: context.now)
+        else { return nil }
+        // No other client takes the elements of an inbox.
+        let stalled = waits.indices.filter { waits[$0].isStalled }
+        let inbox = stalled.last { QueueWorkload.inboxes.contains(waits[$0].targets[0]) }
+        guard let position = inbox ?? stalled.last,
+            let target = waits[position].targets.first(where: {
+                $0.key != QueueChecker.processingKey
+            })
+        else { return nil }
+        waits[position].isServed = true
+        nextCompaction = context.now + Self.compactionInterval
+        return produce(for: target, context, &random).thenCompactingLog
     }
 
     /// A key that is awaited on a member which may get the element only with a snapshot.

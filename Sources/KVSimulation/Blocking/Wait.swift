@@ -60,4 +60,6 @@ struct Wait: CustomStringConvertible {
 /// The highest index that any member has applied.
 final class CommittedIndex {
     var value = LogIndex(0)
+    /// The member that applied that index first. It is usually the leader.
+    var firstMember: MemberID?
 }

@@ -56,7 +56,7 @@ final class WaitMonitor {
     private let violations: Violations
     /// In the order in which the commands were sent.
     private var records: [Record] = []
-    private var applied: LogIndex?
+    private(set) var applied: LogIndex?
     private var iteration = 0
     /// The time of the last iteration, if no call was pending after it.
     private var idleSince: MonotonicTime?
@@ -74,6 +74,9 @@ final class WaitMonitor {
 
     /// True if other members have applied several entries that this one has not.
     var isBehind: Bool { (applied?.rawValue ?? 0) + 4 < committed.value.rawValue }
+
+    /// True if the member was the first to apply the latest entry, which is usually the leader.
+    var isFirst: Bool { committed.firstMember == member }
 
     // MARK: The client
 
@@ -123,7 +126,7 @@ final class WaitMonitor {
     /// Observes the state after an entry or a snapshot.
     func observe(_ store: borrowing KVStore, at index: LogIndex) {
         applied = max(applied ?? index, index)
-        committed.value = max(committed.value, index)
+        if index > committed.value { (committed.value, committed.firstMember) = (index, member) }
         for record in records { count(for: record, in: store, isWhole: true) }
     }
 

@@ -118,6 +118,8 @@ enum StreamCommand {
 // MARK: - Drawing
 
 extension StreamCommand {
+    static let consumers = ["a", "b", "c"]
+
     /// Draws a command whose ids are mostly those of the model's recent or pending entries.
     static func draw(_ random: inout SplitMix64, for model: StreamModel, value: String) -> Self {
         let ids = (0..<random.number(in: 1...3)).map { _ in random.one(of: model.recentIDs) }
@@ -149,7 +151,7 @@ extension StreamCommand {
     private static func draw(_ random: inout SplitMix64, ids: [StreamID], count: Int)
         -> GroupCommand
     {
-        let consumer = random.one(of: ["a", "b", "c"])
+        let consumer = random.one(of: consumers)
         let start = random.isOne(in: 2) ? StreamID() : ids[0]
         let idle: Int64 = random.one(of: [0, 0, 1, 500, 2000])
         var claim = Claim(consumer: consumer, minimumIdle: idle, isJustID: random.isOne(in: 2))

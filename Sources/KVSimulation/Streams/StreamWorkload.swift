@@ -14,6 +14,8 @@ final class StreamWorkload {
     private static let key = "stream"
     /// Long values spread the stream over several pages.
     private static let padding = String(repeating: "x", count: 200)
+    /// Handling this many bytes takes four steps, the most that a seed with short slices allows.
+    private static let longPadding = String(repeating: "x", count: 4096)
 
     private let violations: Violations
     private var model = StreamModel(key: StreamWorkload.key)
@@ -52,10 +54,24 @@ final class StreamWorkload {
             let value = "\(lastNumber).\(position)" + (random.isOne(in: 2) ? Self.padding : "")
             commands.append(.draw(&random, for: model, value: value))
         }
+        if random.isOne(in: 6) { commands += drawBacklog(&random) }
         let everything = StreamCommand.GroupCommand.pending(
             from: StreamID(), count: 100, minimumIdle: 0, consumer: nil)
         let view = random.one(of: [everything, everything, .consumers])
         return commands + [.group(random.one(of: ["first", "first", "second"]), view), .groupInfo]
+    }
+
+    /// A consumer reads a burst of entries, and then reads all its pending entries again, as it would after a restart.
+    ///
+    /// One entry is so long that a command may use up its steps on the bytes, and pause in the middle of the burst.
+    private func drawBacklog(_ random: inout SplitMix64) -> [StreamCommand] {
+        let consumer = random.one(of: StreamCommand.consumers)
+        var values = (0..<random.number(in: 3...6)).map { "\(lastNumber).backlog.\($0)" }
+        values[random.number(in: 0...2)] += Self.longPadding
+        return values.map { .add(nil, value: $0, nil) } + [
+            .group("first", .readNew(consumer: consumer, count: 100, isNoAck: false)),
+            .group("first", .readHistory(consumer: consumer, after: StreamID(), count: 100)),
+        ]
     }
 
     private func check(_ replies: Value, of number: String) {

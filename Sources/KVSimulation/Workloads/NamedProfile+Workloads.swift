@@ -25,6 +25,7 @@ extension NamedProfile {
             } else {
                 profile.clients.callLimit -= profile.clients.callLimit / 3
             }
+            if random.isOne(in: 3) { profile.leaveMembersBehind() }
             return profile
         }
     }
@@ -36,5 +37,15 @@ extension NamedProfile {
             profile.clients.pipeline = 0
             return profile
         }
+    }
+}
+
+extension SimulationProfile {
+    /// Adds partitions and shortens the log segments, so that running members often need a snapshot to catch up.
+    fileprivate mutating func leaveMembersBehind() {
+        member.segmentBytes = 2048
+        faults.lasting = Delay(.milliseconds(20), .milliseconds(3000))
+        guard !faults.rates.contains(where: { $0.kind == .partition }) else { return }
+        faults.rates.append(FaultProfile.Rate(.partition, perTenSeconds: 2))
     }
 }

@@ -59,7 +59,8 @@ final class WorkloadUser: SimulatedUser {
         case .resting:
             guard let ticket = turn.nextCall() else { return }
             random = ticket.random
-            let next = workloads.member(for: number, after: member, &random) % turn.members
+            let next =
+                workloads.member(for: number, after: member, at: turn.now, &random) % turn.members
             if next == member, parser != nil { return begin(&turn) }
             member = next
             connect(attempts: 1, &turn)

@@ -70,7 +70,12 @@ final class Workloads {
     }
 
     /// The member for a user's next call, modulo the number of members.
-    func member(for user: Int, after current: Int, _ random: inout SplitMix64) -> Int {
+    func member(
+        for user: Int, after current: Int, at now: MonotonicTime, _ random: inout SplitMix64
+    ) -> Int {
+        if blocking.sampleStalls(at: now), let leader = committed.firstMember {
+            return Int(leader.rawValue) - 1
+        }
         if random.isOne(in: 6) { return random.number(in: 0...419) }
         // Waiters gather on one member, where their order matters.
         guard (Self.activeCount..<Self.firstInboxUser).contains(user), random.isOne(in: 2) else {
@@ -81,6 +86,7 @@ final class Workloads {
 
     func call(_ context: CallContext, _ random: inout SplitMix64) -> ClientCall {
         if runsOnlyTransactions { return transactions.call(context, &random) }
+        if let call = blocking.produceAndCompact(context, &random) { return call }
         if context.user >= Self.firstInboxUser {
             return blocking.waitForInbox(context.user - Self.firstInboxUser, context, &random)
         }
