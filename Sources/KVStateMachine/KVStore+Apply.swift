@@ -4,7 +4,7 @@ public import Raft
 
 extension KVStore {
     /// The machine versions that this program can run.
-    public static var machineVersions: ClosedRange<MachineVersion> { .first...memoryUsageVersion }
+    public static var machineVersions: ClosedRange<MachineVersion> { .first...redis8Version }
 
     /// The machine version that charges commands and scripts for all their work, and that corrects some replies and error texts.
     ///
@@ -13,6 +13,9 @@ extension KVStore {
 
     /// The machine version from which `MEMORY USAGE` estimates real memory in scripts and transactions too.
     package static let memoryUsageVersion: MachineVersion = 10
+
+    /// The machine version that adds the commands and options of Redis 8.8 and Valkey 9.1, their replies, and eviction.
+    package static let redis8Version: MachineVersion = 11
 
     /// Not if it reads: how long its answer may be is each member's own affair.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
@@ -142,7 +145,7 @@ extension KVStore {
         steps: Int, at now: Int64
     ) -> KVAnswer {
         let call = CommandCall(command, unsafe ByteView(arguments), now: now)
-        return call.withPart(from: &position, steps: steps, Semantics(isLegacy: false)) {
+        return call.withPart(from: &position, steps: steps, .current) {
             unsafe answer(command, $0.arguments.buffer, at: now)
         }
     }

@@ -125,7 +125,7 @@ extension KVReply {
         let stars = [UInt8](repeating: UInt8(ascii: "*"), count: 1000)
         var work = 0
         stars.withUnsafeBytes {
-            let pattern = GlobPattern(ByteView($0)).charged(by: Semantics(isLegacy: false))
+            let pattern = GlobPattern(ByteView($0)).charged(by: .current)
             _ = pattern.matches(ByteView($0)[0..<1], &work)
         }
         #expect(work >= 1000)

@@ -185,7 +185,7 @@ package struct CommandCall {
         let keys = command.spec.keys
         if keys.areIndependent || command.spec.pausesBetweenArguments || command.isScript { return }
         let end =
-            keys.argumentsPerElement > 0 ? headEnd(Semantics(isLegacy: false)) : arguments.count
+            keys.argumentsPerElement > 0 ? headEnd(.current) : arguments.count
         guard with(arguments[0..<end], { $0.count }) <= KVStore.maximumUnslicedArguments else {
             throw .tooManyArguments(command)
         }

@@ -2,7 +2,7 @@
 
 internal import Raft
 
-/// Which rules a command follows: the current ones, or those of machine versions before 9.
+/// Which rules a command follows: the current ones, or those of an earlier machine version.
 ///
 /// Machine version 9 corrects some replies and charges commands for the bytes that they handle. Charges are replicated
 /// behaviour, because they decide where a script runs out of steps. So a command that is applied under an earlier version must
@@ -10,6 +10,11 @@ internal import Raft
 struct Semantics {
     /// True for a command that is applied under a machine version before 9.
     let isLegacy: Bool
+    /// True from machine version 11 on, where commands have the options and replies of Redis 8.8.
+    let isRedis8: Bool
+
+    /// The rules of the newest machine version.
+    static var current: Semantics { Semantics(isLegacy: false, isRedis8: true) }
 
     /// How many bytes are hashed, compared or copied in one step.
     static let bytesPerStep = 1024
@@ -39,11 +44,14 @@ struct Semantics {
 extension KVStore {
     /// The rules for commands in the log.
     @inline(__always)
-    var semantics: Semantics { Semantics(isLegacy: version < Self.boundedWorkVersion) }
+    var semantics: Semantics {
+        Semantics(
+            isLegacy: version < Self.boundedWorkVersion, isRedis8: version >= Self.redis8Version)
+    }
 
     /// The rules for a call. A read that bypasses the log is not replicated, so it always follows the current ones.
     func semantics(of call: CommandCall) -> Semantics {
-        call.isLogged ? semantics : Semantics(isLegacy: false)
+        call.isLogged ? semantics : .current
     }
 
     /// Charges work that is done in one piece and that was free before machine version 9.

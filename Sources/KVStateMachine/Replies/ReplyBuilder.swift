@@ -38,7 +38,7 @@ final class ReplyBuilder {
 
     /// Builds a reply in one piece.
     static func whole(_ part: Part) -> KVReply {
-        let builder = ReplyBuilder(part, Semantics(isLegacy: false))
+        let builder = ReplyBuilder(part, .current)
         while true {
             var steps = Int.max
             if let reply = builder.proceed(&steps) { return reply }
