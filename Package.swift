@@ -65,6 +65,9 @@ let package = Package(
         .target(name: "Lua", dependencies: ["SHA1Digest"], swiftSettings: strict),
         .target(name: "SHA1Digest", swiftSettings: strict),
 
+        // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
+        .target(name: "RedisRDB", swiftSettings: strict),
+
         // The key-value store. It uses the framework's public API, and some `package` API too.
         .systemLibrary(name: "CPages"),
         .target(
@@ -95,7 +98,7 @@ let package = Package(
             name: "kvcli",
             dependencies: [
                 "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft", "Platform",
-                "SwiftRaftJSON",
+                "RedisRDB", "SwiftRaftJSON",
             ],
             swiftSettings: common),
         .target(
@@ -140,7 +143,7 @@ let package = Package(
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "HTTP", "KVWeb", "Lua", "Raft",
                 "RaftSimulation",
                 "RaftTransport", "Platform", "kvcli", "kvd", "Certificates", "Fuzzing",
-                "SwiftRaftJSON",
+                "RedisRDB", "SwiftRaftJSON",
             ],
             exclude: ["Logs"],
             swiftSettings: common),
