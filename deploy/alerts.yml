@@ -68,7 +68,7 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from cluster time"
           description: Keys may expire early or late. Synchronize the machine's clock with NTP.
       - alert: KvdIsNearlyFull
-        expr: kv_dataset_bytes > 0.9 * (kv_dataset_limit_bytes > 0)
+        expr: kv_dataset_bytes > 0.9 * (kv_dataset_limit_bytes > 0) unless increase(kv_evicted_keys_total[1h]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -54,9 +54,7 @@ package struct GatewayOptions: Sendable {
     /// its client has sent or received less than a 32nd of it.
     package var maximumIdleMilliseconds: UInt64 = 30_000
 
-    /// The limit on ``KVStore/Statistics/datasetBytes`` (`maxmemory`); nil for none. The smallest limit of all members
-    /// applies to the whole cluster.
-    package var maximumDatasetBytes: Int?
+    package var dataset = DatasetOptions()
 
     /// The default user's password; nil if it needs none.
     package var password: PasswordHash?
@@ -79,6 +77,14 @@ package struct GatewayOptions: Sendable {
 
     /// The effective limit for ``FrontEndUsage/collectedBytes`` of all front ends.
     var collectedLimit: Int { min(maximumCollectedBytes, clientMemory / 4) }
+}
+
+/// The limit on the data, and what happens when it is reached.
+package struct DatasetOptions: Sendable {
+    /// The limit on ``KVStore/Statistics/datasetBytes`` (`maxmemory`); nil for none. The smallest limit of all members
+    /// applies to the whole cluster.
+    package var maximumBytes: Int?
+    package var evictionPolicy = EvictionPolicy.noEviction
 }
 
 /// What a gateway tells clients about its process, and the services that it needs from it.

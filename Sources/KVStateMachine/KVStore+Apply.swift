@@ -181,6 +181,7 @@ extension KVStore {
     func entry(of key: Key) -> Entry? {
         let entry = shards[key.hash].entry(of: key, at: now)
         lookups.note(isHit: entry != nil)
+        if lookups.recordsReads, entry != nil { lookups.noteRead(key.hash) }
         return entry
     }
 

@@ -19,6 +19,8 @@ extension KVStore {
         public var allocatedBytes = 0
         /// Keys that expired since this process created the store; not part of the state.
         public var expired = 0
+        /// Keys that were evicted since this process created the store; not part of the state.
+        public var evicted = 0
 
         /// Creates figures that are all zero.
         public init() {}
@@ -36,6 +38,13 @@ extension KVStore {
         package func forget(since earlier: (hits: UInt64, misses: UInt64)) {
             unsafe count = earlier
         }
+
+        /// The times of reads; nil unless the eviction policy needs them.
+        @safe @exclusivity(unchecked) var recency: ReadRecency?
+        /// True if ``recency`` is set. Every read checks this, which costs less.
+        @safe @exclusivity(unchecked) var recordsReads = false
+        /// How many keys were evicted since this process created the store.
+        var evictedCount = 0
 
         /// After how many steps a read pauses for the first time. The same on all members; tests have fewer.
         var stepsAtOnce = 1024
@@ -65,6 +74,9 @@ extension KVStore {
             handledBytes &+= count
         }
 
+        @inline(never)
+        func noteRead(_ hash: KeyHash) { recency?.noteRead(hash) }
+
         @inline(__always)
         func note(isHit: Bool) {
             if isHit { unsafe count.hits &+= 1 } else { unsafe count.misses &+= 1 }
@@ -76,6 +88,7 @@ extension KVStore {
     public var statistics: Statistics {
         var sum = ownStatistics
         sum.allocatedBytes = allocator.usedBytes + shards.indexBytes
+        sum.evicted = lookups.evictedCount
         for other in databases {
             guard let its = other?.store.ownStatistics else { continue }
             sum.keys += its.keys

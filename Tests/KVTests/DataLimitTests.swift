@@ -7,7 +7,7 @@ import Testing
 @testable import Raft
 
 @Suite struct `Short commands that add much data` {
-    private let harness = GatewayHarness { $0.maximumDatasetBytes = 5000 }
+    private let harness = GatewayHarness { $0.dataset.maximumBytes = 5000 }
     private let client: GatewayHarness.Client
     private let refusal = "-" + KVError.outOfMemory.message
 

@@ -267,7 +267,7 @@ import Testing
     private let value = String(repeating: "x", count: 600)
 
     @Test func `what would grow past it is refused before it is proposed, what shrinks passes`() {
-        let harness = GatewayHarness { $0.maximumDatasetBytes = 1000 }
+        let harness = GatewayHarness { $0.dataset.maximumBytes = 1000 }
         let client = harness.connect()
         #expect(client.call("SET a \(value)") == "+OK")
         client.ask(
@@ -299,7 +299,7 @@ import Testing
     }
 
     @Test func `a write is decided on when those under way have taken their room, or not`() {
-        let harness = GatewayHarness { $0.maximumDatasetBytes = 1000 }
+        let harness = GatewayHarness { $0.dataset.maximumBytes = 1000 }
         let (a, b) = (harness.connect(), harness.connect())
         a.ask("SET a \(value)")
         b.ask("SET a \(value)")

@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test func `without room for data a script runs, and may do all but add some`() {
-        let harness = GatewayHarness { $0.maximumDatasetBytes = 100 }
+        let harness = GatewayHarness { $0.dataset.maximumBytes = 100 }
         let client = harness.connect()
         #expect(client.call("SET k 1") == "+OK")
         let refusal = "-OOM command not allowed when used memory > 'maxmemory'"

@@ -7,7 +7,7 @@ import Testing
 @testable import Raft
 
 @Suite struct `Members with different memory limits` {
-    private let harness = GatewayHarness { $0.maximumDatasetBytes = 5000 }
+    private let harness = GatewayHarness { $0.dataset.maximumBytes = 5000 }
 
     private var storedLimit: Int { harness.node.applier.machine.dataLimit }
 

@@ -15,6 +15,7 @@ package final class BackEnd {
     private let reads: ReadBatcher
     let writes: WriteBatcher
     private let dataLimit: DataLimit
+    private let evictor: Evictor
     private let pubSub: PubSub
     private let watchers: Watchers
     private let blocked: BlockedClients
@@ -38,7 +39,8 @@ package final class BackEnd {
         pubSub = PubSub(member, memory, reads)
         writes = WriteBatcher(member, memory, inFlight, pubSub)
         dataLimit = DataLimit(member, writes)
-        let admission = WriteAdmission(member, memory, inFlight, dataLimit, writes)
+        evictor = Evictor(member, dataLimit, writes)
+        let admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
         watchers = Watchers(member, reads)
         blocked = BlockedClients(member, reads, admission, writes)
         let info = InfoReport(member, memory, inFlight, dataLimit, pubSub, blocked)
@@ -79,8 +81,11 @@ package final class BackEnd {
     /// Takes over the settings that can change while the member runs.
     package func change(from old: GatewayOptions, to new: GatewayOptions) {
         // A limit from CONFIG SET stays unless the setting has changed.
-        if new.maximumDatasetBytes != old.maximumDatasetBytes {
-            dataLimit.own = new.maximumDatasetBytes
+        if new.dataset.maximumBytes != old.dataset.maximumBytes {
+            dataLimit.own = new.dataset.maximumBytes
+        }
+        if new.dataset.evictionPolicy != old.dataset.evictionPolicy {
+            dataLimit.policy = new.dataset.evictionPolicy
         }
         member.changeView {
             $0.maximumClients = new.maximumClients
@@ -128,6 +133,7 @@ package final class BackEnd {
     package func applied(_ store: borrowing KVStore, at index: LogIndex) {
         member.learn(store.users)
         dataLimit.learn(store.memberLimits)
+        if dataLimit.policy.usesRecency { store.recordReads(true) }
         for (user, refusal) in store.news.takeRefusals() {
             admin.logRefusal(refusal, .script, user: user, client: "")
         }
@@ -163,6 +169,7 @@ package final class BackEnd {
         member.learn(status)
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
         dataLimit.reconcile(status)
+        evictor.enforceLimit()
     }
 
     // MARK: Figures
@@ -287,7 +294,8 @@ package final class BackEnd {
     func takeReplies(for frontEnd: Int) -> ReplyBatch? {
         let outbox = clients.outboxes[frontEnd]
         let load = MemberLoad(
-            isOverDataLimit: dataLimit.isExceeded, isShortOfMemory: memory.isShort,
+            isOverDataLimit: dataLimit.isExceeded && !evictor.isEnabled,
+            isShortOfMemory: memory.isShort,
             collectedElsewhere: clients.collectedBytes - outbox.usage.collectedBytes)
         return outbox.takeBatch(
             load, tolerance: member.options.collectedLimit / 16, at: member.clusterTime)

@@ -173,6 +173,7 @@ enum AdminRequest {
 /// A change by `CONFIG SET` or `CONFIG RESETSTAT`.
 enum ConfigChange {
     case maximumMemory(Int?)
+    case evictionPolicy(EvictionPolicy)
     case keyEvents(KeyEvents)
     case refusalLogLength(Int)
     case resetStatistics

@@ -35,7 +35,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
         self.random = random
         self.now = now
         var options = GatewayOptions.draw(&self.random)
-        options.maximumDatasetBytes = memoryLimit
+        options.dataset.maximumBytes = memoryLimit
         monitor.isShortOfMemory = options.clientMemory < GatewayOptions().clientMemory
         let threadCount = Int(self.random.next(below: 4))
         let node = SimulatedNode<VersionedStore>()

@@ -29,6 +29,9 @@ struct DeadlineHeap {
     /// The next deadline.
     var first: (deadline: Int64, entry: Entry)? { items.first.map { ($0.deadline, $0.entry) } }
 
+    /// The entry at a position of the heap, from 0 to ``count`` - 1.
+    subscript(position: Int) -> Entry { items[position].entry }
+
     /// Gives `entry` a deadline, or another one.
     /// - Complexity: O(log n); O(1) for the usual deadline, later than most.
     mutating func set(_ entry: Entry, to deadline: Int64) {

@@ -148,6 +148,7 @@ extension MemberReport {
             .gauge, "kv_expiring_keys", "Number of keys with a TTL.", store.keysWithDeadline
         )
         out.add(.counter, "kv_expired_keys_total", "Keys that expired.", store.expired)
+        out.add(.counter, "kv_evicted_keys_total", "Keys that were evicted.", store.evicted)
         out.add(
             .counter, "kv_keyspace_hits_total", "Key lookups that found the key.",
             gateway.keyspaceHits)

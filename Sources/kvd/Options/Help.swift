@@ -94,6 +94,9 @@ enum Help {
           --max-memory BYTES          Refuse writes that add data beyond this size. The
                                       smallest value among the members is the cluster's
                                       limit (default: no limit).
+          --max-memory-policy POLICY  Keys to evict at that limit: noeviction,
+                                      volatile-ttl, volatile-lru or allkeys-lru. Use the
+                                      same value on all members (default: noeviction).
           --max-clients N             Maximum number of clients (default: 10000).
           --io-threads N|auto         Threads for client connections, 0 to 64; 0 serves
                                       them on the thread that applies the log. auto is
@@ -120,8 +123,9 @@ enum Help {
 
         Signals:
           SIGTERM, SIGINT  Transfer leadership, finish pending commands and exit.
-          SIGHUP           Reload max-memory, max-clients, the password, the log options
-                           and the TLS files. Other changes need a restart.
+          SIGHUP           Reload max-memory and its policy, max-clients, the password,
+                           the log options and the TLS files. Other changes need a
+                           restart.
 
         Exit codes:
           0  Stopped cleanly.

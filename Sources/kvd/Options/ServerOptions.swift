@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVStateMachine
 import Platform
 import Raft
 import RaftTransport
@@ -41,6 +42,7 @@ struct ServerOptions: Equatable {
     var clientMemory: Int
     /// The most bytes of data that writes may add to; nil for any number.
     var maximumMemory: Int?
+    var evictionPolicy: EvictionPolicy
     /// After how many bytes of log a snapshot is taken.
     var snapshotLogBytes: Int
     /// nil unless it was given: the library treats a limit that is set as a hard one.
@@ -62,7 +64,7 @@ struct ServerOptions: Equatable {
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
             "cluster-secret-file", "other-cluster-secret-file", "password-file", "join-user",
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
-            "io-threads", "log-level",
+            "io-threads", "log-level", "max-memory-policy",
             "log-format",
         ] + TLSOptions.names
 
@@ -145,6 +147,8 @@ struct ServerOptions: Equatable {
         // As in Redis, 0 means no limit.
         maximumMemory = try settings["max-memory"]?.bytes(in: 0...(1 << 50))
         if maximumMemory == 0 { maximumMemory = nil }
+        evictionPolicy =
+            try settings["max-memory-policy"]?.choice(EvictionPolicy.self) ?? .noEviction
         clientMemory = try settings["client-memory"]?.bytes(in: 16 << 20...1 << 40) ?? 256 << 20
         snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40) ?? 32 << 20
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")

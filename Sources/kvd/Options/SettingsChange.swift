@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVStateMachine
 import Platform
 import Raft
 
@@ -15,6 +16,7 @@ struct SettingsChange {
         options = old
         self.new = new
         take("max-memory", \.maximumMemory)
+        take("max-memory-policy", \.evictionPolicy)
         take("max-clients", \.maximumClients)
         // Without one, whoever reaches the addresses that it listens at until it is started again could do everything.
         if new.password != nil {

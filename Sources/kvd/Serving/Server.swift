@@ -210,7 +210,8 @@ final class Server: @unchecked Sendable {
                 ])
         }
         gateway.clientMemory = options.clientMemory
-        gateway.maximumDatasetBytes = options.maximumMemory
+        gateway.dataset.maximumBytes = options.maximumMemory
+        gateway.dataset.evictionPolicy = options.evictionPolicy
         gateway.password = options.password.map { PasswordHash(of: $0.literal) }
         gateway.passwordAlias = options.password?.spellings.dropFirst().first.map {
             PasswordHash(of: $0)

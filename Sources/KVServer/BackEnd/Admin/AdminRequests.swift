@@ -136,6 +136,7 @@ final class AdminRequests {
     private func apply(_ change: ConfigChange) {
         switch change {
         case .maximumMemory(let bytes): dataLimit.own = bytes
+        case .evictionPolicy(let policy): dataLimit.policy = policy
         case .keyEvents(let events): pubSub.keyEvents = events
         case .refusalLogLength(let length): refusals.limit = length
         case .resetStatistics:
@@ -167,7 +168,7 @@ final class AdminRequests {
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.effective ?? 0)
         case .clientMemory: String(member.options.clientMemory)
-        case .evictionPolicy: "noeviction"
+        case .evictionPolicy: dataLimit.policy.rawValue
         case .keyEvents: pubSub.keyEvents?.text ?? ""
         case .port: String(member.options.process.port)
         case .maximumValue: String(KVStore.maximumValueBytes)

@@ -13,14 +13,14 @@ struct KeyEvents: OptionSet {
     static let hashes = KeyEvents(rawValue: 1 << 4)
     static let sortedSets = KeyEvents(rawValue: 1 << 5)
     static let expired = KeyEvents(rawValue: 1 << 6)
+    static let evicted = KeyEvents(rawValue: 1 << 7)
     static let streams = KeyEvents(rawValue: 1 << 8)
     /// Publishes the event's name on the channel `__keyspace@<db>__:<key>`.
     static let byKey = KeyEvents(rawValue: 1 << 10)
     /// Publishes the key's name on the channel `__keyevent@<db>__:<event>`.
     static let byEvent = KeyEvents(rawValue: 1 << 11)
 
-    /// The flag letter of each bit. `e` (evictions) and `d` (module events) are accepted, but kvd never emits those
-    /// events.
+    /// The flag letter of each bit. `d` (module events) is accepted, but kvd never emits those events.
     private static let letters = Array("g$lshzxetdKE".utf8)
     private static let types = KeyEvents(rawValue: 1 << 10 - 1)
     static let all = KeyEvents(rawValue: 1 << 12 - 1)
@@ -60,6 +60,7 @@ extension Change {
         guard let command = cause.command else {
             return kind == .expired ? [("expired", .expired)] : []
         }
+        if command.name == "kv.evict" { return [("evicted", .evicted)] }
         guard kind != .replaced, let (name, type) = event(of: command) else { return [] }
         let gone = (name: "del", type: KeyEvents.generic)
         guard kind == .deleted else {

@@ -9,6 +9,10 @@ internal import Raft
 final class DataLimit {
     /// This member's limit in bytes; nil for none.
     var own: Int?
+    /// This member's `--max-memory-policy`. Unlike the limit, it is not recorded in the log.
+    var policy: EvictionPolicy {
+        didSet { member.node.withStore { $0.recordReads(policy.usesRecency) } }
+    }
 
     private let member: MemberState
     private let writes: WriteBatcher
@@ -27,7 +31,8 @@ final class DataLimit {
     init(_ member: MemberState, _ writes: WriteBatcher) {
         self.member = member
         self.writes = writes
-        own = member.options.maximumDatasetBytes
+        own = member.options.dataset.maximumBytes
+        policy = member.options.dataset.evictionPolicy
     }
 
     /// The cluster's limit in bytes; nil if there is none.

@@ -12,6 +12,7 @@ final class WriteAdmission {
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
     private let dataLimit: DataLimit
+    private let evictor: Evictor
     private let writes: WriteBatcher
 
     /// How many writes of a connection may be in flight that reply with a string of unknown length.
@@ -21,12 +22,13 @@ final class WriteAdmission {
 
     init(
         _ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit,
-        _ dataLimit: DataLimit, _ writes: WriteBatcher
+        _ dataLimit: DataLimit, _ evictor: Evictor, _ writes: WriteBatcher
     ) {
         self.member = member
         self.memory = memory
         self.inFlight = inFlight
         self.dataLimit = dataLimit
+        self.evictor = evictor
         self.writes = writes
     }
 
@@ -138,8 +140,11 @@ final class WriteAdmission {
         if !member.refusesGrowth, let limit = dataLimit.effective {
             let size = member.node.inspect { $0.datasetBytes } + byteCount
             if size + inFlight.bytes <= limit { return nil }
-            // Whether the commands in flight need the free space is known once they have been applied.
-            guard size > limit else {
+            let freed = evictor.makeRoom(for: byteCount)
+            if size + inFlight.bytes - freed <= limit { return nil }
+            // Whether the commands in flight need the free space is known once they have been applied. After a failed eviction
+            // the command does not wait for another, so that its client gets a reply while there is no leader.
+            guard size - freed > limit, freed == 0 || evictor.hasFailed else {
                 inFlight.awaitRelease(ticket.client)
                 return .wait
             }

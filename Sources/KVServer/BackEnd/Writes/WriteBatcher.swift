@@ -61,6 +61,8 @@ final class WriteBatcher {
     /// The commands of one batch, and what they have reserved together.
     private final class Round {
         var commands: [Command] = []
+        /// For commands of the member itself, by their index in `commands`.
+        var completions: [Int: (KVReply?) -> Void] = [:]
         var finishedCount = 0
         var byteCount = 0
         var answerBytes = 0
@@ -143,9 +145,11 @@ final class WriteBatcher {
         client.outbox.charge(client)
     }
 
-    /// Adds a command of the member itself, whose outcome nobody needs.
-    func append(own command: KVCommand) {
+    /// Adds a command of the member itself.
+    /// - Parameter completion: Gets the reply; nil if the command failed or its outcome is unknown.
+    func append(own command: KVCommand, completion: ((KVReply?) -> Void)? = nil) {
         batch.append(command)
+        round.completions[round.commands.count] = completion
         round.commands.append(Command(ticket: nil))
     }
 
@@ -203,7 +207,11 @@ final class WriteBatcher {
         }
         for result in results {
             let command = round.commands[result.ordinal]
-            if let ticket = command.ticket { finish(command, ticket, result.result) }
+            if let ticket = command.ticket {
+                finish(command, ticket, result.result)
+            } else {
+                round.completions[result.ordinal]?((try? result.result.get())?.output)
+            }
         }
     }
 

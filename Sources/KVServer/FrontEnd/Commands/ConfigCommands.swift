@@ -31,6 +31,14 @@ enum ConfigCommands {
             return connection.ask(
                 .setConfig(.maximumMemory(bytes == 0 ? nil : bytes)), then: .changeLoad)
         }
+        if parameter == .evictionPolicy {
+            guard let policy = EvictionPolicy(rawValue: arguments.string(at: 3).lowercased()) else {
+                let names = EvictionPolicy.allCases.map(\.rawValue).joined(separator: ", ")
+                return connection.refuse(
+                    ErrorText.invalid(name, arguments, 3, expected: "one of \(names)"))
+            }
+            return connection.ask(.setConfig(.evictionPolicy(policy)), then: .changeLoad)
+        }
         if parameter == .keyEvents {
             guard let events = KeyEvents(arguments.bytes(at: 3)) else {
                 return connection.refuse(ErrorText.notKeyEvents)

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Records approximately when this member last read each key. It is not part of the replicated state.
+///
+/// Entries have no space for a timestamp, so the times are in a table that is indexed by the key's hash. Keys that share a
+/// slot share a time, which can only make a key look more recently used than it is. A time is the low 32 bits of a log
+/// index, so it compares with ``Entry/revision``, the time of the key's last write.
+struct ReadRecency {
+    private var times = [UInt32](repeating: 0, count: 1 << Self.initialBits)
+    private var bits = Self.initialBits
+    private var now: UInt32 = 0
+
+    private static var initialBits: Int { 14 }
+
+    /// Sets the current time, and keeps at least two slots per key.
+    mutating func advance(to now: UInt32, keyCount: Int) {
+        self.now = now
+        while times.count < 2 * keyCount {
+            let old = times
+            times = (0..<2 * old.count).map { old[$0 / 2] }
+            bits += 1
+        }
+    }
+
+    /// The read comes after the writes of the current entry, so it counts as one entry later.
+    mutating func noteRead(_ hash: KeyHash) { times[slot(of: hash)] = now &+ 1 }
+
+    /// When the key was last read; 0 if never.
+    func lastRead(_ hash: KeyHash) -> UInt32 { times[slot(of: hash)] }
+
+    private func slot(of hash: KeyHash) -> Int {
+        Int((hash.rawValue &* 0x9E37_79B9_7F4A_7C15) >> UInt64(64 - bits))
+    }
+}
+
+extension KVStore {
+    /// Turns the recording of reads on or off. While it is on, call this after every entry.
+    package borrowing func recordReads(_ isOn: Bool) {
+        lookups.recordsReads = isOn
+        guard isOn else { return lookups.recency = nil }
+        if lookups.recency == nil { lookups.recency = ReadRecency() }
+        lookups.recency?.advance(to: revision, keyCount: statistics.keys)
+    }
+}
