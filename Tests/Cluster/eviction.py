@@ -36,7 +36,7 @@ def main(_):
             if turn == ROUNDS // 2:
                 cluster.leader().kill()
                 cluster.leader()
-            members = cluster.alive()
+            members = cluster.alive
             for member in members:
                 pipeline(member, [("GET", key) for key in hot])
             writes = [("SET", f"cache:{turn}:{n}", VALUE, "EX", 1000) for n in range(PIPELINE)]
