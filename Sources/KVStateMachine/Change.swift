@@ -13,13 +13,22 @@ package struct Change {
         case replaced
     }
 
+    /// What a command with a `FIELDS` clause has done to the fields, apart from setting their values.
+    package enum FieldEffect: UInt16 {
+        case none, expires, persisted, deleted
+    }
+
     /// What has changed a key.
     package struct Cause: Equatable {
         let rawValue: UInt16
 
         /// No command: it has expired.
         static let time = Cause(rawValue: .max)
+        /// No command: fields of the hash have expired.
+        package static let fieldExpiry: Cause = Cause(rawValue: 0xFFF0)
         private static let othersBit: UInt16 = 1 << 15
+        /// Two bits from here on hold the ``FieldEffect``. The bits below hold the command.
+        private static let effectShift: UInt16 = 12
 
         private init(rawValue: UInt16) { self.rawValue = rawValue }
 
@@ -28,13 +37,23 @@ package struct Change {
             rawValue = command.place | (isFirst ? 0 : Self.othersBit)
         }
 
+        init(_ command: CommandID, _ effect: FieldEffect) {
+            rawValue = command.place | effect.rawValue << Self.effectShift
+        }
+
         fileprivate init(from reader: inout ByteReader) throws(DecodingFailure) {
             rawValue = try reader.read()
         }
 
         /// The command; nil if none has.
         package var command: CommandID? {
-            self == .time ? nil : CommandID.all[Int(rawValue & ~Self.othersBit)]
+            guard rawValue < Self.fieldExpiry.rawValue else { return nil }
+            return CommandID.all[Int(rawValue & (1 << Self.effectShift - 1))]
+        }
+
+        /// What the command has done to fields of a hash.
+        package var fieldEffect: FieldEffect {
+            FieldEffect(rawValue: rawValue >> Self.effectShift & 3) ?? .none
         }
 
         /// Whether the command has named another key before: where an element comes from, for instance.

@@ -160,7 +160,8 @@ extension KVStore {
             guard let entry = store.shards[key.hash].entry(of: key, at: now) else { return 0 }
             guard elements < .max, !entry.isString else { return entry.contentBytes }
             let all = entry.elements
-            let (bytes, count) = (all.byteCount, all.count)
+            let fields: HashFields? = entry.hasExpiringFields ? entry.fields(at: now) : nil
+            let (bytes, count) = (fields?.byteCount ?? all.byteCount, fields?.count ?? all.count)
             return elements < count ? bytes / count * elements : bytes
         }
     }
@@ -192,7 +193,7 @@ extension KVStore {
         for shard in shards.indices {
             count += shards[shard].table.count - shards[shard].deadlines.count(dueAt: now)
         }
-        return count
+        return count - emptiedHashCount
     }
 
     /// Finds a key in order to change it; one that is due is purged and not found.
@@ -201,7 +202,8 @@ extension KVStore {
         // Any change copies a value that a capture or a client needs as it is.
         lookups.handledBytes &+= position.entry.valueLength
         guard position.entry.isDue(at: now) else { return position }
-        news.note(.expired, key.bytes, in: number)
+        let cause: Change.Cause = countExpiredFields(of: position.entry)
+        news.note(.expired, key.bytes, in: number, by: cause)
         shards[key.hash].remove(at: position, key.hash)
         expiredHere += 1
         return nil

@@ -106,7 +106,7 @@ extension KVStore {
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the
     /// order of (place, key): 1 and the deadline in 8, or 0; the revision in 4; the key; the value. Where that is no string,
     /// the first byte is greater by twice the type's number, and the value is what its elements have in 8 bytes, and
-    /// they themselves (``Element``).
+    /// they themselves (``Element``). The first byte of a hash may also have ``HashFlags``.
     public static func write(_ capture: Capture, to writer: inout ByteWriter) {
         writer.write(raw: capture.bytes)
     }
@@ -192,15 +192,24 @@ extension KVStore {
         from reader: inout ByteReader, after last: RestoredKey?
     ) throws(DecodingFailure) -> RestoredKey {
         let start = reader.position
-        let flags = try reader.read(UInt8.self)
+        let first = try reader.read(UInt8.self)
+        let hashFlags: HashFlags = HashFlags(rawValue: first).intersection(.all)
+        let flags: UInt8 = first & ~hashFlags.rawValue
         let type = flags < 2 ? .string : KVType(rawValue: flags >> 1)
-        guard let type, flags < 2 || type != .string else {
-            throw DecodingFailure("a type of value, not \(flags >> 1)", at: start)
+        guard let type, flags < 2 || type != .string, hashFlags.isEmpty || type == .hash else {
+            throw DecodingFailure("a type of value, not \(first >> 1)", at: start)
         }
         let deadline: Int64? = flags & 1 == 0 ? nil : try reader.read()
         let revision = try reader.read(UInt32.self)
         let key = try reader.readCountedRange()
-        let tree = type == .string ? nil : try PackedTree(restoring: &reader, type, in: allocator)
+        let tree: PackedTree? =
+            if type == .string {
+                nil
+            } else if hashFlags.isEmpty {
+                try PackedTree(restoring: &reader, type, in: allocator)
+            } else {
+                try PackedTree(restoringHash: &reader, hashFlags, in: allocator)
+            }
         let value = tree == nil ? try reader.readCountedRange() : key
         guard key.count <= Self.maximumKeyBytes, value.count <= Self.maximumValueBytes else {
             throw DecodingFailure(

@@ -3,7 +3,7 @@
 public import Raft
 
 extension KVStore {
-    /// Lets time pass and purges what has expired, at most ``purgeBound`` keys of each database.
+    /// Lets time pass and purges what has expired, at most ``purgeBound`` keys and as many hash fields of each database.
     ///
     /// The order is that of (deadline, key) over the whole store, so that a bound that is reached
     /// leaves the same keys on every member.
@@ -16,9 +16,10 @@ extension KVStore {
             left -= 1
         }
         for other in databases { other?.store.advance(to: clusterTime) }
+        if number == 0 { purgeFields() }
     }
 
-    /// When the next key expires; now, if more keys were due than one call purges.
+    /// When the next key or hash field expires; now, if more were due than one call purges.
     public var nextDeadline: ClusterTime? {
         var next = ownDeadline
         for other in databases {
@@ -28,8 +29,9 @@ extension KVStore {
     }
 
     private var ownDeadline: ClusterTime? {
-        guard let next = shards.nextExpiry else { return nil }
-        return ClusterTime(milliseconds: max(next.deadline, now))
+        var next: Int64? = shards.nextExpiry?.deadline
+        if let field = ownFieldDeadline { next = min(next ?? field, field) }
+        return next.map { ClusterTime(milliseconds: max($0, now)) }
     }
 
     /// How many keys have expired since this process created the store; no part of the state.

@@ -153,6 +153,7 @@ extension KVStore {
                 shards.place != nil || shards[shard].olderCount == 0,
                 "shard \(shard) is older than a capture that is over")
         }
+        checkExpiringHashes()
         for other in databases { other?.store._checkInvariants() }
     }
 }

@@ -17,7 +17,8 @@ public import Raft
 /// **Time** is that of the log. A key whose deadline is not after the cluster time does not exist,
 /// for any command or query, whether or not it has been purged. Every call of ``advance(to:)``
 /// purges at most ``purgeBound`` keys, in the order of (deadline, key); while more are due,
-/// ``nextDeadline`` is now. What is purged when is thus a function of the log alone.
+/// ``nextDeadline`` is now. What is purged when is thus a function of the log alone. The same holds
+/// for the fields of hashes.
 ///
 /// **Equality.** Members that have applied the same entries have the same ``stateHash`` and write
 /// the same bytes for a capture, whatever way they came there: by the log or by a snapshot.
@@ -31,7 +32,7 @@ public struct KVStore: StateMachine, ~Copyable {
 
     /// The time of the newest entry that was applied.
     public internal(set) var clusterTime = ClusterTime.zero
-    /// The newest entry with a command that was applied.
+    /// The newest entry with a command that was applied, plus one for each later entry that has purged fields.
     var index = LogIndex.zero
     /// What decides where keys stand in their shards.
     private(set) var secret = PlaceSecret.none
@@ -47,6 +48,7 @@ public struct KVStore: StateMachine, ~Copyable {
     /// The newest entry that has given the store another database's keys.
     var swappedAt = LogIndex.zero
     var expiredHere = 0
+    var expiredFieldsHere: Int = 0
     /// A command of which a part is carried out.
     var begun: BegunCommand?
     /// What the last command has left to do, until somebody takes it who sees to that.

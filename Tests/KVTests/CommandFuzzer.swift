@@ -28,6 +28,7 @@ struct CommandFuzzer {
                 "\($0)\(key) \(pairs)"
             }
             lines += names.enumerated().map { "XADD stream\(key) \($0)-1 a \($1)" }
+            lines.append("HPEXPIRE hash\(key) \(500 + 2000 * key) FIELDS 1 1")
             lines += [
                 "XGROUP CREATE stream\(key) a 0",
                 "XREADGROUP GROUP a a COUNT 2 STREAMS stream\(key) >",
@@ -114,7 +115,7 @@ struct CommandFuzzer {
             let type = types.contains(group.rawValue) && !chance(15) ? group.rawValue : pick(types)
             return type + pick(["0", "1", "2"])
         case "group", "consumer", "function", "library", "channel": return pick(["a", "a", "b"])
-        case "key-count": if !chance(10) { return pick(["1", "2"]) }
+        case "key-count", "field-count": if !chance(10) { return pick(["1", "2"]) }
         case "script": return pick(Self.scripts)
         case "code": return Self.library
         case "pattern": return pick(["*", "string*", "hash*->1", "#", "[0-2]*", "?\\"])

@@ -31,7 +31,13 @@ enum CommandScenarios {
     private static let hashes = """
         HSET hash {doubles}|HSET new {doubles}|HMSET hash {doubles}|HGET hash {last}|HDEL hash {names}|HMGET hash {names}
         HGETALL hash|HEXISTS hash {last}|HLEN hash|HKEYS hash|HVALS hash|HINCRBY hash count 1|HINCRBYFLOAT hash count 0.5
-        HSETNX hash new {last}|HSTRLEN hash {last}|HSCAN hash 0 COUNT 20|HRANDFIELD hash -{n} WITHVALUES
+        HSETNX hash new {last}|HSTRLEN hash {last}|HSCAN wide 0 COUNT 20|HRANDFIELD hash -{n} WITHVALUES
+        HEXPIRE hash 9 FIELDS {n} {names}|HPEXPIRE timed 0 XX FIELDS {n} {names}|HEXPIREAT timed 9999 GT FIELDS {n} {names}
+        HPEXPIREAT hash 1 FIELDS {n} {names}|HPERSIST timed FIELDS {n} {names}|HTTL timed FIELDS {n} {names}
+        HPTTL hash FIELDS 1 {last}|HEXPIRETIME timed FIELDS 1 {last}|HPEXPIRETIME timed FIELDS 1 {last}
+        HGETEX hash EX 9 FIELDS {n} {names}|HGETDEL timed FIELDS {n} {names}|HSETEX new FNX EX 9 FIELDS {n} {doubles}
+        HSETEX timed FXX KEEPTTL FIELDS {n} {doubles}|HSET timed {doubles}|HDEL timed {names}|HGETALL timed
+        HSCAN timed 0 COUNT 20 NOVALUES|HRANDFIELD timed -{n} WITHVALUES
         """
 
     private static let lists = """

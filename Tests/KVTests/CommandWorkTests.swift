@@ -77,6 +77,10 @@ struct `The work of every command` {
             #expect(large.total <= growth * small.total + slack, "\(line) takes more than n log n")
             // A script runs its commands in slices of a fixed size, which these data do not fill.
             if !id.isScript {
+                // A hash is sorted in one piece when it outgrows insertion order.
+                let isSorted =
+                    line.hasPrefix("HSET new") && 4 * size.count > SmallHash.maximumFields
+                let slack = slack + (isSorted ? 8 * SmallHash.maximumBytes : 0)
                 #expect(
                     large.longestSlice <= 2 * small.longestSlice + slack, "\(line) does not pause")
             }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVStateMachine
 import Testing
 
 @testable import KVServer
@@ -42,6 +43,32 @@ import Testing
             ])
         #expect(heard(after: "SADD t a b c", "SPOP t 2") == ["sadd t", "spop t"])
         #expect(heard(after: "GET k", "DEL none", "SREM s none").isEmpty)
+    }
+
+    @Test func `commands on the TTLs of hash fields have the events of Redis`() {
+        _ = listener.call("PSUBSCRIBE __keyevent@0__:*")
+        #expect(heard(after: "HSETEX h EX 99 FIELDS 2 a 1 b 2") == ["hset h", "hexpire h"])
+        #expect(heard(after: "HSETEX h KEEPTTL FIELDS 1 a 2") == ["hset h"])
+        #expect(heard(after: "HGETEX h PERSIST FIELDS 1 a") == ["hpersist h"])
+        #expect(heard(after: "HPERSIST h FIELDS 1 a", "HGETEX h FIELDS 1 a").isEmpty)
+        #expect(heard(after: "HEXPIREAT h 9999999999 FIELDS 1 a") == ["hexpire h"])
+        #expect(heard(after: "HEXPIRE h 0 FIELDS 1 a") == ["hdel h"])
+        #expect(heard(after: "HGETDEL h FIELDS 1 b") == ["hdel h", "del h"])
+    }
+
+    @Test func `an expired hash field has the event hexpired`() throws {
+        let kv = StoreBench()
+        try kv.run("HSETEX h PX 1 FIELDS 2 a 1 b 2")
+        try kv.run("HPEXPIRE h 2 FIELDS 1 b")
+        kv.store.news.isWatched = true
+        for expected in [["hexpired"], ["hexpired", "del"]] {
+            kv.pass(1)
+            var names: [String] = []
+            Change.visit(kv.store.news.takeChanges()?.bytes ?? []) {
+                names += $0.events.map(\.name)
+            }
+            #expect(names == expected)
+        }
     }
 
     @Test func `what transactions and scripts do is told command by command, once`() {

@@ -26,7 +26,8 @@ final class ScenarioBench {
 
     /// The database that keeps the data. Scenarios get copies.
     private static let original: UInt8 = 15
-    private static let keys = "str num hll list set half hash zset geo stream".split(separator: " ")
+    private static let keys = "str num hll list set half hash wide timed zset geo stream".split(
+        separator: " ")
     private static let oddNames = ["CH", "NX", "INCR", "", "LEFT", "STREAMS", "COUNT", "*", "-1"]
 
     init(_ size: Size, stepsAtOnce: Int) throws {
@@ -78,6 +79,8 @@ final class ScenarioBench {
             case "set": ["SADD set {names}"]
             case "half": ["SADD half {every-other}"]
             case "hash": ["HSET hash {doubles}"]
+            case "wide": ["HSET wide {filler} {doubles}"]
+            case "timed": ["HSET timed {filler}", "HSETEX timed EX 99 FIELDS {n} {doubles}"]
             case "zset": ["ZADD zset {scored}"]
             case "geo": ["GEOADD geo {places}", "GEOADD geo 2 2 {last}"]
             default:
@@ -115,6 +118,7 @@ final class ScenarioBench {
         case "{names}": names
         case "{every-other}": numbers.filter { $0 % 2 == 0 }.map { names[$0] }
         case "{doubles}": names.flatMap { [$0, $0] }
+        case "{filler}": (0...SmallHash.maximumFields).flatMap { ["filler\($0)", ""] }
         case "{scored}": numbers.flatMap { ["\($0 / 2)", names[$0]] }
         case "{places}": numbers.flatMap { ["1.\($0 % 50)", "1.\($0 % 7)", names[$0]] }
         case "{keys}": numbers.map { "k\($0)" }

@@ -55,6 +55,7 @@ struct KeyUse: Sendable {
             "georadius georadiusbymember"
         ),
         ([from(1, .write)], "del unlink"),
+        ([at(1, .write)], "hexpire hpexpire hexpireat hpexpireat hpersist hsetex"),
         ([KeyUse(.range(1, -1, step: 2), .write)], "mset msetnx"),
         (
             [at(1, .write)],

@@ -22,8 +22,8 @@ enum UnsupportedCommands {
         asking bgrewriteaof bgsave clusterscan commandlog debug delex delifeq digest dump failover hotkeys increx \
         lastsave latency lcs lolwut migrate module monitor msetex pfdebug pfselftest psync replconf replicaof \
         restore restore-asking save shutdown slaveof slowlog spublish ssubscribe sunsubscribe sync trimslots wait \
-        waitaof hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex \
-        httl xackdel xcfgset xdelex xidmprecord xnack vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
+        waitaof \
+        xackdel xcfgset xdelex xidmprecord xnack vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \
         arlastitems arlen armget armset arnext arop arring arscan arseek arset \
         @array @json @search @timeseries @bloom @cuckoo @cms @topk @tdigest

@@ -12,6 +12,7 @@
 ///
 /// A length has one byte, or is 255 and four more. Where things have no place of their own, the order of their bytes
 /// is that of the elements: what a client sees in which order follows from what there is, not from how it came there.
+/// The exception is a ``SmallHash``, which keeps insertion order.
 struct Element {
     /// What the element is found by, a member or a field; in a list, the value.
     let name: ByteView

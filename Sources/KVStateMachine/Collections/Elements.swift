@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The elements of a collection, to be read.
+/// The elements of a collection, to be read. For a hash, these are the fields without a TTL: ``HashFields`` has all.
 ///
 /// What it gives lies where the collection has it, and is good until the store changes.
 struct Elements {
@@ -8,23 +8,23 @@ struct Elements {
     /// All of a small collection, which has no nodes.
     private let page: ByteView
     private let root: TreeNode?
-    /// See ``PackedTree/scores``.
-    private let scores: TreeNode?
+    /// See ``PackedTree/secondary``.
+    private let secondary: TreeNode?
 
     /// The elements of a page.
     init(_ type: KVType, page: ByteView) {
         self.type = type
         self.page = page
         root = nil
-        scores = nil
+        secondary = nil
     }
 
     /// The elements of a tree.
-    init(_ root: TreeNode, scores: TreeNode?) {
+    init(_ root: TreeNode, secondary: TreeNode?) {
         type = root.type
         page = .empty
         self.root = root
-        self.scores = scores
+        self.secondary = secondary
     }
 
     /// - Complexity: O(1), or O(n) for a page.
@@ -42,11 +42,29 @@ struct Elements {
 
     var byteCount: Int { root?.extent.bytes ?? page.count }
 
+    /// Whether the elements of a hash are within the limits of ``SmallHash``. A lone page always is.
+    @inline(__always)
+    var isSmallHash: Bool {
+        root.map { SmallHash.fits(count: $0.extent.count, bytes: $0.extent.bytes) } ?? true
+    }
+
+    /// The fields of a hash that have a TTL; nil if there are none.
+    @inline(__always)
+    var expiringFields: ExpiringFields? {
+        guard let secondary, type == .hash else { return nil }
+        return ExpiringFields(Elements(secondary, secondary: nil))
+    }
+
     /// What the elements amount to, counted anew.
     var recount: Extent {
         var sum = Extent()
         visitPages { sum = sum + Extent(page: $0, type) }
         return sum
+    }
+
+    /// ``PackedTree/digest``, counted anew.
+    var recountedDigest: ValueDigest {
+        (recount + (expiringFields?.elements.recount ?? Extent())).digest(type)
     }
 }
 
@@ -113,13 +131,22 @@ extension Elements {
     }
 
     /// Finds a member of a set, a field, or an element of a stream.
-    /// - Complexity: O(log n).
-    func find(_ name: ByteView) -> Element? { search(type.key(of: name)).found }
+    /// - Complexity: O(log n), or O(n) for a small hash.
+    func find(_ name: ByteView) -> Element? {
+        let key: ElementKey = type.key(of: name)
+        guard type == .hash, isSmallHash else { return search(key).found }
+        assert(WorkProbe.note())
+        var index: Int = 0
+        guard let root else { return page.findField(key, index: &index) }
+        return root.findField(key, index: &index)
+    }
 
     /// The score of a sorted set's member.
     /// - Complexity: O(log n), or O(n) for a page.
     func score(of name: ByteView) -> Double? {
-        if let scores { return Elements(scores, scores: nil).find(name)?.score }
+        if let secondary {
+            return Elements(secondary, secondary: nil).search(ElementKey(name)).found?.score
+        }
         var score: Double?
         visit { element in
             if element.name == name { score = element.score }
@@ -130,7 +157,7 @@ extension Elements {
 
     /// The elements in the order of their names' hashes, if they are more than a page.
     var byHash: Elements? {
-        if type == .sortedSet { return scores.map { Elements($0, scores: nil) } }
+        if type == .sortedSet { return secondary.map { Elements($0, secondary: nil) } }
         return root == nil ? nil : self
     }
 }

@@ -7,14 +7,18 @@ extension PackedTree {
         precondition(!isSmall, "\(byteCount) bytes lie outside of their entry")
         precondition(countedBytes == byteCount, "\(byteCount) bytes counted as \(countedBytes)")
         precondition(elements.recount == root.extent, "a collection is not what it is summed up as")
-        elements.checkOrder()
+        if type != .hash || !isSmallHash { elements.checkOrder() }
         root.checkBranches()
-        if let scores {
-            precondition(scores.count == count, "\(scores.count) scores of \(count) members")
-            scores.elements.checkOrder()
-            scores.root.checkBranches()
+        if type == .hash {
+            precondition(elements.isValidHash, "a hash has duplicate or inconsistent fields")
+            secondary?.elements.checkOrder()
+            secondary?.root.checkBranches()
+        } else if let secondary {
+            precondition(secondary.count == count, "\(secondary.count) scores of \(count) members")
+            secondary.elements.checkOrder()
+            secondary.root.checkBranches()
             elements.visit { element in
-                let score = scores.elements.find(element.name)?.score
+                let score = secondary.elements.find(element.name)?.score
                 precondition(
                     score == element.score,
                     "a member has the scores \(element.score) and \(score as Any)")

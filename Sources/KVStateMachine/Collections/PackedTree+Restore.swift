@@ -19,13 +19,13 @@ extension PackedTree {
             throw DecodingFailure("elements of a \(type.name) in their order", at: start)
         }
         guard type == .sortedSet else {
-            self.init(root: root, scores: nil)
+            self.init(root: root, secondary: nil)
             return
         }
         guard let scores = Self.buildScoreIndex(of: root) else {
             throw DecodingFailure("elements of a \(type.name) in their order", at: start)
         }
-        self.init(root: root, scores: PackedTree(root: scores, scores: nil))
+        self.init(root: root, secondary: PackedTree(root: scores, secondary: nil))
     }
 
     /// Builds the index from name to score of a sorted set.
@@ -43,7 +43,7 @@ extension PackedTree {
         members.reserveCapacity((count + count / 16) >> rangeBits)
         for range in 0..<UInt64(1) << rangeBits {
             members.removeAll(keepingCapacity: true)
-            Elements(root, scores: nil).visit { element in
+            Elements(root, secondary: nil).visit { element in
                 let word = ElementKey(element.name).word
                 if word >> (64 - rangeBits) == range { members.append((word, element.bytes)) }
                 return true
@@ -65,8 +65,12 @@ extension PackedTree {
 }
 
 /// Checks the elements of one collection and builds their tree, reading the snapshot in chunks.
-private struct ElementLoader {
+struct ElementLoader {
+    /// What is checked besides the lengths.
+    enum Checks { case all, order, contents }
+
     private let type: KVType
+    private let checks: Checks
     private var builder: TreeBuilder
     /// The bytes at the start of the next chunk that repeat the last loaded element, for the order check.
     private var repeatedBytes = 0
@@ -75,8 +79,9 @@ private struct ElementLoader {
     /// More than an element with a name and a value of the largest size.
     private static let largestChunkBytes = 2 * KVStore.maximumValueBytes
 
-    init(_ type: KVType, byteCount: Int, in allocator: SlabAllocator) {
+    init(_ type: KVType, byteCount: Int, checks: Checks = .all, in allocator: SlabAllocator) {
         self.type = type
+        self.checks = checks
         builder = TreeBuilder(type, byteCount: byteCount, in: allocator)
     }
 
@@ -104,8 +109,11 @@ private struct ElementLoader {
         var last = start > 0 ? chunk.element(at: 0, type).key(type) : nil
         var offset = start
         while chunk.hasWholeElement(at: offset, type) {
-            guard let element = chunk.soundElement(at: offset, type) else { return nil }
-            if type != .list {
+            let checked: Element? =
+                checks == .order
+                ? chunk.element(at: offset, type) : chunk.soundElement(at: offset, type)
+            guard let element = checked else { return nil }
+            if type != .list, checks != .contents {
                 let key = element.key(type)
                 if let last,
                     last.word > key.word || last.word == key.word && !(last.name < key.name)
@@ -165,7 +173,8 @@ extension ByteView {
         let isLong = self[offset] == 255
         guard !isLong || offset + 5 <= count else { return nil }
         let run = run(at: offset)
-        guard run.upperBound <= count, run.count <= KVStore.maximumValueBytes + Element.hashBytes,
+        guard run.upperBound <= count,
+            run.count <= KVStore.maximumValueBytes + ExpiringFields.deadlineBytes,
             isLong == (run.count >= 255)
         else { return nil }
         return run

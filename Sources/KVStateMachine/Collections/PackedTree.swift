@@ -7,8 +7,8 @@
 /// copies and readers, and replaced rather than changed as long as they are: so a copy of any size takes no time.
 final class PackedTree {
     @safe @exclusivity(unchecked) private(set) var root: TreeNode
-    /// The scores of a large sorted set's members, by name: a hash of its own.
-    @safe @exclusivity(unchecked) private(set) var scores: PackedTree?
+    /// For a large sorted set, a hash from member to score. For a hash, its ``ExpiringFields``, if it has any.
+    @safe @exclusivity(unchecked) private(set) var secondary: PackedTree?
     /// Whether there is something else in it than when this was last made false.
     @safe @exclusivity(unchecked) var isChanged = false
     /// Bytes of nodes that had to be copied because somebody else has them, since they were last taken.
@@ -22,9 +22,9 @@ final class PackedTree {
     init(_ type: KVType, in allocator: SlabAllocator) { root = TreeNode(type, in: allocator) }
 
     /// Takes over finished trees.
-    init(root: TreeNode, scores: PackedTree?) {
+    init(root: TreeNode, secondary: PackedTree?) {
         self.root = root
-        self.scores = scores
+        self.secondary = secondary
     }
 
     /// Opens a small collection, as it lies in its entry.
@@ -37,28 +37,32 @@ final class PackedTree {
     /// - Complexity: O(1).
     init(sharing other: PackedTree) {
         root = other.root
-        scores = other.scores.map(PackedTree.init(sharing:))
+        secondary = other.secondary.map(PackedTree.init(sharing:))
         countedBytes = other.countedBytes
     }
 
     var type: KVType { root.type }
     var allocator: SlabAllocator { root.allocator }
     var count: Int { root.extent.count }
-    var isEmpty: Bool { count == 0 }
+    var isEmpty: Bool { count == 0 && !hasExpiringFields }
+    var hasExpiringFields: Bool { secondary != nil && type == .hash }
 
-    /// Bytes of all elements, and of what finds the members of a sorted set.
-    var byteCount: Int { root.extent.bytes + (scores?.root.extent.bytes ?? 0) }
+    /// Bytes of all elements, including those of the secondary tree.
+    var byteCount: Int { root.extent.bytes + (secondary?.root.extent.bytes ?? 0) }
 
-    var digest: ValueDigest { root.extent.digest(type) }
+    var digest: ValueDigest {
+        (hasExpiringFields ? root.extent + (secondary?.root.extent ?? Extent()) : root.extent)
+            .digest(type)
+    }
 
     /// Whether the collection belongs into its entry, as one page. It follows from what there is alone.
-    var isSmall: Bool { root.extent.bytes <= TreeNode.lonePageBytes }
+    var isSmall: Bool { root.extent.bytes <= TreeNode.lonePageBytes && !hasExpiringFields }
 
     /// Whether somebody else has most of it too.
     var isShared: Bool { !isKnownUniquelyReferenced(&root) || root.hasSharedBranches }
 
     /// The elements as they are now, to be read.
-    var elements: Elements { Elements(root, scores: scores?.root) }
+    var elements: Elements { Elements(root, secondary: secondary?.root) }
 }
 
 // MARK: - Changes
@@ -132,7 +136,7 @@ extension PackedTree {
         var its = node.branches[index].extent
         if its.count == 1 {
             let last = node.removeBranch(index)
-            look(Elements(last, scores: nil).element(at: 0))
+            look(Elements(last, secondary: nil).element(at: 0))
             drop(last)
             node.joinNodes(around: index, &copied)
         } else {
@@ -182,9 +186,21 @@ extension PackedTree {
         node.sumUp()
     }
 
-    private func removeAll() {
+    private func removeAll() { replaceRoot(with: TreeNode(type, in: allocator)) }
+
+    /// Replaces all elements, except those of the secondary tree.
+    func replaceRoot(with new: TreeNode) {
         drop(root)
-        root = TreeNode(type, in: allocator)
+        root = new
+        isChanged = true
+    }
+
+    /// Changes the tree of a hash's ``ExpiringFields``, which exists only while it has elements.
+    func changeSecondary(_ body: (PackedTree) -> Void) {
+        let tree: PackedTree = secondary ?? PackedTree(.stream, in: allocator)
+        body(tree)
+        if tree.isEmpty { removed += tree.takeRemoved() }
+        secondary = tree.isEmpty ? nil : tree
         isChanged = true
     }
 
@@ -212,7 +228,7 @@ extension PackedTree {
     /// Puts all elements into one page, if they belong into one.
     func flatten() {
         guard isSmall else { return }
-        scores = nil
+        secondary = nil
         guard !root.isPage else { return }
         let page = TreeNode(type, capacity: root.extent.bytes, in: allocator)
         elements.visitPages { page.append($0, Extent(page: $0, type)) }
@@ -229,39 +245,39 @@ extension PackedTree {
     /// Gives the number of bytes that were copied since the last call.
     func takeCopiedBytes() -> Int {
         defer { copiedBytes = 0 }
-        return copiedBytes + (scores?.takeCopiedBytes() ?? 0)
+        return copiedBytes + (secondary?.takeCopiedBytes() ?? 0)
     }
 
     /// Whether there is something for ``takeRemoved()``.
-    var hasRemoved: Bool { !removed.isEmpty || scores?.hasRemoved ?? false }
+    var hasRemoved: Bool { !removed.isEmpty || secondary?.hasRemoved ?? false }
 
     /// Gives the nodes that were removed since the last call.
     func takeRemoved() -> [TreeNode] {
         defer { removed = [] }
-        return removed + (scores?.takeRemoved() ?? [])
+        return removed + (secondary?.takeRemoved() ?? [])
     }
 
     /// Continues the current compaction pass in this collection.
-    /// - Parameter done: The number of elements that are done, followed by those of the score index.
+    /// - Parameter done: The number of elements that are done, followed by those of the secondary tree.
     /// - Returns: Whether all are done.
     func compact(from done: inout Int, _ steps: inout Int) -> Bool {
         if done < count {
             done = isKnownUniquelyReferenced(&root) ? root.compact(from: done, &steps) : count
         }
-        guard done >= count, let scores else { return done >= count }
+        guard done >= count, let secondary else { return done >= count }
         var doneInScores = done - count
         defer { done = count + doneInScores }
-        return scores.compact(from: &doneInScores, &steps)
+        return secondary.compact(from: &doneInScores, &steps)
     }
 
     /// Gives all nodes away: the collection is not used any more.
-    func takeAll() -> [TreeNode] { [root] + takeRemoved() + (scores.map { [$0.root] } ?? []) }
+    func takeAll() -> [TreeNode] { [root] + takeRemoved() + (secondary.map { [$0.root] } ?? []) }
 }
 
 // MARK: - By name
 
 extension PackedTree {
-    /// Adds a member to a set, or gives a field of a hash or an element of a stream a value.
+    /// Adds a member to a set, or gives a name in a sorted tree a value. Hashes are changed through ``HashEditor``.
     /// - Returns: Whether it was not there before.
     /// - Complexity: O(log n).
     @discardableResult
@@ -269,16 +285,20 @@ extension PackedTree {
         let key = type.key(of: name)
         let (place, old) = elements.search(key)
         if old != nil, type == .set { return false }
-        key.withElement(type, value) { element in
-            if old?.bytes.count == element.count {
-                var copied = 0
-                changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
-                return finishChange(copied)
-            }
-            if old != nil { remove(at: place) }
-            insert(element, at: place)
-        }
+        key.withElement(type, value) { write($0, at: place, replacing: old?.bytes.count) }
         return old == nil
+    }
+
+    /// Inserts an element, or replaces the one at that index if `oldBytes` gives its size.
+    @inline(__always)
+    func write(_ element: ByteView, at place: Int, replacing oldBytes: Int?) {
+        if oldBytes == element.count {
+            var copied = 0
+            changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
+            return finishChange(copied)
+        }
+        if oldBytes != nil { remove(at: place) }
+        insert(element, at: place)
     }
 
     /// Takes a member or a field out.
@@ -294,7 +314,7 @@ extension PackedTree {
         guard let score = elements.score(of: name) else { return false }
         let key = ElementKey(score: ElementKey.ordered(score), name)
         let place = elements.search(key).place
-        scores?.remove(name)
+        secondary?.remove(name)
         remove(at: place)
         return true
     }
@@ -317,15 +337,15 @@ extension PackedTree {
             }
             insert(element, at: elements.search(key).place)
         }
-        if let scores {
-            key.withScore { _ = scores.put(name, $0) }
+        if let secondary {
+            key.withScore { _ = secondary.put(name, $0) }
         } else if !isSmall {
-            let scores = PackedTree(.hash, in: allocator)
+            let secondary = PackedTree(.hash, in: allocator)
             elements.visit {
-                scores.put($0.name, $0.value)
+                secondary.put($0.name, $0.value)
                 return true
             }
-            self.scores = scores
+            self.secondary = secondary
         }
     }
 
@@ -335,20 +355,20 @@ extension PackedTree {
     func removeMember(at place: Int, _ look: (Element) -> Void) {
         remove(at: place) {
             look($0)
-            scores?.remove($0.name)
+            secondary?.remove($0.name)
         }
     }
 
     /// Takes members out of a sorted set by their places.
     /// - Complexity: O(m log n) for m members.
     func removeMembers(_ places: Range<Int>) {
-        if let scores, places.count == count {
-            drop(scores.root)
-            self.scores = nil
-        } else if let scores {
+        if let secondary, places.count == count {
+            drop(secondary.root)
+            self.secondary = nil
+        } else if let secondary {
             // Not all of ``elements``: with a part in the scores' nodes they would have these copied.
-            Elements(root, scores: nil).visit(places) {
-                scores.remove($0.name)
+            Elements(root, secondary: nil).visit(places) {
+                secondary.remove($0.name)
                 return true
             }
         }

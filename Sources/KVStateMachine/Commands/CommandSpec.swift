@@ -150,7 +150,7 @@ extension CommandSpec {
     /// Every command, in the order of `COMMAND`.
     package static let all: [CommandSpec] =
         strings + stringParts + bits + bitRanges + bitFields + hyperLogLogs + keys + copies
-        + encodings + expiry + databases + hashes
+        + encodings + expiry + databases + hashes + hashExpiry
         + lists + sets + setOperations + sortedSets + sortedSetRanges + sortedSetOperations
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages

@@ -15,23 +15,29 @@ extension CommandSpec {
             syntax: "key field",
             from: 3, check: answersElement
         ) { store, call throws(KVError) in
-            try store.elements(of: call.key(), .hash).value(of: call.next())
+            try store.fields(of: call.key()).value(of: call.next())
         },
         .write(
             42, "hdel", -3, .fast, .hash, since: "2.0.0", "Delete fields of a hash",
             syntax: "key field [field ...]",
             keys: .elements(of: 1), from: 3
-        ) { store, call throws(KVError) in try store.removeElements(&call, .hash) },
+        ) { store, call throws(KVError) in
+            try store.changeHash(call.key()) { hash throws(KVError) in
+                var removed: Int64 = 0
+                while !call.isEmpty { removed += hash.remove(call.next()) ? 1 : 0 }
+                return .integer(removed)
+            }
+        },
         .read(
             43, "hmget", -3, .fast, .hash, since: "2.0.0", "Get the values of fields of a hash",
             syntax: "key field [field ...]",
             keys: .elements(of: 1), from: 3, check: answersSome
         ) { store, call throws(KVError) in
-            let elements = try store.elements(of: call.key(), .hash)
+            let fields: HashFields = try store.fields(of: call.key())
             var answers: [KVAnswer] = []
             var bytes = 0
             while !call.isEmpty {
-                let answer = elements.value(of: call.next())
+                let answer = fields.value(of: call.next())
                 bytes += answer.valueBytes
                 guard bytes <= KVStore.maximumReplyBytes else { throw .replyTooLarge }
                 answers.append(answer)
@@ -53,7 +59,7 @@ extension CommandSpec {
             syntax: "key field",
             from: 3
         ) { store, call throws(KVError) in
-            let found = try store.elements(of: call.key(), .hash).find(call.next())
+            let found = try store.fields(of: call.key()).find(call.next())
             return .reply(.integer(found == nil ? 0 : 1))
         },
         .read(
@@ -61,7 +67,7 @@ extension CommandSpec {
             syntax: "key",
             from: 3
         ) { store, call throws(KVError) in
-            .reply(.integer(Int64(try store.elements(of: call.key(), .hash).count)))
+            .reply(.integer(Int64(try store.fields(of: call.key()).count)))
         },
         all(48, "hkeys", "Get all fields of a hash", .name),
         all(49, "hvals", "Get all values of a hash", .value),
@@ -81,9 +87,9 @@ extension CommandSpec {
             "Set a field of a hash if it does not exist", syntax: "key field value", from: 3
         ) { store, call throws(KVError) in
             let (key, field, value) = (call.key(), call.next(), call.next())
-            return try store.change(key, .hash) { tree throws(KVError) in
-                guard tree.elements.find(field) == nil else { return .integer(0) }
-                tree.put(field, value)
+            return try store.changeHash(key) { hash throws(KVError) in
+                guard hash.find(field) == nil else { return .integer(0) }
+                hash.set(field, value)
                 return .integer(1)
             }
         },
@@ -91,20 +97,16 @@ extension CommandSpec {
             53, "hstrlen", 3, .fast, .hash, since: "3.2.0",
             "Get the length of a field's value in bytes", syntax: "key field", from: 3
         ) { store, call throws(KVError) in
-            let found = try store.elements(of: call.key(), .hash).find(call.next())
+            let found = try store.fields(of: call.key()).find(call.next())
             return .reply(.integer(Int64(found?.value.count ?? 0)))
         },
         .read(
             54, "hscan", -3, [], .hash, since: "2.8.0",
             "Iterate over the fields of a hash with a cursor",
-            syntax: "key cursor [MATCH pattern] [COUNT count]",
+            syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
             complexity: "O(N) where N is the number of fields asked for.", from: 3,
-            check: ScanOptions.checkElements
-        ) { store, call throws(KVError) in
-            let elements = try store.elements(of: call.key(), .hash)
-            let options = try ScanOptions(&call, ofKeys: false)
-            return store.scan(elements, options.charged(by: store.semantics(of: call)))
-        },
+            check: ScanOptions.checkFields
+        ) { store, call throws(KVError) in try store.scanHash(&call) },
         .read(
             55, "hrandfield", -2, [], .hash, since: "6.2.0", "Get random fields of a hash",
             syntax: "key [count [WITHVALUES]]",
@@ -140,13 +142,14 @@ extension CommandSpec {
             number, name, 2, [], .hash, since: "2.0.0", summary, syntax: "key",
             complexity: "O(N) where N is the number of fields.", from: 3, check: answersValues
         ) { store, call throws(KVError) in
-            .elements(
-                ElementAnswer(try store.elements(of: call.key(), .hash), part, as: grouping))
+            let fields: HashFields = try store.fields(of: call.key())
+            return .elements(
+                ElementAnswer(fields.persistent, part, as: grouping, expiring: fields.expiring))
         }
     }
 }
 
-extension Elements {
+extension HashFields {
     fileprivate func value(of field: ByteView) -> KVAnswer {
         find(field).map { .value($0.value) } ?? .reply(.null)
     }
@@ -155,17 +158,17 @@ extension Elements {
 extension KVStore {
     /// - Returns: How many fields are new.
     fileprivate mutating func setFields(_ call: inout CommandCall) throws(KVError) -> Int64 {
-        try change(call.key(), .hash) { tree throws(KVError) in
+        try changeHash(call.key()) { hash throws(KVError) in
             var added: Int64 = 0
             while !call.isEmpty {
                 let (field, value) = try call.pair()
-                if tree.put(field, value) { added += 1 }
+                if hash.set(field, value) { added += 1 }
             }
             return added
         }
     }
 
-    /// Takes the members or fields out that a call names behind its key.
+    /// Takes the members out that a call names behind its key.
     mutating func removeElements(
         _ call: inout CommandCall, _ type: KVType
     ) throws(KVError) -> KVReply {
@@ -179,9 +182,10 @@ extension KVStore {
     /// `HINCRBY key field increment`
     fileprivate mutating func incrementField(_ call: inout CommandCall) throws(KVError) -> KVReply {
         let (key, field, increment) = (call.key(), call.next(), try call.integer())
-        return try change(key, .hash) { tree throws(KVError) in
+        return try changeHash(key) { hash throws(KVError) in
             var number: Int64 = 0
-            if let old = tree.elements.find(field) {
+            let old: HashField? = hash.find(field)
+            if let old {
                 guard let value = IntegerText.parse(old.value) else {
                     throw KVError("ERR hash value is not an integer")
                 }
@@ -189,7 +193,7 @@ extension KVStore {
             }
             let (sum, isTooLarge) = number.addingReportingOverflow(increment)
             guard !isTooLarge else { throw .overflow }
-            IntegerText(sum).withView { _ = tree.put(field, $0) }
+            IntegerText(sum).withView { _ = hash.set(field, $0, deadline: old?.deadline) }
             return .integer(sum)
         }
     }
@@ -199,16 +203,19 @@ extension KVStore {
         _ call: inout CommandCall
     ) throws(KVError) -> KVReply {
         let (key, field, increment) = (call.key(), call.next(), try call.decimal())
-        return try change(key, .hash) { tree throws(KVError) in
+        return try changeHash(key) { hash throws(KVError) in
             var sum = increment
-            if let old = tree.elements.find(field) {
+            let old: HashField? = hash.find(field)
+            if let old {
                 guard let number = DecimalNumber(old.value) else {
                     throw KVError("ERR hash value is not a float")
                 }
                 sum = number + increment
             }
             let text = sum.text
-            unsafe text.withUnsafeBytes { _ = unsafe tree.put(field, ByteView($0)) }
+            unsafe text.withUnsafeBytes {
+                _ = unsafe hash.set(field, ByteView($0), deadline: old?.deadline)
+            }
             return .bytes(text)
         }
     }

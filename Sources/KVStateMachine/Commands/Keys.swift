@@ -118,7 +118,7 @@ extension KVStore {
     /// ``count``, with a charge for the expired keys that are not purged yet and have to be skipped.
     fileprivate var chargedCount: Int {
         let count = count
-        charge(elements: ownStatistics.keys - count)
+        charge(elements: ownStatistics.keys - count + shards.expiringHashes.heap.count(dueAt: now))
         return count
     }
 

@@ -53,18 +53,22 @@ extension KVStore {
         let key = call.key()
         let options = try RandomOptions(&call)
         let elements = try self.elements(of: key, type)
-        let size = elements.count
+        let fields: HashFields? = type == .hash ? HashFields(elements, at: now) : nil
+        let size = fields?.count ?? elements.count
+        func element(at index: Int) -> Element {
+            fields?.element(at: index) ?? elements.element(at: index)
+        }
         var random = generator(for: call, key)
         guard let count = options.count else {
             return size == 0
-                ? .reply(.null) : .value(elements.element(at: random.place(below: size)).name)
+                ? .reply(.null) : .value(element(at: random.place(below: size)).name)
         }
         guard size > 0, count != 0 else { return .array([]) }
         if count >= size {
             return .elements(
                 ElementAnswer(
                     elements, options.hasValues ? .both : .name,
-                    as: options.hasValues ? .pairs : nil))
+                    as: options.hasValues ? .pairs : nil, expiring: fields?.expiring))
         }
         var places = RandomPlaces(
             Int(count.magnitude), below: size, mayRepeat: count < 0, random)
@@ -76,7 +80,7 @@ extension KVStore {
                 guard let place = places.next() else {
                     return .reply(options.hasValues ? .grouped(replies, .pairs) : .array(replies))
                 }
-                let element = elements.element(at: place)
+                let element: Element = element(at: place)
                 steps -= 1 + semantics.steps(forBytes: element.bytes.count)
                 bytes += element.bytes.count + KVReply.overhead
                 guard bytes <= Self.maximumReplyBytes else { return .reply(.error(.replyTooLarge)) }

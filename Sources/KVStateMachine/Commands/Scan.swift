@@ -11,6 +11,8 @@ struct ScanOptions {
     private(set) var limit = mostKeys
     /// What keys are to have, if not anything: ``KVType/none`` for what there is not.
     private(set) var type: KVType?
+    /// False if `HSCAN` is to return only the names of the fields.
+    private(set) var hasValues: Bool = true
 
     /// However many are asked for: others wait meanwhile.
     private static let mostKeys = 10_000
@@ -28,11 +30,38 @@ struct ScanOptions {
         return .elements(try ScanOptions(&call, ofKeys: false).count)
     }
 
+    /// The same for `HSCAN`. Scripts run this check under every machine version, so it leaves errors after `NOVALUES` to the
+    /// command, which knows the version.
+    static func checkFields(_ call: inout CommandCall) throws(KVError) -> CommandSpec.AnswerSize {
+        _ = call.next()
+        var options: ScanOptions = ScanOptions()
+        do throws(KVError) {
+            try options.take(&call, ofKeys: false, allowsNoValues: true)
+        } catch {
+            if options.hasValues { throw error }
+        }
+        return .elements(options.count)
+    }
+
+    private init() {}
+
     /// Takes the cursor and what follows it.
-    init(_ call: inout CommandCall, ofKeys: Bool = true) throws(KVError) {
+    init(_ call: inout CommandCall, ofKeys: Bool = true, allowsNoValues: Bool = false)
+        throws(KVError)
+    {
+        try take(&call, ofKeys: ofKeys, allowsNoValues: allowsNoValues)
+    }
+
+    private mutating func take(
+        _ call: inout CommandCall, ofKeys: Bool, allowsNoValues: Bool
+    ) throws(KVError) {
         guard let cursor = UInt64(call.next().text) else { throw .invalidCursor }
         self.cursor = cursor
         while !call.isEmpty {
+            if allowsNoValues, call.take("NOVALUES") {
+                hasValues = false
+                continue
+            }
             let option = call.next()
             guard !call.isEmpty else { throw .syntax }
             if option.matches("MATCH") {
@@ -115,7 +144,7 @@ extension KVStore {
             guard options.pattern?.matches(element.name, &work) ?? true else { return }
             found.append(.value(element.name))
             switch elements.type {
-            case .hash: found.append(.value(element.value))
+            case .hash: if options.hasValues { found.append(.value(element.value)) }
             case .sortedSet: found.append(.reply(.double(element.score)))
             case .set, .list, .stream, .string, .none: break
             }
@@ -150,7 +179,7 @@ extension KVStore {
     }
 
     /// After how many comparisons with a pattern a scan ends.
-    private static var longestComparison: Int { 1 << 20 }
+    static var longestComparison: Int { 1 << 20 }
     /// After how many bytes of keys a scan ends.
     private static var longestScan: Int { 256 << 10 }
 }

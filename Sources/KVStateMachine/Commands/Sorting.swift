@@ -136,7 +136,7 @@ private enum SortPattern {
             guard let field else { return entry.isString ? entry.value : nil }
             guard entry.type == .hash else { return nil }
             return unsafe field.withUnsafeBytes {
-                unsafe entry.elements.find(ByteView($0))?.value
+                unsafe entry.fields(at: store.now).find(ByteView($0))?.value
             }
         }
     }

@@ -18,6 +18,8 @@ package final class ElementAnswer {
     private let places: Range<Int>
     private let isReversed: Bool
     private let part: Part
+    /// The fields of a hash that have a TTL. They precede the other elements.
+    private let expiring: (fields: ExpiringFields, live: Range<Int>)?
     /// How the answers belong together; nil for a list.
     package let grouping: KVGrouping?
 
@@ -26,8 +28,10 @@ package final class ElementAnswer {
     ///   - isReversed: Whether the last comes first.
     init(
         _ elements: Elements, _ part: Part, _ places: Range<Int>? = nil, isReversed: Bool = false,
-        as grouping: KVGrouping? = nil
+        as grouping: KVGrouping? = nil,
+        expiring: (fields: ExpiringFields, live: Range<Int>)? = nil
     ) {
+        self.expiring = expiring
         self.elements = elements
         self.places = places ?? 0..<elements.count
         self.isReversed = isReversed
@@ -36,10 +40,12 @@ package final class ElementAnswer {
     }
 
     /// How many elements there are.
-    package var elementCount: Int { places.count }
+    package var elementCount: Int { expiringCount + places.count }
+
+    private var expiringCount: Int { expiring?.live.count ?? 0 }
 
     /// How many answers they make.
-    package var count: Int { part == .both ? 2 * places.count : places.count }
+    package var count: Int { part == .both ? 2 * elementCount : elementCount }
 
     /// How much more than another one an element takes to be written.
     package var partsEach: Int { part == .entry ? 16 : 1 }
@@ -47,12 +53,19 @@ package final class ElementAnswer {
     /// Bytes of the elements.
     package var byteCount: Int {
         elements.bytes(before: places.upperBound) - elements.bytes(before: places.lowerBound)
+            + (expiring.map { $0.fields.elements.byteCount(of: $0.live) } ?? 0)
     }
 
     /// How many of the elements from a number on can be copied next, and what their bytes cost.
     func slice(
         _ count: Int, from first: Int, steps: Int, _ semantics: Semantics
     ) -> (count: Int, byteSteps: Int) {
+        if let (fields, live) = expiring, first < live.count {
+            let slice = semantics.slice(
+                count, of: live.dropFirst(first), in: fields.elements, steps: steps)
+            return (slice.places.count, slice.byteSteps)
+        }
+        let first: Int = first - expiringCount
         let rest = isReversed ? places.dropLast(first) : places.dropFirst(first)
         let slice = semantics.slice(
             count, of: rest, in: elements, at: isReversed ? .last : .first, steps: steps)
@@ -63,8 +76,18 @@ package final class ElementAnswer {
     /// - Parameter some: For which elements, if not for all: their numbers, from 0.
     package func forEach(_ some: Range<Int>? = nil, _ body: (KVAnswer) -> Void) {
         var places = places
+        if let (fields, live) = expiring {
+            let wanted: Range<Int> = some ?? 0..<live.count
+            fields.elements.visit(live.prefix(wanted.upperBound).dropFirst(wanted.lowerBound)) {
+                let field: HashField = HashField(expiring: $0)
+                if part != .value { body(.value(field.name)) }
+                if part != .name { body(.value(field.value)) }
+                return true
+            }
+        }
         if let some {
-            let (first, last) = (some.lowerBound, min(some.upperBound, places.count))
+            let first: Int = max(0, some.lowerBound - expiringCount)
+            let last: Int = min(max(0, some.upperBound - expiringCount), places.count)
             places =
                 isReversed
                 ? places.upperBound - last..<places.upperBound - first

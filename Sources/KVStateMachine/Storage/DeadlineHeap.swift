@@ -1,13 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The entries of one shard that have a deadline, the next one to expire on top.
+/// Where an entry stores one kind of deadline, and its index in the heap for that kind.
+protocol DeadlineSlot {
+    static func deadline(of entry: Entry) -> Int64
+    static func setDeadline(_ deadline: Int64, of entry: Entry)
+    /// Nil if the entry is not in the heap.
+    static func position(of entry: Entry) -> Int?
+    static func setPosition(_ position: Int?, of entry: Entry)
+}
+
+/// The deadline of the key itself.
+enum KeyDeadline: DeadlineSlot {
+    static func deadline(of entry: Entry) -> Int64 { entry.deadline }
+    static func setDeadline(_ deadline: Int64, of entry: Entry) { entry.deadline = deadline }
+    static func position(of entry: Entry) -> Int? { entry.heapPosition }
+    static func setPosition(_ position: Int?, of entry: Entry) { entry.heapPosition = position }
+}
+
+/// Entries that have a deadline, the next one to expire on top.
 ///
 /// A binary heap in the order of (deadline, key), which is total: what is on top does not depend on
 /// the history of the heap. Every entry knows its place in it, so a deadline that changes moves its
 /// item and a key that goes takes its item along. There are never more items than keys with a
 /// deadline, and no dead ones to skip, to count or to clear away; an item whose key is gone would
 /// also have no key left to be ordered by.
-struct DeadlineHeap {
+struct DeadlineHeap<Slot: DeadlineSlot> {
     private struct Item: BitwiseCopyable {
         var deadline: Int64
         var entry: Entry
@@ -35,9 +52,9 @@ struct DeadlineHeap {
     /// Gives `entry` a deadline, or another one.
     /// - Complexity: O(log n); O(1) for the usual deadline, later than most.
     mutating func set(_ entry: Entry, to deadline: Int64) {
-        entry.deadline = deadline
+        Slot.setDeadline(deadline, of: entry)
         let item = Item(deadline: deadline, entry: entry)
-        guard let position = entry.heapPosition else {
+        guard let position = Slot.position(of: entry) else {
             items.append(item)
             siftUp(item, from: items.count - 1)
             return
@@ -49,13 +66,13 @@ struct DeadlineHeap {
     /// - Complexity: O(log n).
     mutating func remove(_ entry: Entry) {
         forget(entry)
-        entry.heapPosition = nil
+        Slot.setPosition(nil, of: entry)
     }
 
     /// Takes `entry` out, if it has a deadline, and leaves the entry itself as it is.
     /// - Complexity: O(log n).
     mutating func forget(_ entry: Entry) {
-        guard let position = entry.heapPosition else { return }
+        guard let position = Slot.position(of: entry) else { return }
         guard let last = items.popLast() else { return }
         if position < items.count { place(last, at: position) }
         if items.count < items.capacity / 4, items.capacity > 64 { shrink() }
@@ -63,25 +80,25 @@ struct DeadlineHeap {
 
     /// Lets another entry with the same key take the place of `entry`.
     mutating func replace(_ entry: Entry, with other: Entry) {
-        guard let position = entry.heapPosition else { return }
-        other.deadline = entry.deadline
-        other.heapPosition = position
+        guard let position = Slot.position(of: entry) else { return }
+        Slot.setDeadline(Slot.deadline(of: entry), of: other)
+        Slot.setPosition(position, of: other)
         items[position].entry = other
     }
 
     /// Updates the item of an entry that has moved in memory.
     mutating func noteMove(to entry: Entry) {
-        if let position = entry.heapPosition { items[position].entry = entry }
+        if let position = Slot.position(of: entry) { items[position].entry = entry }
     }
 
-    /// How many deadlines are not after `now`.
+    /// How many deadlines are not after `now`, among the entries that `isCounted` accepts.
     /// - Complexity: O(answer): below a later deadline there is none.
-    func count(dueAt now: Int64) -> Int {
+    func count(dueAt now: Int64, where isCounted: (Entry) -> Bool = { _ in true }) -> Int {
         var due = 0
         var open = [0]
         while let position = open.popLast() {
             guard position < items.count, items[position].deadline <= now else { continue }
-            due += 1
+            if isCounted(items[position].entry) { due += 1 }
             open.append(2 * position + 1)
             open.append(2 * position + 2)
         }
@@ -123,7 +140,7 @@ struct DeadlineHeap {
 
     private mutating func put(_ item: Item, at position: Int) {
         items[position] = item
-        item.entry.heapPosition = position
+        Slot.setPosition(position, of: item.entry)
     }
 
     private mutating func shrink() {
@@ -138,7 +155,8 @@ struct DeadlineHeap {
         for position in items.indices {
             let item = items[position]
             precondition(
-                item.entry.heapPosition == position && item.entry.deadline == item.deadline,
+                Slot.position(of: item.entry) == position
+                    && Slot.deadline(of: item.entry) == item.deadline,
                 "the entry of heap item \(position) knows another place")
             let parent = (position - 1) / 2
             precondition(position == 0 || items[parent] < item, "heap item \(position) is too deep")

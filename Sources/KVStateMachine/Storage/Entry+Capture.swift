@@ -4,7 +4,10 @@ internal import Raft
 
 extension Entry {
     /// Bytes of the value, as a capture has it.
-    var contentBytes: Int { isTree ? elements.byteCount : valueLength }
+    var contentBytes: Int {
+        isTree
+            ? elements.byteCount + (elements.expiringFields?.elements.byteCount ?? 0) : valueLength
+    }
 
     /// Writes some of the value as it stands in a capture, and before its first byte all that precedes it: see
     /// ``KVStore/write(_:to:)``.
@@ -32,13 +35,21 @@ extension Entry {
     }
 
     private func writeElements(_ part: Range<Int>, to writer: inout ByteWriter) {
+        let elements: Elements = elements
+        let expiring: Elements? = elements.expiringFields?.elements
+        let split: Int = elements.byteCount
         if part.lowerBound == 0 {
-            writer.write(type.rawValue << 1 | (hasDeadline ? 1 : 0))
+            let flags: UInt8 = HashFlags(of: elements).rawValue | (hasDeadline ? 1 : 0)
+            writer.write(type.rawValue << 1 | flags)
             if hasDeadline { writer.write(deadline) }
             writer.write(revision)
             unsafe writer.write(counted: key.buffer)
-            writer.write(UInt64(contentBytes))
+            writer.write(UInt64(split))
+            if let expiring { writer.write(UInt64(expiring.byteCount)) }
         }
-        elements.visitBytes(part) { unsafe writer.write(raw: $0.buffer) }
+        elements.visitBytes(part.clamped(to: 0..<split)) { unsafe writer.write(raw: $0.buffer) }
+        expiring?.visitBytes(max(0, part.lowerBound - split)..<max(0, part.upperBound - split)) {
+            unsafe writer.write(raw: $0.buffer)
+        }
     }
 }

@@ -281,7 +281,7 @@ extension Entry {
 
     /// Whether the key no longer exists at `now`, purged or not.
     @inline(__always)
-    func isDue(at now: Int64) -> Bool { hasDeadline && deadline <= now }
+    func isDue(at now: Int64) -> Bool { hasDeadline && deadline <= now || areAllFieldsDue(at: now) }
 
     @unsafe private var expiry: UnsafeMutableRawPointer {
         unsafe UnsafeMutableRawPointer(header) - Self.expiryBytes
@@ -302,10 +302,9 @@ extension Entry {
                 canExpire: canExpire, in: tree.allocator)
             setType(tree.type)
         } else {
-            let address = unsafe UInt(bitPattern: Unmanaged.passRetained(tree).toOpaque())
-            self = unsafe withUnsafeBytes(of: address) {
-                unsafe Entry(
-                    key: key, value: ByteView($0), room: $0.count, revision: revision,
+            self = Entry.withValue(owning: tree) {
+                Entry(
+                    key: key, value: $0, room: $0.count, revision: revision,
                     digest: tree.digest, canExpire: true, in: tree.allocator)
             }
             setType(tree.type)
@@ -376,7 +375,7 @@ extension Entry {
             overwrite(page, digest: tree.digest)
             setType(tree.type)
         } else {
-            guard self.tree === tree else { return false }
+            guard self.tree === tree, updateFieldExpiry(from: tree) else { return false }
             unsafe header.pointee.digest = tree.digest
         }
         return true
@@ -394,7 +393,6 @@ extension Entry {
 
     /// Whether the digest is that of the value.
     var isDigestRight: Bool {
-        let right = isString ? ValueDigest(value) : elements.recount.digest(type)
-        return unsafe header.pointee.digest == right
+        unsafe header.pointee.digest == (isString ? ValueDigest(value) : elements.recountedDigest)
     }
 }

@@ -5,7 +5,7 @@
 /// The only owner of its entries: it alone makes and frees them.
 struct Shard: ~Copyable {
     private(set) var table: KeyTable
-    private(set) var deadlines = DeadlineHeap()
+    private(set) var deadlines = DeadlineHeap<KeyDeadline>()
     /// The wrapping sum of the entries' digests.
     private(set) var digest: UInt64 = 0
     /// Bytes of keys and values.
@@ -31,15 +31,19 @@ struct Shard: ~Copyable {
 
     /// What is freed bit by bit.
     let removedNodes: RemovedNodes
+    /// Shared by all shards of a database.
+    private let expiringHashes: ExpiringHashes
     let allocator: SlabAllocator
 
     /// Makes a shard that takes `count` keys without growing.
     init(
         expecting count: Int = 0, _ secret: PlaceSecret,
-        _ removedNodes: RemovedNodes = RemovedNodes(), in allocator: SlabAllocator
+        _ removedNodes: RemovedNodes = RemovedNodes(),
+        _ expiringHashes: ExpiringHashes = ExpiringHashes(), in allocator: SlabAllocator
     ) {
         table = KeyTable(expecting: count, secret)
         self.removedNodes = removedNodes
+        self.expiringHashes = expiringHashes
         self.allocator = allocator
     }
 
@@ -212,6 +216,7 @@ struct Shard: ~Copyable {
         let moved = Entry(moving: entry, in: allocator)
         table.replace(at: position, with: moved)
         deadlines.noteMove(to: moved)
+        if moved.hasExpiringFields { expiringHashes.noteMove(to: moved) }
         lastAdded = nil
         return moved.allocatedBytes
     }
@@ -266,6 +271,8 @@ struct Shard: ~Copyable {
         let bytes = sign * (entry.tree?.countedBytes ?? 0)
         payloadBytes += bytes
         entryBytes += bytes
+        guard entry.hasExpiringFields else { return }
+        if sign > 0 { expiringHashes.add(entry) } else { expiringHashes.remove(entry) }
     }
 }
 
@@ -282,6 +289,9 @@ extension Shard {
                 table.secret.place(of: key) == place && place.shard == number,
                 "a key with hash \(key.hash) at \(place) in shard \(number)")
             precondition(entry.isDigestRight, "the digest of a value in shard \(number) is wrong")
+            precondition(
+                entry.type != .hash || entry.isTree || entry.elements.isValidHash,
+                "a hash in shard \(number) has duplicate fields")
             if let last {
                 precondition(
                     last.place < place || last.place == place && last.entry.key < entry.key,

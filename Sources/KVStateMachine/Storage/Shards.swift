@@ -11,6 +11,7 @@
     var place: Int?
     /// What is left of large collections, to be freed bit by bit.
     let removedNodes = RemovedNodes()
+    let expiringHashes: ExpiringHashes = ExpiringHashes()
 
     static let count = 1 << KeyHash.shardBits
 
@@ -20,7 +21,7 @@
         let perShard = count / Self.count
         for index in 0..<Self.count {
             unsafe (base + index).initialize(
-                to: Shard(expecting: perShard, secret, removedNodes, in: allocator))
+                to: Shard(expecting: perShard, secret, removedNodes, expiringHashes, in: allocator))
         }
     }
 
@@ -60,7 +61,7 @@
 
     /// Bytes of memory of the hash tables and the heaps of deadlines.
     var indexBytes: Int {
-        var sum = 0
+        var sum = expiringHashes.heap.allocatedBytes
         for shard in indices {
             unsafe sum += base[shard].table.allocatedBytes + base[shard].deadlines.allocatedBytes
         }

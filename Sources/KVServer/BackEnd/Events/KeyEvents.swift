@@ -57,6 +57,9 @@ struct KeyEvents: OptionSet {
 extension Change {
     /// The keyspace events for this change, under their Redis names.
     var events: [(name: String, type: KeyEvents)] {
+        if let names = fieldEvents {
+            return names.map { ($0, .hashes) } + (kind == .set ? [] : [("del", .generic)])
+        }
         guard let command = cause.command else {
             return kind == .expired ? [("expired", .expired)] : []
         }
@@ -75,6 +78,19 @@ extension Change {
         case .list, .set, .hash, .sortedSet, .stream, .scripting, .pubsub, .transactions,
             .connection, .server, .cluster:
             name.hasSuffix("store") ? [gone] : [(name, type), gone]
+        }
+    }
+
+    /// The events of expired hash fields and of commands that change the TTLs of fields; nil for other changes.
+    private var fieldEvents: [String]? {
+        if cause == .fieldExpiry { return ["hexpired"] }
+        guard let command = cause.command, command.spec.group == .hash else { return nil }
+        let first: [String] = command.name == "hsetex" ? ["hset"] : []
+        return switch cause.fieldEffect {
+        case .none: first.isEmpty ? nil : first
+        case .expires: first + ["hexpire"]
+        case .persisted: first + ["hpersist"]
+        case .deleted: first + ["hdel"]
         }
     }
 

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Executes a write with a `FIELDS` clause in slices.
+///
+/// A command that can be refused because of its fields first checks all of them, so that it changes all or none.
+struct FieldUpdate: LongWork {
+    private let command: CommandID
+    private let key: [UInt8]
+    private let request: FieldRequest
+    private let now: Int64
+    /// The state of the key before the command; nil if it did not exist.
+    private let before: UInt64?
+    private var arguments: KeptArguments
+    /// How many fields the current pass has left.
+    private var left: Int
+    private var isChecking: Bool
+    /// The bytes of the values that the checking pass has found.
+    private var replyBytes: Int = 0
+    private var replies: [KVReply] = []
+
+    /// A field with a TTL is two elements, and a change removes and adds both.
+    private static let stepsPerChange: Int = 4
+
+    /// Parses a command and looks at its key.
+    static func begin(
+        _ operation: FieldRequest.Operation, _ call: inout CommandCall, on store: inout KVStore
+    ) throws(KVError) -> any LongWork {
+        let key: Key = call.key()
+        let request: FieldRequest = try FieldRequest(operation, &call)
+        let entry: Entry? = store.find(key)?.entry
+        guard entry?.type ?? .hash == .hash else { throw .wrongType }
+        if operation == .set, request.conditions.contains(entry == nil ? .xx : .nx) {
+            return FinishedWork(reply: .integer(0))
+        }
+        return FieldUpdate(request, call, key, before: entry?.stateDigest(key.hash), at: store.now)
+    }
+
+    private init(
+        _ request: FieldRequest, _ call: CommandCall, _ key: Key, before: UInt64?, at now: Int64
+    ) {
+        command = call.command
+        self.key = key.bytes.bytes
+        self.request = request
+        self.now = now
+        self.before = before
+        arguments = KeptArguments(call)
+        left = request.fieldCount
+        isChecking =
+            request.operation.returnsValues || !request.conditions.isDisjoint(with: [.fnx, .fxx])
+    }
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        guard steps > 0 else { return nil }
+        let name: [UInt8] = key
+        return unsafe name.withUnsafeBytes { bytes in
+            let key: Key = unsafe Key(ByteView(bytes))
+            var rest: KeptArguments = arguments
+            let refusal: KVReply? = store.changeKnownHash(key) { editor in
+                rest.take { proceed(&steps, &$0, editor) }
+            }
+            arguments = rest
+            guard refusal == nil, left == 0 else { return refusal }
+            if unsafe store.news.isWatched {
+                store.note(key, in: 0, since: before, by: Change.Cause(command, effect))
+            }
+            return request.operation == .set ? .integer(1) : .array(replies)
+        }
+    }
+
+    /// - Returns: The reply, if the command is refused.
+    private mutating func proceed(
+        _ steps: inout Int, _ call: inout CommandCall, _ editor: HashEditor
+    ) -> KVReply? {
+        while steps > 0, left > 0 {
+            let name: ByteView = call.next()
+            let value: ByteView? = request.operation == .set ? call.next() : nil
+            var bytes: Int = name.count
+            left -= 1
+            if isChecking {
+                steps -= 1
+                if let refusal = check(editor.find(name)) { return refusal }
+                if left == 0 { (isChecking, left, call.position) = (false, request.fieldCount, 0) }
+            } else {
+                steps -= Self.stepsPerChange
+                bytes = 4 * bytes + (value.map { set(name, $0, editor) } ?? update(name, editor))
+            }
+            steps -= bytes / Semantics.bytesPerStep
+        }
+        return nil
+    }
+
+    private mutating func check(_ field: HashField?) -> KVReply? {
+        guard request.operation.returnsValues else {
+            return request.conditions.contains(field == nil ? .fxx : .fnx) ? .integer(0) : nil
+        }
+        replyBytes += field?.value.count ?? 0
+        return replyBytes > KVStore.maximumReplyBytes ? .error(.replyTooLarge) : nil
+    }
+
+    /// - Returns: How many bytes of values were copied.
+    private func set(_ name: ByteView, _ value: ByteView, _ editor: HashEditor) -> Int {
+        switch request.expiry ?? .remove {
+        case .keep: editor.set(name, value, deadline: editor.find(name)?.deadline)
+        case .remove: editor.set(name, value)
+        case .at(let deadline) where deadline <= now: editor.remove(name)
+        case .at(let deadline): editor.set(name, value, deadline: deadline)
+        }
+        return value.count
+    }
+
+    /// Changes the TTL of a field or deletes the field, and adds its reply.
+    /// - Returns: How many bytes of values were copied.
+    private mutating func update(_ name: ByteView, _ editor: HashEditor) -> Int {
+        let returnsValue: Bool = request.operation.returnsValues
+        guard let field = editor.find(name) else {
+            replies.append(returnsValue ? .null : .integer(-2))
+            return 0
+        }
+        let (code, deadline): (Int64, Int64?) = outcome(for: field.deadline)
+        let value: [UInt8] = returnsValue || code == 1 ? field.value.bytes : []
+        replies.append(returnsValue ? .bytes(value) : .integer(code))
+        if code == 2 {
+            editor.remove(name)
+        } else if code == 1 {
+            unsafe value.withUnsafeBytes {
+                _ = unsafe editor.set(name, ByteView($0), deadline: deadline)
+            }
+        }
+        return 2 * value.count
+    }
+
+    /// What happens to a field that exists.
+    /// - Returns: Its new deadline, and the reply of `HEXPIRE` or `HPERSIST`: 2 to delete the field, 1 to change it, less to keep it.
+    private func outcome(for old: Int64?) -> (code: Int64, deadline: Int64?) {
+        if request.operation == .getAndDelete { return (2, nil) }
+        switch request.expiry ?? .keep {
+        case .keep: return (0, old)
+        case .remove: return (old == nil ? -1 : 1, nil)
+        case .at(let new):
+            guard request.conditions.allow(replacing: old, with: new) else { return (0, old) }
+            return (new <= now ? 2 : 1, new)
+        }
+    }
+
+    private var effect: Change.FieldEffect {
+        if request.operation == .getAndDelete { return .deleted }
+        return switch request.expiry ?? .keep {
+        case .keep: .none
+        case .remove: .persisted
+        case .at(let deadline): deadline <= now ? .deleted : .expires
+        }
+    }
+}
+
+extension FieldRequest.Operation {
+    /// Whether the reply has the value of each field.
+    var returnsValues: Bool { self == .getAndExpire || self == .getAndDelete }
+}

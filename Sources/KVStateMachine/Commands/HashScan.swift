@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+extension KVStore {
+    /// `HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]`
+    func scanHash(_ call: inout CommandCall) throws(KVError) -> KVAnswer {
+        let key: Key = call.key()
+        let semantics: Semantics = semantics(of: call)
+        let parsed: Result<ScanOptions, KVError> = Result { () throws(KVError) in
+            try ScanOptions(&call, ofKeys: false, allowsNoValues: semantics.isRedis8)
+                .charged(by: semantics)
+        }
+        // Before machine version 11, a script's call with NOVALUES is refused before the key is looked up.
+        if call.turn > 0 { _ = try parsed.get() }
+        let fields: HashFields = try fields(of: key)
+        let options: ScanOptions = try parsed.get()
+        let elements: Elements = fields.persistent
+        guard semantics.isRedis8, elements.isSmallHash || elements.expiringFields != nil else {
+            return scan(elements, options)
+        }
+        var page: HashScanPage = HashScanPage(options)
+        let count: Int = fields.count
+        if SmallHash.fits(count: count, bytes: fields.byteCount) {
+            lookups.pass(count)
+            fields.visit { field in
+                page.add(field)
+                return true
+            }
+        } else {
+            lookups.pass(SmallHash.maximumFields + 8 * options.count)
+            page.addByHash(fields, at: now)
+        }
+        lookups.pass(bytes: page.work)
+        return page.answer
+    }
+}
+
+/// The reply to one `HSCAN` of a hash that is small or has field TTLs.
+private struct HashScanPage {
+    private typealias Candidate = (hash: UInt32, name: ByteView, field: HashField?)
+
+    private let options: ScanOptions
+    private var found: [KVAnswer] = []
+    private var nextCursor: UInt64 = 0
+    /// The comparisons that the pattern has taken.
+    private(set) var work: Int = 0
+
+    init(_ options: ScanOptions) { self.options = options }
+
+    var answer: KVAnswer {
+        guard work <= GlobPattern.mostWork else { return .reply(.error(.patternTooLong)) }
+        return .array([.reply(.bytes(Array(String(nextCursor).utf8))), .array(found)])
+    }
+
+    mutating func add(_ field: HashField) {
+        guard options.pattern?.matches(field.name, &work) ?? true else { return }
+        found.append(.value(field.name))
+        if options.hasValues { found.append(.value(field.value)) }
+    }
+
+    /// Adds the next fields in the order of their hashes. So a cursor stays valid when fields gain or lose a TTL.
+    mutating func addByHash(_ fields: HashFields, at now: Int64) {
+        // A cursor is one more than a hash, because 0 is the start and the end.
+        guard let start = UInt32(exactly: max(1, options.cursor) - 1) else { return }
+        var left: Int = options.count
+        var previous: UInt32?
+        for candidate in candidates(in: fields.persistent, from: start) {
+            // A cursor cannot separate fields with equal hashes.
+            if left <= 0, candidate.hash != previous {
+                nextCursor = UInt64(candidate.hash) + 1
+                return
+            }
+            previous = candidate.hash
+            left -= 1
+            let field: HashField? =
+                candidate.field ?? fields.persistent.expiringFields?.find(candidate.name, at: now)
+            if let field { add(field) }
+            if work >= KVStore.longestComparison { left = 0 }
+        }
+    }
+
+    /// Merges the next fields with a TTL and the next ones without. Each kind supplies enough for a page and the next cursor.
+    private func candidates(in elements: Elements, from start: UInt32) -> [Candidate] {
+        var all: [Candidate] = []
+        var left: Int = options.count
+        func take(_ candidate: Candidate) -> Bool {
+            let needsMore: Bool = left > 0 || candidate.hash == all.last?.hash
+            all.append(candidate)
+            left -= 1
+            return needsMore
+        }
+        elements.expiringFields?.visitNames(from: start) { take(($0, $1, nil)) }
+        left = options.count
+        if elements.isSmallHash {
+            elements.visit { element in
+                if element.hash >= start {
+                    all.append((element.hash, element.name, .init(element)))
+                }
+                return true
+            }
+        } else {
+            let first: Int = elements.search(ElementKey(firstOf: start)).place
+            elements.visit(first..<Int.max) { take(($0.hash, $0.name, HashField($0))) }
+        }
+        return all.sorted { $0.hash != $1.hash ? $0.hash < $1.hash : $0.name < $1.name }
+    }
+}
