@@ -170,7 +170,8 @@ extension KVReply {
         try kv.run("HSETEX h EX 9 FIELDS 2 a 1 b 2")
         let bytes = kv.captured
         var refused = 0
-        for (offset, mask) in bytes.indices.flatMap({ [($0, UInt8(1)), ($0, 0x40), ($0, 0x80)] }) {
+        let masks: [UInt8] = [1, 0x40, 0x80]
+        for (offset, mask) in bytes.indices.flatMap({ offset in masks.map { (offset, $0) } }) {
             var damaged = bytes
             damaged[offset] ^= mask
             if let restored = try? StoreBench(restoring: damaged) {
@@ -203,7 +204,9 @@ extension KVReply {
             let page = try bench.ask("HSCAN h 0 COUNT 1 NOVALUES").elements
             #expect(page[0] == .text("0") && page[1].words == Array(names.dropLast()))
         }
+        #expect(try kv.ask("OBJECT ENCODING h") == .text("listpack"))
         try set([names[512]])
+        #expect(try kv.ask("OBJECT ENCODING h") == .text("hashtable"))
         #expect(try kv.ask("HMGET h " + names.joined(separator: " ")).words == names)
         kv.store._checkInvariants()
     }
@@ -217,6 +220,7 @@ extension KVReply {
         try kv.run("HEXPIRE h 9 FIELDS 1 b")
         try kv.run("HEXPIRE h 8 FIELDS 1 e")
         #expect(try kv.ask("HKEYS h").words == ["e", "b", "d", "c", "a"])
+        #expect(try kv.ask("OBJECT ENCODING h") == .text("listpackex"))
     }
 
     @Test func `does not depend on insertions before machine version 11`() throws {

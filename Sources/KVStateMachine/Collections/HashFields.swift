@@ -88,6 +88,19 @@ struct HashFields {
     }
 }
 
+extension HashFields {
+    /// The name of the encoding that Redis 8.8 would use for these fields.
+    var encoding: String {
+        var isListpack: Bool = count <= SmallHash.maximumFields
+        visit { field in
+            isListpack = isListpack && max(field.name.count, field.value.count) <= 64
+            return isListpack
+        }
+        guard isListpack else { return "hashtable" }
+        return earliestDeadline == nil ? "listpack" : "listpackex"
+    }
+}
+
 extension Entry {
     /// The fields of an entry that holds a hash.
     func fields(at now: Int64) -> HashFields { HashFields(elements, at: now) }

@@ -20,6 +20,9 @@ extension CommandSpec {
         ) { store, call throws(KVError) in
             let question = try call.question()
             guard let entry = store.entry(of: call.key()) else { return .reply(.null) }
+            if question == .encoding, entry.type == .hash, store.semantics(of: call).isRedis8 {
+                return .reply(.bytes(Array(entry.fields(at: store.now).encoding.utf8)))
+            }
             return switch question {
             case .encoding: .reply(.bytes(Array(entry.encoding.utf8)))
             case .references: .reply(.integer(1))
@@ -92,7 +95,7 @@ extension Entry {
         // Lists and streams fill their pages. The others split pages at random, which leaves them 70 % full.
         let pageBytes =
             type == .list ? 2000 : type == .stream ? 980 : type == .sortedSet ? 850 : 1050
-        let pages = min(tree.count * (type == .sortedSet ? 2 : 1), tree.byteCount / pageBytes + 1)
+        let pages = min(tree.count + (tree.secondary?.count ?? 0), tree.byteCount / pageBytes + 1)
         return fixed + 256 + tree.byteCount + 192 * pages
     }
 
