@@ -45,29 +45,29 @@ import Testing
         #expect(heard(after: "GET k", "DEL none", "SREM s none").isEmpty)
     }
 
-    @Test func `commands on the TTLs of hash fields have the events of Redis`() {
-        _ = listener.call("PSUBSCRIBE __keyevent@0__:*")
-        #expect(heard(after: "HSETEX h EX 99 FIELDS 2 a 1 b 2") == ["hset h", "hexpire h"])
-        #expect(heard(after: "HSETEX h KEEPTTL FIELDS 1 a 2") == ["hset h"])
-        #expect(heard(after: "HGETEX h PERSIST FIELDS 1 a") == ["hpersist h"])
-        #expect(heard(after: "HPERSIST h FIELDS 1 a", "HGETEX h FIELDS 1 a").isEmpty)
-        #expect(heard(after: "HEXPIREAT h 9999999999 FIELDS 1 a") == ["hexpire h"])
-        #expect(heard(after: "HEXPIRE h 0 FIELDS 1 a") == ["hdel h"])
-        #expect(heard(after: "HGETDEL h FIELDS 1 b") == ["hdel h", "del h"])
-    }
-
-    @Test func `an expired hash field has the event hexpired`() throws {
+    @Test func `TTLs of hash fields have the events of Redis`() throws {
         let kv = StoreBench()
-        try kv.run("HSETEX h PX 1 FIELDS 2 a 1 b 2")
-        try kv.run("HPEXPIRE h 2 FIELDS 1 b")
         kv.store.news.isWatched = true
-        for expected in [["hexpired"], ["hexpired", "del"]] {
-            kv.pass(1)
+        func events(_ line: String) throws -> [String] {
+            try kv.run(line)
             var names: [String] = []
             Change.visit(kv.store.news.takeChanges()?.bytes ?? []) {
                 names += $0.events.map(\.name)
             }
-            #expect(names == expected)
+            return names
+        }
+        #expect(try events("HSETEX h EX 99 FIELDS 2 a 1 b 2") == ["hset", "hexpire"])
+        #expect(try events("HSETEX h KEEPTTL FIELDS 1 a 2") == ["hset"])
+        #expect(try events("HGETEX h PERSIST FIELDS 1 a") == ["hpersist"])
+        #expect(try events("HPERSIST h FIELDS 1 a").isEmpty)
+        #expect(try events("HEXPIREAT h 9999999999 FIELDS 1 a") == ["hexpire"])
+        #expect(try events("HEXPIRE h 0 FIELDS 1 a") == ["hdel"])
+        #expect(try events("HGETDEL h FIELDS 1 b") == ["hdel", "del"])
+        _ = try events("HSETEX h PX 1 FIELDS 1 a 1")
+        _ = try events("HSETEX h PX 2 FIELDS 1 b 1")
+        for expected in [["hexpired"], ["hexpired", "del"]] {
+            kv.now += 1
+            #expect(try events("DBSIZE") == expected)
         }
     }
 

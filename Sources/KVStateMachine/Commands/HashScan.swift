@@ -29,7 +29,7 @@ extension KVStore {
             lookups.pass(SmallHash.maximumFields + 8 * options.count)
             page.addByHash(fields, at: now)
         }
-        lookups.pass(bytes: page.work)
+        lookups.pass(bytes: page.work + page.nameBytes)
         return page.answer
     }
 }
@@ -43,6 +43,8 @@ private struct HashScanPage {
     private var nextCursor: UInt64 = 0
     /// The comparisons that the pattern has taken.
     private(set) var work: Int = 0
+    /// The bytes of the names that were looked up.
+    private(set) var nameBytes: Int = 0
 
     init(_ options: ScanOptions) { self.options = options }
 
@@ -70,7 +72,9 @@ private struct HashScanPage {
                 return
             }
             previous = candidate.hash
-            left -= 1
+            // Finding a field with a TTL hashes and copies its name, so long names shorten the page.
+            left -= 1 + candidate.name.count / 256
+            nameBytes += candidate.name.count
             let field: HashField? =
                 candidate.field ?? fields.persistent.expiringFields?.find(candidate.name, at: now)
             if let field { add(field) }
