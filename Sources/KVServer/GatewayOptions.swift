@@ -77,6 +77,9 @@ package struct GatewayOptions: Sendable {
 
     /// The effective limit for ``FrontEndUsage/collectedBytes`` of all front ends.
     var collectedLimit: Int { min(maximumCollectedBytes, clientMemory / 4) }
+
+    /// The bytes of the tracking table above which its least recently read keys are invalidated.
+    var trackingLimit: Int { clientMemory / 8 }
 }
 
 /// The limit on the data, and what happens when it is reached.

@@ -27,6 +27,7 @@ extension KVStore {
     public mutating func apply(
         _ command: consuming KVCommand, _ context: ApplyContext
     ) -> KVReply {
+        news.begin(command)
         arrive(at: context)
         let reply = command.withCall(at: now) { call in carryOut(&call) }
         return command.isScripting ? reply : semantics.worded(reply)

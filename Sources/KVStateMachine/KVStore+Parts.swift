@@ -8,6 +8,7 @@ extension KVStore {
     public mutating func begin(
         _ command: consuming KVCommand, _ context: ApplyContext
     ) -> KVReply? {
+        news.begin(command)
         guard command.isLong(context.steps) else {
             arrive(at: context)
             var reply = command.withCall(at: now) { carryOut(&$0, steps: context.steps) }

@@ -41,6 +41,30 @@ package final class News {
     @exclusivity(unchecked) private var numbers = 0..<0
     private var filled = Queue<Changes>()
 
+    /// True while the commands of each entry are recorded in a ``CommandTrace``.
+    @exclusivity(unchecked) package var isTracing = false
+    private var trace = CommandTrace()
+
+    /// Call this before a command of the log runs.
+    @inline(__always)
+    func begin(_ command: borrowing KVCommand) { if unsafe isTracing { addToTrace(command) } }
+
+    @inline(never)
+    private func addToTrace(_ command: borrowing KVCommand) {
+        command.withCall(at: 0) { trace.begin($0, firstChange: unsafe numbers.upperBound) }
+    }
+
+    /// Call this when a script calls a command that reads.
+    func noteScriptRead(_ command: CommandID, _ words: [[UInt8]]) {
+        if unsafe isTracing { trace.addScriptRead(command, words) }
+    }
+
+    /// Takes the trace of the entry that was applied last.
+    package func takeTrace() -> CommandTrace {
+        defer { trace = CommandTrace() }
+        return trace
+    }
+
     /// Adds a message, and forgets those of earlier entries that nobody has taken.
     /// - Returns: How many the entry had before; nil if it has too many, which is the same on all members.
     func add(_ channel: ByteView, _ text: ByteView, of index: LogIndex) -> UInt32? {

@@ -66,8 +66,8 @@ import Testing
         #expect(client.call("CLIENT SETINFO LIB-NAME lib", "CLIENT SETINFO lib-ver 1") == "+OK|+OK")
         #expect(client.call("CLIENT GETNAME", "CLIENT ID") == "$2|me|:1")
         let list = harness.connect().call("CLIENT LIST")
-        #expect(list.contains("id=1 addr=10.0.0.1:4000 name=me "))
-        #expect(list.contains("lib-name=lib lib-ver=1\n"))
+        #expect(list.contains("id=1 addr=10.0.0.1:4000 laddr= fd=-1 name=me "))
+        #expect(list.contains("lib-name=lib lib-ver=1 "))
         #expect(client.call("RESET", "CLIENT GETNAME") == "+RESET|$-1")
     }
 

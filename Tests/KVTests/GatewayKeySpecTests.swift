@@ -76,7 +76,8 @@ import Testing
     private let harness = GatewayHarness()
 
     @Test(arguments: [
-        "+@all -debug -shutdown", "+@all -client|kill -config|rewrite", "-@all +get +slowlog|get",
+        "+@all -debug -shutdown", "+@all -client|import-source -config|rewrite",
+        "-@all +get +slowlog|get",
         "-@all +get +debug|sleep +@json +ft.search", "+@all -sentinel|failover",
     ])
     func `may name commands that kvd lacks, and are shown as given`(rules: String) {
@@ -88,7 +89,7 @@ import Testing
 
     @Test func `allowing such a subcommand allows no other`() {
         let client = harness.connect()
-        #expect(client.call("ACL SETUSER app on nopass +client|kill") == "+OK")
+        #expect(client.call("ACL SETUSER app on nopass +client|import-source") == "+OK")
         #expect(client.call("AUTH app x", "CLIENT LIST").hasPrefix("+OK|-NOPERM "))
     }
 

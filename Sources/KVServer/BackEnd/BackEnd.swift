@@ -19,6 +19,7 @@ package final class BackEnd {
     private let pubSub: PubSub
     private let watchers: Watchers
     private let blocked: BlockedClients
+    private let tracking: KeyTracking
     private let admin: AdminRequests
     private let runner: RequestRunner
     /// When the status is next refreshed, in milliseconds; never before the member serves.
@@ -43,10 +44,11 @@ package final class BackEnd {
         let admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
         watchers = Watchers(member, reads)
         blocked = BlockedClients(member, reads, admission, writes)
+        tracking = KeyTracking(member, memory, clients, writes)
         let info = InfoReport(member, memory, inFlight, dataLimit, pubSub, blocked)
         admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info)
         runner = RequestRunner(
-            member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin)
+            member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking)
     }
 
     deinit {
@@ -149,8 +151,10 @@ package final class BackEnd {
             isInParts = changes.numbers.lowerBound > 0
             if !isInParts { blocked.checkKeys(in: changes.bytes, of: store) }
             watchers.record(changes, at: index)
+            tracking.record(changes)
             pubSub.publishKeyEvents(changes.bytes)
         }
+        tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.
         if isInParts { blocked.checkAllKeys(of: store) }
         pubSub.publish(messages)
@@ -161,6 +165,7 @@ package final class BackEnd {
         store.news.isWatched = true
         pubSub.publish([])
         watchers.restartHistory()
+        tracking.restart(store.news)
         blocked.checkAllKeys(of: store)
         clients.broadcast(.messagesLost)
     }
@@ -175,6 +180,7 @@ package final class BackEnd {
     // MARK: Figures
 
     package var statistics: GatewayStatistics { member.statistics }
+    package var trackingStatistics: TrackingStatistics { member.tracking }
     package var isServing: Bool { member.view.isServing }
     /// The number of connections of all front ends.
     package var connectionCount: Int { member.connectionCount }
@@ -225,8 +231,7 @@ package final class BackEnd {
         case .request(let slot, let request, let details):
             unsafe runner.receive(request, details, payload, from: clients[frontEnd, slot])
         case .notice(let slot, let notice): receive(notice, frontEnd, slot)
-        case .clientLines(let listing, let text):
-            admin.addClientLines(text, from: frontEnd, to: listing)
+        case .surveyed(let number, let matches): admin.control.add(matches, toSurvey: number)
         }
     }
 
@@ -241,6 +246,7 @@ package final class BackEnd {
         case .disconnected:
             client.stopEvents()
             blocked.cancel(client)
+            tracking.remove(client)
             memory.forget(client)
             clients.remove(client)
         case .backlog(let backlog): client.learn(backlog)
@@ -248,6 +254,7 @@ package final class BackEnd {
         case .loanReturned(let loan): memory.loans.end(loan, of: client)
         case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
         case .stoppedWatching: watchers.remove(client)
+        case .tracking(let notice): tracking.receive(notice, from: client)
         case .permissionsChanged(let user): client.recheckDeferred(as: user)
         case .denied(let refusal, let context, let user, let description):
             admin.logRefusal(refusal, context, user: user, client: description)
@@ -277,6 +284,8 @@ package final class BackEnd {
             nextStatusAt = member.now + Self.statusMilliseconds
             refreshStatus()
         }
+        tracking.resume()
+        admin.control.endPauseIfDue()
         repeat {
             blocked.wakeClients()
             while let client = clients.nextScheduled() {
@@ -307,7 +316,8 @@ package final class BackEnd {
     var hasWork: Bool { clients.hasWork || blocked.hasClientsToWake }
 
     var nextDeadline: MonotonicTime? {
-        let next = min(memory.nextCheck, blocked.nextTimeout)
+        let next = min(
+            memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd)
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)

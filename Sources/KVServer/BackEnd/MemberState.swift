@@ -8,6 +8,7 @@ final class MemberState {
     let options: GatewayOptions
     unowned let node: any GroupNode
     var statistics = GatewayStatistics()
+    var tracking = TrackingStatistics()
     /// The last entry whose changes and messages have been processed.
     var appliedIndex = LogIndex.zero
     var locate: (() -> [MemberPlace])?

@@ -18,11 +18,12 @@ final class RequestRunner {
     private let watchers: Watchers
     private let blocked: BlockedClients
     private let admin: AdminRequests
+    private let tracking: KeyTracking
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
         _ writes: WriteBatcher, _ admission: WriteAdmission, _ pubSub: PubSub, _ watchers: Watchers,
-        _ blocked: BlockedClients, _ admin: AdminRequests
+        _ blocked: BlockedClients, _ admin: AdminRequests, _ tracking: KeyTracking
     ) {
         self.member = member
         self.inFlight = inFlight
@@ -33,6 +34,7 @@ final class RequestRunner {
         self.watchers = watchers
         self.blocked = blocked
         self.admin = admin
+        self.tracking = tracking
     }
 
     @inline(__always)
@@ -121,6 +123,7 @@ final class RequestRunner {
             pubSub.remove(client, from: topic, names)
             ticket.confirm()
         case .watchChanges(let request): watchers.begin(request, ticket)
+        case .track(let settings): tracking.start(settings, ticket)
         case .users(let question):
             reads.add(for: ticket, .linearizable) { [member] store in
                 let reply = question.answer(from: store.users, password: member.view.password)

@@ -22,6 +22,10 @@ struct MemberView {
     var isLeader = false
     /// True once the member has applied all of its own log that it knows to be committed.
     var hasReplayedLog = false
+    /// The commands that `CLIENT PAUSE` suspends; nil if there is no pause.
+    var pause: ClientPause?
+    /// True while clients track keys and the member cannot confirm that its state is current; see ``ContactMonitor``.
+    var isCutOff = false
 
     /// The user of connections that have not authenticated; nil if they have to.
     var anonymousUser: User? {

@@ -82,6 +82,7 @@ enum ConnectionEvent {
     /// A Pub/Sub message: `count` bulk strings, which are the same in RESP2 and RESP3.
     case message(count: Int, [UInt8], isOnlyForSentinelClients: Bool)
     case change(ChangeEvent)
+    case tracking(TrackingEvent)
     /// Whether the front end has to stop sending requests, because too many wait in the back end.
     case pause(Bool)
     /// The answer to ``Notice/wantsMemory(_:)``.
@@ -110,6 +111,6 @@ enum Broadcast {
     case messagesLost
     /// Close every connection after its replies.
     case closeAll
-    /// Asks for ``RequestBatch/Message/clientLines(listing:_:)``.
-    case listClients(listing: UInt64)
+    /// Asks for ``RequestBatch/Message/surveyed(number:_:)``.
+    case survey(number: UInt64, ClientSurvey)
 }

@@ -110,6 +110,7 @@ enum OtherRequest {
     case subscribe(Topic, [[UInt8]])
     case unsubscribe(Topic, [[UInt8]])
     case watchChanges(WatchRequest)
+    case track(TrackingSettings)
     case users(UserQuestion)
     case admin(AdminRequest)
 }
@@ -158,7 +159,7 @@ enum AdminRequest {
     case patternCount
     case refusals(count: Int)
     case resetRefusals
-    case listClients
+    case clients(ClientRequest)
     case unblock(clientID: UInt64, withError: Bool)
 
     /// The bytes of the arrays that a client can make long.

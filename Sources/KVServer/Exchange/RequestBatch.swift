@@ -28,13 +28,13 @@ package final class RequestBatch: @unchecked Sendable {
         case message
     }
 
-    /// A request with details, a notice or a part of `CLIENT LIST`, stored outside the entries because it may own
+    /// A request with details, a notice or the result of a survey, stored outside the entries because it may own
     /// memory.
     enum Message {
         case request(slot: UInt32, Request, RequestDetails)
         case notice(slot: UInt32, Notice)
-        /// A front end's lines for `CLIENT LIST`.
-        case clientLines(listing: UInt64, String)
+        /// A front end's result of a ``ClientSurvey``.
+        case surveyed(number: UInt64, [SurveyedClient])
     }
 
     init(frontEnd: Int) { self.frontEnd = frontEnd }
@@ -60,6 +60,7 @@ enum Notice {
     case loanReturned(UInt64)
     case unsubscribed(Topic, [[UInt8]])
     case stoppedWatching
+    indirect case tracking(TrackingNotice)
     /// The connection's user now has other permissions, or none if it is nil. Waiting requests have to be checked again.
     case permissionsChanged(User?)
     /// An entry for `ACL LOG`. The refusal is nil for a failed authentication.

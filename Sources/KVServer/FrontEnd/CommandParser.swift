@@ -66,6 +66,7 @@ final class CommandParser {
         var parser = own ?? takeShared()
         var offset = 0
         var commandCount: UInt64 = 0
+        let isPaused = connection.context.view.pause != nil
         connection.input.isStalled = false
         while offset < bytes.count, !connection.isClosing {
             guard acceptsCommand(connection) else {
@@ -79,7 +80,9 @@ final class CommandParser {
             isPartial = result == .incomplete
             if case .command(_, let consumed) = result {
                 let step = unsafe parser.withArguments(in: rest) {
-                    Dispatcher.execute($0, on: connection)
+                    connection.modes.isPlain && !isPaused
+                        ? Dispatcher.execute($0, on: connection)
+                        : ModalDispatcher.execute($0, on: connection)
                 }
                 guard case .done = step else {
                     connection.input.isStalled = true
@@ -100,6 +103,7 @@ final class CommandParser {
         }
         if commandCount > 0 {
             connection.context.outbox.count { $0.commandsProcessed += commandCount }
+            connection.info.commandCount &+= commandCount
         }
         if isPartial { connection.input.parser = parser } else { shared = parser }
         return offset

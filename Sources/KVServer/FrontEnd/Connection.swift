@@ -28,6 +28,7 @@ final class Connection {
     var transaction = ConnectionTransaction()
     var subscriptions = Subscriptions()
     var tokens = TokenQuota()
+    var modes = ConnectionModes()
     /// The reply that has an effect on this connection, if one is owed.
     private(set) var awaited: AwaitedReply?
     /// True if the connection takes no more commands, and closes when its replies are sent.
@@ -177,12 +178,15 @@ final class Connection {
         context.canCollect(bytes) && transaction.byteCount + bytes <= KVStore.maximumCommandBytes
     }
 
+    /// The memory that the front end held for the connection at the last ``updateUsage()``.
+    var heldBytes: Int { usage.heldBytes }
+
     /// Updates the connection's share of the front end's ``FrontEndUsage``.
     @inline(__always)
     func updateUsage() {
         let collected =
             transaction.byteCount + transaction.bytesInFlight + subscriptions.byteCount
-            + (awaited?.effect.byteCount ?? 0)
+            + modes.byteCount + (awaited?.effect.byteCount ?? 0)
         charge(
             FrontEndUsage(
                 heldBytes: input.unread.heldBytes + replies.heldBytes + collected,
@@ -220,6 +224,12 @@ final class Connection {
     func evict() {
         beginClosing()
         socket.isEvicted = true
+    }
+
+    /// Closes the connection like ``evict()``, for `CLIENT KILL`.
+    func kill() {
+        evict()
+        socket.isKilled = true
     }
 
     func endSubscriptions() {

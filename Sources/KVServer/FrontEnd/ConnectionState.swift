@@ -40,12 +40,15 @@ struct SocketState {
     /// True if the socket takes no output for now.
     var isFull = false
     var isEvicted = false
+    /// True if `CLIENT KILL` has evicted the connection, rather than a lack of memory.
+    var isKilled = false
     /// What the sink was last told to wait for.
     var interest = ConnectionInterest(reads: true, writes: false)
     /// What the back end was last told.
     var backlog = Backlog()
-    /// The bytes received and sent so far.
-    var movedBytes = 0
+    var receivedBytes = 0
+    var sentBytes = 0
+    var movedBytes: Int { receivedBytes + sentBytes }
     /// ``movedBytes`` and the time in milliseconds when the client last made progress; see ``SlowClientMonitor``.
     var progress = (bytes: 0, at: UInt64(0))
 }
@@ -81,10 +84,23 @@ struct Login {
     }
 }
 
+/// The server's end of a connection, as `CLIENT LIST` shows it.
+package struct SocketDescription {
+    /// `HOST:PORT`; empty if it is unknown.
+    let localAddress: String
+    let descriptor: Int32
+
+    package init(localAddress: String = "", descriptor: Int32 = -1) {
+        self.localAddress = localAddress
+        self.descriptor = descriptor
+    }
+}
+
 /// What `CLIENT LIST` and the audit log say about a connection.
 struct ClientInfo {
     let id: UInt64
     let address: String
+    var socket = SocketDescription()
     /// Milliseconds on the monotonic clock.
     let connectedAt: UInt64
     var lastActiveAt: UInt64
@@ -92,6 +108,11 @@ struct ClientInfo {
     var libraryName = ""
     var libraryVersion = ""
     var lastCommand: CommandID?
+    var commandCount: UInt64 = 0
+    /// Set by `CLIENT NO-EVICT`, `NO-TOUCH` and `CAPA redirect`. They are shown, and have no other effect.
+    var isNoEvict = false
+    var isNoTouch = false
+    var acceptsRedirects = false
     /// The number of commands that the front end has refused.
     var refusalCount = 0
     var view = ClientView()
@@ -137,7 +158,9 @@ struct AwaitedReply {
         /// A change of subscriptions, with the confirmations to send once the back end has made it.
         case confirmSubscriptions([UInt8])
         case watchChanges
-        /// A change of the ``MemberLoad``, which later commands have to see.
+        /// `CLIENT TRACKING ON`: the settings apply unless the back end refuses them.
+        case track(TrackingSettings)
+        /// A change of the ``MemberLoad`` or of the connections, which later commands have to see.
         case changeLoad
         /// A blocking command, with the approximate size of its keys in the back end.
         case blocking(byteCount: Int)
@@ -149,6 +172,7 @@ struct AwaitedReply {
         var byteCount: Int {
             switch self {
             case .blocking(let byteCount): byteCount
+            case .track(let settings): settings.byteCount
             case .watchKeys(let keys, _): keys.reduce(0) { $0 + $1.count }
             case .insertIntoTransaction, .select, .confirmSubscriptions, .watchChanges, .changeLoad:
                 0

@@ -24,6 +24,7 @@ struct ConnectionTransaction {
     var isCapturingReply = false
 
     private(set) var commands = Transaction()
+    private(set) var watchedCount = 0
     private var reads: [TransactionRead] = []
     private var longestCommand = 0
     private var inserted: [InsertedReply] = []
@@ -60,6 +61,7 @@ struct ConnectionTransaction {
     mutating func watch(_ key: [UInt8], in database: UInt8, revision: UInt64) {
         unsafe key.withUnsafeBytes { unsafe commands.watch($0, in: database, revision: revision) }
         byteCount += key.count + 4
+        watchedCount += 1
     }
 
     /// Counts the memory of a queued command.

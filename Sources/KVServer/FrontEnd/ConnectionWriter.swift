@@ -10,7 +10,7 @@ struct ConnectionWriter {
         connection.socket.isScheduled = false
         let context = connection.context
         if connection.socket.isEvicted {
-            context.outbox.count { $0.connectionsEvicted += 1 }
+            if !connection.socket.isKilled { context.outbox.count { $0.connectionsEvicted += 1 } }
             return close(connection)
         }
         if context.view.isRetiring, connection.isBetweenCommands, connection.replies.hasOutput {
@@ -42,7 +42,7 @@ struct ConnectionWriter {
         }
         connection.context.outbox.count { $0.outputBytes += UInt64(taken) }
         connection.socket.isFull = taken < offered
-        connection.socket.movedBytes += taken
+        connection.socket.sentBytes += taken
         for loan in connection.replies.takeReturnedLoans() {
             connection.notify(.loanReturned(loan))
         }

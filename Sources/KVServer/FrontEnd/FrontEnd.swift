@@ -8,7 +8,7 @@ package import Raft
 /// It sends what needs the store or the node to the back end as ``RequestBatch``es. It does no I/O, reads no clock and is
 /// confined to one thread.
 package final class FrontEnd {
-    /// The reply to a client that ``connect(address:kind:)`` has refused.
+    /// The reply to a client that ``connect(address:socket:kind:)`` has refused.
     package static let tooManyClients = Array("-ERR max number of clients reached\r\n".utf8)
 
     /// The port that a connection came in on.
@@ -46,13 +46,16 @@ package final class FrontEnd {
     /// Admits a connection.
     /// - Parameter address: The client's address as `HOST:PORT`.
     /// - Returns: nil if there are too many connections, or the member is shutting down.
-    package func connect(address: String, kind: Kind = .client) -> ConnectionID? {
+    package func connect(
+        address: String, socket: SocketDescription = SocketDescription(), kind: Kind = .client
+    ) -> ConnectionID? {
         guard !context.view.isRetiring, let connection = connections.add(address, in: context)
         else {
             context.outbox.count { $0.connectionsRejected += 1 }
             return nil
         }
         context.outbox.count { $0.connectionsReceived += 1 }
+        connection.info.socket = socket
         connection.info.view.isOnSentinelPort = kind == .sentinel
         connection.login.endsWithPassword = kind == .http
         return connection.id
@@ -63,7 +66,7 @@ package final class FrontEnd {
         guard let connection = connections[id], !connection.isClosing else { return }
         context.outbox.count { $0.inputBytes += UInt64(bytes.count) }
         connection.info.lastActiveAt = context.now
-        connection.socket.movedBytes += bytes.count
+        connection.socket.receivedBytes += bytes.count
         unsafe parser.parse(bytes, of: connection)
     }
 
@@ -154,6 +157,15 @@ package final class FrontEnd {
         while let slot = context.flushQueue.next() {
             if let connection = connections[slot: slot] { writer.serve(connection) }
         }
+        if !context.redirecting.isEmpty { forwardRedirects() }
         context.outbox.acknowledge()
+    }
+
+    /// Releases redirected invalidations, after the replies that precede them have been written.
+    private func forwardRedirects() {
+        context.redirecting = context.redirecting.filter { id in
+            guard let connection = connections[id] else { return false }
+            return connection.modes.tracking?.forwardRedirects(of: connection) ?? false
+        }
     }
 }

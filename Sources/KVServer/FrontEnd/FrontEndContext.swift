@@ -6,9 +6,13 @@ internal import Raft
 /// Owns what the connections of one front end share: settings, the time, the member's state and the outgoing queues.
 final class FrontEndContext {
     let options: GatewayOptions
+    /// The number of the I/O thread from 1 on; 0 if there are no I/O threads.
+    let threadNumber: Int
     let commands = CommandTable()
     var outbox: RequestOutbox
     var flushQueue = FlushQueue()
+    /// The connections whose redirected invalidations wait for a reply.
+    var redirecting: [ConnectionID] = []
     var view: MemberView
     private(set) var load = MemberLoad()
     /// Milliseconds on the monotonic clock.
@@ -19,6 +23,7 @@ final class FrontEndContext {
     init(number: Int, _ options: GatewayOptions, view: MemberView) {
         self.options = options
         self.view = view
+        threadNumber = options.process.ioThreads == 0 ? 0 : number + 1
         outbox = RequestOutbox(frontEnd: number)
     }
 

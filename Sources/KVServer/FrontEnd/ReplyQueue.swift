@@ -23,6 +23,8 @@ struct ReplyQueue {
     struct Slot {
         let version: ProtocolVersion
         let kind: Kind
+        /// True if the client does not want the reply (`CLIENT REPLY`).
+        fileprivate(set) var isDiscarded = false
         fileprivate var isReady = false
         fileprivate var offset = 0
         fileprivate var length = 0
@@ -78,6 +80,30 @@ struct ReplyQueue {
     /// True if nothing is owed and everything has been sent.
     var isEmpty: Bool { isSettled && !hasOutput }
 
+    /// The end of the queue, before a command adds its reply.
+    struct Mark {
+        /// The number that the reply gets if it is owed.
+        let number: UInt32
+        fileprivate let outputBytes: Int
+    }
+
+    var mark: Mark { Mark(number: next, outputBytes: output.bytes.count) }
+
+    /// True if the reply is not in the output yet.
+    func isOwed(_ number: UInt32) -> Bool { number &- first < next &- first }
+
+    /// True if the reply is owed and has not been provided.
+    func isAwaited(_ number: UInt32) -> Bool { isOwed(number) && !slots[index(number)].isReady }
+
+    /// Drops the reply of the command that has just been started, now or when it arrives.
+    mutating func discardReplies(since mark: Mark) {
+        output.bytes.removeSubrange(mark.outputBytes...)
+        for offset in 0..<next &- mark.number {
+            slots[index(mark.number &+ offset)].isDiscarded = true
+            slots[index(mark.number &+ offset)].length = 0
+        }
+    }
+
     /// Adds an owed reply and returns its number.
     @inline(__always)
     mutating func owe(_ slot: Slot) -> UInt32 {
@@ -100,9 +126,11 @@ struct ReplyQueue {
     /// Provides an owed reply, which `body` appends to the given bytes.
     @inline(__always)
     mutating func complete(_ number: UInt32, _ body: (inout [UInt8]) -> Void) {
-        let kind = slot(number).kind
+        let slot = slot(number)
+        let kind = slot.kind
         if kind.mayUseLog { logCommandCount -= 1 }
         if kind == .admin { owesAdminReply = false }
+        if slot.isDiscarded { return discard(number, body) }
         guard number == first else { return completeEarly(number, body) }
         body(&output.bytes)
         first = number &+ 1
@@ -152,6 +180,16 @@ struct ReplyQueue {
         guard output.isEmpty, !needsMemory else { return nil }
         defer { output.bytes = [] }
         return output.bytes
+    }
+
+    @inline(never)
+    private mutating func discard(_ number: UInt32, _ body: (inout [UInt8]) -> Void) {
+        // Writing a reply also counts errors.
+        var unsent: [UInt8] = []
+        body(&unsent)
+        completeEarly(number) { _ in }
+        sendEarly()
+        if first == next { forgetSlots() }
     }
 
     private mutating func completeEarly(_ number: UInt32, _ body: (inout [UInt8]) -> Void) {

@@ -57,6 +57,9 @@ struct ReplyRouter {
         let inserted = connection.transaction.takeInsertedReplies(for: number)
         switch reply {
         case .buffer(let bytes): connection.replies.complete(number, adopting: bytes)
+        case .lent(let value) where connection.replies.slot(number).isDiscarded:
+            connection.notify(.loanReturned(value.id))
+            connection.replies.complete(number) { _ in }
         case .lent(let value): connection.replies.complete(number, value)
         case .short, .output, .failed, .refused, .revisions:
             let slot = connection.replies.slot(number)
@@ -130,6 +133,7 @@ struct ReplyRouter {
         case .watchChanges:
             let isRefused = if case .refused = reply { true } else { false }
             connection.subscriptions.watchConfirmed(!isRefused)
+        case .track(let settings): if case .short = reply { connection.startTracking(settings) }
         case .blocking, .changeLoad: break
         }
         unsafe complete(number, with: reply, payload, on: connection)
@@ -151,6 +155,7 @@ struct ReplyRouter {
         case .change(let change):
             guard connection.subscriptions.receivesChanges else { return }
             connection.replies.push { writer.append(change, to: &$0) }
+        case .tracking(let event): connection.receive(event)
         case .pause(let isPaused): connection.input.isPaused = isPaused
         case .memoryGranted:
             // More input may have completed the command meanwhile.
@@ -170,14 +175,18 @@ struct ReplyRouter {
             let old = context.view
             context.view = view
             AccessControl.review(connections, from: old, to: view)
+            guard view.pause != old.pause else { return }
+            for connection in connections.all where connection.input.isStalled {
+                connection.scheduleFlush()
+            }
         case .messagesLost:
             for connection in connections.all where connection.subscriptions.receivesMessages {
                 connection.beginClosing()
             }
         case .closeAll: for connection in connections.all { connection.beginClosing() }
-        case .listClients(let listing):
-            let lines = connections.all.map { ClientCommands.description(of: $0) + "\n" }
-            context.outbox.send(.clientLines(listing: listing, lines.joined()))
+        case .survey(let number, let survey):
+            let matches = ClientAdminCommands.run(survey, on: connections.all)
+            context.outbox.send(.surveyed(number: number, matches))
         }
     }
 }

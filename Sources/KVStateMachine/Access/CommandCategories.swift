@@ -114,7 +114,8 @@ extension CommandSpec {
         "pubsub": [("channels numsub numpat", [.pubsub, .slow]), ("help", .slow)],
         "client": [
             ("id info getname setname setinfo no-touch help", [.connection, .slow]),
-            ("list no-evict unblock", [.admin, .dangerous, .connection, .slow]),
+            ("caching capa getredir reply tracking trackinginfo", [.connection, .slow]),
+            ("list no-evict unblock kill pause unpause", [.admin, .dangerous, .connection, .slow]),
         ],
         "command": [("count list info docs getkeys getkeysandflags", [.connection, .slow])],
         "config": [("get set resetstat", [.admin, .dangerous, .slow])],

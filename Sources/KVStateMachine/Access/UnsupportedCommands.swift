@@ -30,10 +30,7 @@ enum UnsupportedCommands {
         """)
 
     private static let subcommands = [
-        (
-            "client",
-            "caching capa getredir import-source kill pause reply tracking trackinginfo unpause"
-        ),
+        ("client", "import-source"),
         (
             "cluster",
             """

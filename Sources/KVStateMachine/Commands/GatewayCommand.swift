@@ -115,11 +115,20 @@ extension CommandSpec {
             "Authenticate the connection", syntax: "[user] password"),
         gateway(
             .client, "client", -2, [.noscript, .loading, .stale], .connection, since: "2.4.0",
-            "Inspect and name connections",
+            "Inspect and control connections, and track keys for client-side caching",
             syntax: """
                 ID
                 INFO
-                LIST
+                LIST [filter value ...]
+                KILL address|filter [value] [filter value ...]
+                PAUSE milliseconds [WRITE | ALL]
+                UNPAUSE
+                REPLY ON|OFF|SKIP
+                TRACKING ON|OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
+                CACHING YES|NO
+                GETREDIR
+                TRACKINGINFO
+                CAPA capability [capability ...]
                 GETNAME
                 SETNAME name
                 SETINFO LIB-NAME|LIB-VER text

@@ -236,7 +236,7 @@ struct ScriptRun: LongWork {
         switch spec.action {
         case .gateway(let own): return try answer(own, words, at: store.now)
         case .transaction: throw .notInScript
-        case .read: break
+        case .read: store.news.noteScriptRead(command, words)
         case .write, .longWrite:
             guard rights.mayWrite else {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")

@@ -13,6 +13,7 @@ extension MemberReport {
         writeCluster(to: &writer)
         writeFollowers(to: &writer)
         writeClients(to: &writer)
+        writeTracking(to: &writer)
         writeStore(to: &writer)
         writeTransport(to: &writer)
         writeProcess(to: &writer)
@@ -91,6 +92,24 @@ extension MemberReport {
             .gauge, "raft_follower_silent_seconds",
             "Time since the last message from a follower. Reported by the leader.",
             samples { MetricsWriter.seconds($0.silence.nanoseconds) })
+    }
+
+    private func writeTracking(to out: inout MetricsWriter) {
+        out.add(
+            .gauge, "kv_tracking_clients", "Connections with CLIENT TRACKING on.", tracking.clients)
+        out.add(.gauge, "kv_tracking_keys", "Keys in the tracking table.", tracking.keys)
+        out.add(
+            .gauge, "kv_tracking_memory_bytes", "Memory of the tracking table, in bytes.",
+            tracking.tableBytes)
+        out.add(
+            .counter, "kv_tracking_invalidations_total",
+            "Keys invalidated, counted once for each client.", tracking.invalidations)
+        out.add(
+            .counter, "kv_tracking_evictions_total",
+            "Keys invalidated because the tracking table was full.", tracking.evictions)
+        out.add(
+            .counter, "kv_tracking_flushes_total",
+            "Invalidations of a whole cache, counted once for each client.", tracking.flushes)
     }
 
     private func writeClients(to out: inout MetricsWriter) {

@@ -22,6 +22,8 @@ package struct MemberReport: Sendable {
     package var keysInFirstDatabase = 0
     /// What its clients did.
     package var gateway = GatewayStatistics()
+    /// The state of client-side caching.
+    package var tracking = TrackingStatistics()
     /// How many clients there are.
     package var clients = 0
     /// Bytes held for clients, and how many may be.

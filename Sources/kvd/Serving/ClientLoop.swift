@@ -35,7 +35,7 @@ final class ClientLoop {
 
     /// Serves a Redis client, or refuses it if there are too many.
     func accept(_ socket: Socket, from address: SocketAddress, as kind: FrontEnd.Kind) {
-        let isAdmitted = connect(from: address, as: kind) { id throws(SystemError) in
+        let isAdmitted = connect(socket, from: address, as: kind) { id throws(SystemError) in
             try ClientConnection(id, socket, self)
         }
         if !isAdmitted {
@@ -49,13 +49,15 @@ final class ClientLoop {
     /// - Parameter make: Creates the receiver of its replies.
     /// - Returns: False if the connection was refused.
     func connect(
-        from address: SocketAddress, as kind: FrontEnd.Kind,
+        _ socket: Socket, from address: SocketAddress, as kind: FrontEnd.Kind,
         _ make: (ConnectionID) throws(SystemError) -> any GatewayClient
     ) -> Bool {
         catchUp()
-        guard let id = frontEnd.connect(address: address.description, kind: kind) else {
-            return false
-        }
+        let local = SocketDescription(
+            localAddress: (try? TCP.localAddress(of: socket.descriptor))?.description ?? "",
+            descriptor: socket.descriptor.rawValue)
+        guard let id = frontEnd.connect(address: address.description, socket: local, kind: kind)
+        else { return false }
         do throws(SystemError) {
             sockets.add(try make(id))
             return true

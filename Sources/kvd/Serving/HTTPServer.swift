@@ -80,7 +80,7 @@ final class HTTPServer {
         }
         let isAdmitted =
             connections.count < maximumConnections
-            && clients.connect(from: address, as: .http) { [self] id throws(SystemError) in
+            && clients.connect(socket, from: address, as: .http) { [self] id throws(SystemError) in
                 let connection = try HTTPConnection(id, socket, self)
                 connections.append(connection)
                 return connection

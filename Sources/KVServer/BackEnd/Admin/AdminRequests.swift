@@ -4,10 +4,11 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// Answers ``AdminRequest``s, and owns the `ACL LOG` and the `CLIENT LIST`s that front ends have yet to contribute to.
+/// Answers ``AdminRequest``s, and owns the `ACL LOG`.
 final class AdminRequests {
+    let control: ClientControl
+
     private let member: MemberState
-    private let clients: ClientTable
     private let reads: ReadBatcher
     private let dataLimit: DataLimit
     private let pubSub: PubSub
@@ -15,21 +16,13 @@ final class AdminRequests {
     private let info: InfoReport
     private let cluster: ClusterRequests
     private var refusals = RefusalLog()
-    private var listings = RoundQueue<Listing>()
-
-    /// A pending `CLIENT LIST` request, with the parts of its reply that have arrived.
-    private struct Listing {
-        let ticket: Ticket
-        /// By front end.
-        var parts: [String?]
-    }
 
     init(
         _ member: MemberState, _ clients: ClientTable, _ reads: ReadBatcher, _ dataLimit: DataLimit,
         _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport
     ) {
         self.member = member
-        self.clients = clients
+        control = ClientControl(member, clients)
         self.reads = reads
         self.dataLimit = dataLimit
         self.pubSub = pubSub
@@ -80,9 +73,7 @@ final class AdminRequests {
         case .resetRefusals:
             refusals.removeAll()
             ticket.send(.output(.ok))
-        case .listClients:
-            clients.broadcast(.listClients(listing: listings.nextNumber))
-            listings.append(Listing(ticket: ticket, parts: clients.outboxes.map { _ in nil }))
+        case .clients(let request): control.start(request, ticket)
         case .unblock(let id, let withError):
             let isUnblocked = blocked.unblock(clientID: id, withError: withError)
             ticket.send(.output(.integer(isUnblocked ? 1 : 0)))
@@ -93,15 +84,6 @@ final class AdminRequests {
         _ refusal: Refusal?, _ context: RefusalLog.Context, user: [UInt8], client: String
     ) {
         refusals.add(refusal, context, user, client, at: member.now)
-    }
-
-    /// Takes one front end's part of a `CLIENT LIST`, and replies once it has all parts.
-    func addClientLines(_ text: String, from frontEnd: Int, to number: UInt64) {
-        listings[number]?.parts[frontEnd] = text
-        guard listings[number]?.parts.contains(nil) == false, let listing = listings.take(number)
-        else { return }
-        let all = listing.parts.compactMap { $0 }.joined()
-        listing.ticket.answer(byteCount: all.utf8.count) { $0.verbatim(all, to: &$1) }
     }
 
     private func describe(_ sections: InfoSections, for view: ClientView, _ ticket: Ticket) {

@@ -81,6 +81,8 @@ struct InfoReport {
             ("connected_clients", String(member.connectionCount)), ("cluster_connections", "0"),
             ("maxclients", String(member.view.maximumClients)),
             ("blocked_clients", String(blocked.count)),
+            ("tracking_clients", String(member.tracking.clients)),
+            ("paused_actions", member.view.pause?.rawValue ?? "none"),
         ]
     }
 
@@ -97,6 +99,7 @@ struct InfoReport {
             ("maxmemory_member", String(dataLimit.own ?? 0)),
             ("maxmemory_policy", dataLimit.policy.rawValue),
             ("mem_clients_normal", String(memory.heldBytes)),
+            ("mem_tracking_table", String(member.tracking.tableBytes)),
             ("gateway_in_flight_bytes", String(inFlight.bytes)),
             ("gateway_collected_bytes", String(memory.collectedBytes)),
         ]
@@ -118,6 +121,9 @@ struct InfoReport {
             ("keyspace_misses", String(statistics.keyspaceMisses)),
             ("pubsub_channels", String(pubSub.subscribers.channels.count)),
             ("pubsub_patterns", String(pubSub.subscribers.patterns.count)),
+            ("tracking_total_keys", String(member.tracking.keys)),
+            ("tracking_total_items", String(member.tracking.items)),
+            ("tracking_total_prefixes", String(member.tracking.prefixes)),
             ("total_error_replies", String(statistics.errorReplies)),
             ("gateway_write_rounds", String(statistics.writeRounds)),
             ("gateway_read_rounds", String(statistics.readRounds)),

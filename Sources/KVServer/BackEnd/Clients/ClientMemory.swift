@@ -44,7 +44,7 @@ final class ClientMemory {
         loans = ValueLoans(limit: limit)
     }
 
-    var heldBytes: Int { clients.heldBytes + loans.orphanedBytes }
+    var heldBytes: Int { clients.heldBytes + loans.orphanedBytes + member.tracking.tableBytes }
 
     var collectedBytes: Int { clients.collectedBytes }
 
@@ -71,7 +71,8 @@ final class ClientMemory {
 
     /// True if the client may have a reply that has been computed already. One that exceeds the limit is held alone.
     func mayHold(_ bytes: Int, _ client: Client) -> Bool {
-        hasRoom(for: bytes, client) || heldBytes - client.replyBytes <= assuredBytes
+        let others = heldBytes - client.replyBytes - member.tracking.tableBytes
+        return hasRoom(for: bytes, client) || others <= assuredBytes
     }
 
     /// Lets the client use `bytes` more bytes, or schedules it when it may. The caller has to count them at once.

@@ -31,6 +31,8 @@ final class WriteBatcher {
 
     /// Takes the outcome of a blocked client's command, and returns true if the client keeps waiting.
     var popOutcome: ((Client, Result<Applied<KVReply>, ProposalError>) -> Bool)?
+    /// Gets each command of a client with the index of its log entry, or nil if it has failed, before the reply is sent.
+    var observeOutcome: ((Ticket, LogIndex?) -> Void)?
     var scripts = ScriptLimit()
     /// Whether a small batch may wait for more commands; see ``GroupCommit``.
     var delaysSmallBatches = true
@@ -204,6 +206,12 @@ final class WriteBatcher {
             longCommands -= round.longCommands
             inFlight.release(round.byteCount)
             if round.scriptTime > 0 { scripts.release(round.scriptTime) }
+        }
+        if let observeOutcome {
+            for result in results {
+                guard let ticket = round.commands[result.ordinal].ticket else { continue }
+                observeOutcome(ticket, try? result.result.get().index)
+            }
         }
         for result in results {
             let command = round.commands[result.ordinal]

@@ -6,19 +6,35 @@ internal import Raft
 
 /// Handles `CLIENT`. It owns nothing.
 enum ClientCommands {
-    /// `CLIENT ID | INFO | LIST | GETNAME | SETNAME | SETINFO | NO-EVICT | NO-TOUCH | UNBLOCK | HELP`
+    /// `CLIENT subcommand [argument …]`
     static func client(_ arguments: RequestArguments, on connection: Connection) -> Step {
         connection.info.view.noteDataCommand()
         let word = arguments.string(at: 1).lowercased()
         switch (word, arguments.count) {
-        case ("help", _): return connection.answer(lines: help)
+        case ("help", 2): return connection.answer(lines: help)
         case ("id", 2):
             let id = Int64(connection.info.id)
             return connection.answer { $0.integer(id, to: &$1) }
         case ("info", 2):
             let line = description(of: connection) + "\n"
             return connection.answer { $0.verbatim(line, to: &$1) }
-        case ("list", 2): return connection.ask(.listClients)
+        case ("list", _): return ClientAdminCommands.list(arguments, on: connection)
+        case ("kill", 3...): return ClientAdminCommands.kill(arguments, on: connection)
+        case ("pause", 3...4): return ClientAdminCommands.pause(arguments, on: connection)
+        case ("unpause", 2): return ClientAdminCommands.unpause(arguments, on: connection)
+        case ("reply", 3): return reply(arguments, on: connection)
+        case ("tracking", 3...): return TrackingCommands.tracking(arguments, on: connection)
+        case ("caching", 3): return TrackingCommands.caching(arguments, on: connection)
+        case ("trackinginfo", 2): return TrackingCommands.describe(connection)
+        case ("getredir", 2):
+            let id = TrackingCommands.redirect(of: connection)
+            return connection.answer { $0.integer(id, to: &$1) }
+        case ("capa", 3...):
+            // As in Valkey, unknown capabilities are ignored.
+            if (2..<arguments.count).contains(where: { arguments.matches($0, "REDIRECT") }) {
+                connection.info.acceptsRedirects = true
+            }
+            return connection.answerOK()
         case ("getname", 2):
             let name = connection.info.name
             return connection.answer { writer, out in
@@ -31,15 +47,45 @@ enum ClientCommands {
             connection.info.name = name
             return connection.answerOK()
         case ("no-evict", 3), ("no-touch", 3):
-            // They are accepted for compatibility, and change nothing.
-            let isValid = arguments.matches(2, "ON") || arguments.matches(2, "OFF")
-            return isValid ? connection.answerOK() : connection.refuse(.syntax)
+            let isOn = arguments.matches(2, "ON")
+            guard isOn || arguments.matches(2, "OFF") else { return connection.refuse(.syntax) }
+            if word == "no-evict" {
+                connection.info.isNoEvict = isOn
+            } else {
+                connection.info.isNoTouch = isOn
+            }
+            return connection.answerOK()
         case ("setinfo", 4): return setInfo(arguments, on: connection)
         case ("unblock", 3...4): return unblock(arguments, on: connection)
-        case _ where subcommands.contains(word):
+        case _ where CommandDescription.named("client|" + word) != nil:
             return connection.refuse(ErrorText.wrongArity("client|" + word))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "CLIENT"))
         }
+    }
+
+    /// False for the subcommands whose effect must not begin before `EXEC`. `CLIENT` runs when it is queued.
+    static func isAllowedInTransaction(_ arguments: RequestArguments) -> Bool {
+        !["kill", "pause", "unpause", "reply", "tracking"].contains(
+            arguments.string(at: 1).lowercased())
+    }
+
+    /// The letters of the `flags` field of `CLIENT LIST`, in Redis' order.
+    static func flags(of connection: Connection) -> String {
+        let tracking = connection.modes.tracking
+        let flags: [(letter: Character, isSet: Bool)] = [
+            ("P", connection.subscriptions.isActive),
+            ("x", connection.transaction.isQueuing),
+            ("b", connection.isBlocked),
+            ("t", tracking != nil),
+            ("R", tracking?.isRedirectBroken == true),
+            ("B", tracking?.settings.mode == .broadcast),
+            ("c", connection.isClosing),
+            ("r", connection.consistency != .linearizable),
+            ("e", connection.info.isNoEvict),
+            ("T", connection.info.isNoTouch),
+        ]
+        let letters = String(flags.filter(\.isSet).map(\.letter))
+        return letters.isEmpty ? "N" : letters
     }
 
     /// A line of `CLIENT LIST`, with those fields of Redis that have a meaning here.
@@ -47,20 +93,26 @@ enum ClientCommands {
         let (info, now) = (connection.info, connection.context.now)
         let user = String(decoding: connection.login.user?.name ?? User.defaultName, as: UTF8.self)
         let subscriptions = connection.subscriptions
-        let flags =
-            (subscriptions.isActive ? "P" : "") + (connection.isBlocked ? "b" : "")
-            + (connection.consistency == .linearizable ? "" : "r")
+        let (socket, transaction) = (connection.socket, connection.transaction)
         let pendingBytes = connection.replies.pendingBytes
+        let events = (socket.interest.reads ? "r" : "") + (socket.interest.writes ? "w" : "")
         return """
-            id=\(info.id) addr=\(info.address) name=\(info.name) \
+            id=\(info.id) addr=\(info.address) laddr=\(info.socket.localAddress) \
+            fd=\(info.socket.descriptor) name=\(info.name) \
             age=\((now - info.connectedAt) / 1000) idle=\((now - info.lastActiveAt) / 1000) \
-            flags=\(flags.isEmpty ? "N" : flags) db=\(connection.database) \
+            flags=\(flags(of: connection)) db=\(connection.database) \
             sub=\(subscriptions.count(of: .channel)) psub=\(subscriptions.count(of: .pattern)) \
-            ssub=0 multi=\(connection.transaction.queuedCount) \
-            qbuf=\(connection.input.unread.count) obl=\(pendingBytes) oll=0 omem=\(pendingBytes) \
-            owed=\(connection.replies.owedCount) cmd=\(info.lastCommand?.name ?? "NULL") \
-            user=\(user) redir=-1 resp=\(connection.version.rawValue) \
-            lib-name=\(info.libraryName) lib-ver=\(info.libraryVersion)
+            ssub=0 multi=\(transaction.queuedCount) watch=\(transaction.watchedCount) \
+            qbuf=\(connection.input.unread.count) \
+            qbuf-free=\(connection.input.unread.heldBytes - connection.input.unread.count) \
+            argv-mem=0 multi-mem=\(transaction.byteCount) \
+            obl=\(pendingBytes) oll=0 omem=\(pendingBytes) tot-mem=\(connection.heldBytes) \
+            events=\(events) owed=\(connection.replies.owedCount) \
+            cmd=\(info.lastCommand?.name ?? "NULL") user=\(user) \
+            redir=\(TrackingCommands.redirect(of: connection)) resp=\(connection.version.rawValue) \
+            lib-name=\(info.libraryName) lib-ver=\(info.libraryVersion) \
+            io-thread=\(connection.context.threadNumber) tot-net-in=\(socket.receivedBytes) \
+            tot-net-out=\(socket.sentBytes) tot-cmds=\(info.commandCount)
             """
     }
 
@@ -89,6 +141,22 @@ enum ClientCommands {
         return connection.answerOK()
     }
 
+    /// `CLIENT REPLY ON | OFF | SKIP`. The ``ModalDispatcher`` drops the replies.
+    private static func reply(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        if arguments.matches(2, "ON") {
+            connection.modes.replies = .on
+            return connection.answerOK()
+        }
+        if arguments.matches(2, "OFF") {
+            connection.modes.replies = .off
+        } else if !arguments.matches(2, "SKIP") {
+            return connection.refuse(.syntax)
+        } else if connection.modes.replies != .off {
+            connection.modes.replies = .skipNext
+        }
+        return .done
+    }
+
     /// `CLIENT UNBLOCK id [TIMEOUT | ERROR]`
     private static func unblock(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let isError = arguments.count == 4 && arguments.matches(3, "ERROR")
@@ -99,21 +167,42 @@ enum ClientCommands {
         return connection.ask(.unblock(clientID: id, withError: isError))
     }
 
-    private static let subcommands = [
-        "id", "info", "list", "getname", "setname", "setinfo", "no-evict", "no-touch", "unblock",
-    ]
-
     private static let help = [
         "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+        "CACHING (YES|NO)",
+        "    Track the keys of the next command in OPTIN mode, or not in OPTOUT mode.",
+        "CAPA <capability> [<capability> ...]",
+        "    Announce capabilities of the client. They have no effect.",
         "GETNAME", "    Return the name of the current connection.",
+        "GETREDIR", "    Return the ID of the client that receives this client's invalidations.",
         "ID", "    Return the ID of the current connection.",
         "INFO", "    Return information about the current client connection.",
-        "LIST", "    Return information about client connections.",
+        "KILL <ip:port>", "    Close the connection from that address.",
+        "KILL <filter> <value> [<filter> <value> ...]",
+        "    Close the connections to this member that match all filters:",
+        "    * ID <id> [<id> ...], TYPE (NORMAL|PUBSUB|MASTER|REPLICA), USER <name>",
+        "    * ADDR <ip:port>, LADDR <ip:port>, IP <ip>, DB <number>, FLAGS <letters>",
+        "    * NAME <name>, LIB-NAME <name>, LIB-VER <version>, CAPA <letters>",
+        "    * NOT-ID, NOT-TYPE and so on, which negate the filters above",
+        "    * MAXAGE <seconds>, IDLE <seconds>: at least that old, or idle that long",
+        "    * SKIPME (YES|NO): whether to spare the current connection (default: YES)",
+        "LIST [<filter> <value> ...]",
+        "    Describe the connections to this member. The filters are those of KILL.",
+        "NO-EVICT (ON|OFF)", "    Set the flag e of the connection. It has no effect.",
+        "NO-TOUCH (ON|OFF)", "    Set the flag T of the connection. It has no effect.",
+        "PAUSE <milliseconds> [WRITE|ALL]",
+        "    Suspend the writes, or all commands, of this member's clients.",
+        "REPLY (ON|OFF|SKIP)", "    Turn replies on or off, or skip the reply to the next command.",
         "SETINFO (LIB-NAME|LIB-VER) <value>",
         "    Set the name or version of the client library.",
         "SETNAME <name>", "    Assign the name <name> to the current connection.",
+        "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...]",
+        "         [OPTIN] [OPTOUT] [NOLOOP]",
+        "    Turn invalidation messages for client-side caching on or off.",
+        "TRACKINGINFO", "    Return the tracking options of the current connection.",
         "UNBLOCK <clientid> [TIMEOUT|ERROR]",
         "    Unblock the specified blocked client.",
+        "UNPAUSE", "    End the pause of this member's clients.",
         "HELP", "    Prints this help.",
     ]
 }

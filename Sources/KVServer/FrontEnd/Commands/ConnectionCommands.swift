@@ -132,6 +132,9 @@ enum ConnectionCommands {
         connection.version = .resp2
         connection.consistency = .linearizable
         connection.info.name = ""
+        (connection.info.isNoEvict, connection.info.isNoTouch) = (false, false)
+        connection.stopTracking()
+        connection.modes.replies = .on
         connection.login.change(to: connection.context.view.anonymousUser)
         return connection.answer { $0.simpleString("RESET", to: &$1) }
     }

@@ -122,6 +122,8 @@ enum TransactionCommands {
                 let step = Dispatcher.runOwn(id, arguments, on: connection)
                 if case .done = step { connection.transaction.abort() }
                 return step
+            case .client where !ClientCommands.isAllowedInTransaction(arguments):
+                return reject(id, ErrorText.notInTransaction, on: connection)
             case .ping, .echo, .time, .client, .command, .config, .pubsub:
                 let step = capture(on: connection) {
                     Dispatcher.runOwn(id, arguments, on: connection)

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+
+/// Runs ``ClientRequest``s. It owns the surveys that front ends have yet to answer, and the end of `CLIENT PAUSE`.
+final class ClientControl {
+    /// When the pause ends, in milliseconds; never if there is none.
+    private(set) var pauseEnd = UInt64.max
+
+    private let member: MemberState
+    private let clients: ClientTable
+    private var surveys = RoundQueue<PendingSurvey>()
+
+    /// A survey with the results that have arrived.
+    private struct PendingSurvey {
+        let action: ClientSurvey.Action
+        let ticket: Ticket
+        var missingFrontEnds: Int
+        var matches: [SurveyedClient] = []
+    }
+
+    init(_ member: MemberState, _ clients: ClientTable) {
+        self.member = member
+        self.clients = clients
+    }
+
+    func start(_ request: ClientRequest, _ ticket: Ticket) {
+        switch request {
+        case .survey(let survey):
+            clients.broadcast(.survey(number: surveys.nextNumber, survey))
+            surveys.append(
+                PendingSurvey(
+                    action: survey.action, ticket: ticket, missingFrontEnds: clients.outboxes.count)
+            )
+        case .pause(let pause, let milliseconds):
+            // A second pause can only lengthen the first, or suspend more commands.
+            pauseEnd = max(member.view.pause == nil ? 0 : pauseEnd, member.now + milliseconds)
+            if member.view.pause != .all { member.changeView { $0.pause = pause } }
+            ticket.send(.output(.ok))
+        case .unpause:
+            endPause()
+            ticket.send(.output(.ok))
+        }
+    }
+
+    /// Takes one front end's result of a survey, and replies once it has all results.
+    func add(_ matches: [SurveyedClient], toSurvey number: UInt64) {
+        surveys[number]?.matches += matches
+        surveys[number]?.missingFrontEnds -= 1
+        guard surveys[number]?.missingFrontEnds == 0, let survey = surveys.take(number) else {
+            return
+        }
+        let ticket = survey.ticket
+        switch survey.action {
+        case .list:
+            let text = survey.matches.sorted { $0.id < $1.id }.map(\.line).joined()
+            ticket.answer(byteCount: text.utf8.count) { $0.verbatim(text, to: &$1) }
+        case .kill: ticket.answer { $0.integer(Int64(survey.matches.count), to: &$1) }
+        case .killAddress:
+            guard !survey.matches.isEmpty else { return ticket.refuse("ERR No such client") }
+            ticket.answer { $0.ok(to: &$1) }
+        }
+    }
+
+    @inline(__always)
+    func endPauseIfDue() { if member.now >= pauseEnd { endPause() } }
+
+    private func endPause() {
+        pauseEnd = .max
+        if member.view.pause != nil { member.changeView { $0.pause = nil } }
+    }
+}

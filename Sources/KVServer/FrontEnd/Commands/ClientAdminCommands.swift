@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+
+/// Handles the subcommands of `CLIENT` that list, close or suspend the connections of this member. It owns nothing.
+enum ClientAdminCommands {
+    /// `CLIENT LIST [filter value …]`
+    static func list(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        survey(.list, arguments, on: connection)
+    }
+
+    /// `CLIENT KILL address`, `CLIENT KILL filter value [filter value …]`
+    static func kill(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        survey(arguments.count == 3 ? .killAddress : .kill, arguments, on: connection)
+    }
+
+    /// `CLIENT PAUSE milliseconds [WRITE | ALL]`
+    static func pause(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let word = arguments.count == 4 ? arguments.string(at: 3).lowercased() : "all"
+        guard let pause = ClientPause(rawValue: word) else {
+            return connection.refuse("ERR CLIENT PAUSE mode must be WRITE or ALL")
+        }
+        guard let timeout = arguments.integer(at: 2) else {
+            return connection.refuse("ERR timeout is not an integer or out of range")
+        }
+        guard timeout >= 0 else { return connection.refuse("ERR timeout is negative") }
+        guard !timeout.addingReportingOverflow(connection.context.clusterTime).overflow else {
+            return connection.refuse("ERR timeout is out of range")
+        }
+        return change(.pause(pause, milliseconds: UInt64(timeout)), arguments, on: connection)
+    }
+
+    /// `CLIENT UNPAUSE`
+    static func unpause(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        change(.unpause, arguments, on: connection)
+    }
+
+    /// Runs a survey on the connections of one front end.
+    static func run(_ survey: ClientSurvey, on connections: [Connection]) -> [SurveyedClient] {
+        let matches = connections.filter {
+            !$0.socket.isEvicted && survey.filter.matches($0, caller: survey.caller)
+        }
+        return matches.map { connection in
+            let id = connection.info.id
+            guard survey.action != .list else {
+                return SurveyedClient(
+                    id: id, line: ClientCommands.description(of: connection) + "\n")
+            }
+            // A client that kills itself still gets the reply.
+            if id == survey.caller { connection.beginClosing() } else { connection.kill() }
+            return SurveyedClient(id: id, line: "")
+        }
+    }
+
+    private static func survey(
+        _ action: ClientSurvey.Action, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        do throws(ClientCommandError) {
+            let filter =
+                action == .killAddress
+                ? ClientFilter(address: arguments.string(at: 2))
+                : try ClientFilter(
+                    arguments, forKill: action == .kill, users: connection.context.view.users)
+            let request = ClientRequest.survey(
+                ClientSurvey(action: action, filter: filter, caller: connection.info.id))
+            guard action != .list else { return connection.ask(.clients(request)) }
+            return change(request, arguments, on: connection)
+        } catch {
+            return connection.refuse(error.text)
+        }
+    }
+
+    /// Sends a request that the connection's later commands wait for, and records it in the audit log.
+    private static func change(
+        _ request: ClientRequest, _ arguments: RequestArguments, on connection: Connection
+    ) -> Step {
+        guard case .done = connection.ask(.clients(request), then: .changeLoad) else {
+            return .wait
+        }
+        AuditLog.record(arguments, on: connection, isRefused: false)
+        return .done
+    }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Testing
+
+@testable import KVServer
+@testable import Raft
+
+@Suite struct `CLIENT LIST and KILL` {
+    private let harness = GatewayHarness(ioThreads: 3)
+    /// With the ids 1 to 4.
+    private let clients: [GatewayHarness.Client]
+
+    init() {
+        let harness = harness
+        clients = (1...4).map { harness.connect("10.0.0.\($0):400\($0)") }
+        _ = clients[0].call("ACL SETUSER app on nopass +@all")
+        _ = clients[1].call("SUBSCRIBE c")
+        harness.pass(seconds: 5)
+        _ = clients[2].call("AUTH app x", "CLIENT SETNAME worker", "CLIENT CAPA redirect")
+        _ = clients[3].call("SELECT 2", "CLIENT SETINFO LIB-NAME lib", "MULTI")
+    }
+
+    @Test(arguments: [
+        ("", [1, 2, 3, 4]), ("ID 4 2 99", [2, 4]), ("TYPE pubsub", [2]), ("TYPE replica", []),
+        ("TYPE normal SKIPME yes", [3, 4]), ("USER app", [3]), ("ADDR 10.0.0.4:4004", [4]),
+        ("IP 10.0.0.2", [2]), ("NAME worker", [3]), ("LIB-NAME lib", [4]), ("DB 2", [4]),
+        ("FLAGS x", [4]), ("CAPA r", [3]), ("IDLE 5", [2]), ("MAXAGE 5", [1, 2, 3, 4]),
+        ("MAXAGE 6", []), ("NOT-ID 1 2 NOT-DB 2", [3]), ("LADDR 1.2.3.4:5", []),
+    ])
+    func `list the matching connections of all threads by id`(filter: String, ids: [Int]) {
+        let answer = clients[0].call("CLIENT LIST \(filter)")
+        let listed = answer.split { " |\n".contains($0) }.filter { $0.hasPrefix("id=") }
+        #expect(answer.hasPrefix("$") && listed == ids.map { "id=\($0)" })
+    }
+
+    @Test func `close the matching connections, except the caller's`() {
+        #expect(clients[0].call("CLIENT KILL TYPE normal") == ":2")
+        #expect(clients.map(\.isClosed) == [false, false, true, true])
+        #expect(harness.statistics.connectionsEvicted == 0)
+    }
+
+    @Test func `close the caller after its reply, and run none of its later commands`() {
+        #expect(clients[0].call("CLIENT KILL ID 1 SKIPME no", "SET k v") == ":1")
+        #expect(clients[0].isClosed)
+        #expect(harness.connect().call("GET k") == "$-1")
+    }
+
+    @Test func `accept the old form with an address`() {
+        #expect(clients[0].call("CLIENT KILL 10.0.0.2:4002") == "+OK")
+        #expect(clients[0].call("CLIENT KILL 10.0.0.2:4002") == "-ERR No such client")
+    }
+
+    @Test func `do not undo a write that is in the log`() {
+        let victim = harness.connect()
+        victim.ask("SET k v")
+        harness.turn()
+        clients[0].ask("CLIENT KILL ID 5")
+        harness.turn()
+        #expect(victim.isClosed && victim.answer == "")
+        #expect(clients[0].call("GET k") == ":1|$1|v")
+    }
+
+    @Test(arguments: [
+        ("KILL ID 0", "client-id should be greater than 0"), ("KILL ID 2 TYPE", "syntax error"),
+        ("KILL TYPE x", "Unknown client type 'x'"), ("KILL USER x", "No such user 'x'"),
+        ("KILL MAXAGE 0", "maxage should be greater than 0"), ("KILL SKIPME x", "syntax error"),
+        ("KILL COLOR red", "syntax error"), ("LIST ID x", "Invalid client ID"),
+        ("KILL", "wrong number of arguments for 'client|kill' command"),
+    ])
+    func `refuse invalid filters and close nothing`(command: String, error: String) {
+        #expect(clients[0].call("CLIENT \(command)") == "-ERR \(error)")
+        #expect(harness.connectionCount == 4)
+    }
+
+    @Test func `close nothing from a transaction`() {
+        #expect(clients[3].call("CLIENT KILL ID 2", "EXEC").contains("|-EXECABORT"))
+        #expect(harness.connectionCount == 4)
+    }
+
+    @Test func `are dangerous commands, unlike tracking`() {
+        _ = clients[0].call("ACL SETUSER app -@dangerous")
+        for command in ["KILL ID 2", "PAUSE 1", "UNPAUSE", "LIST"] {
+            #expect(clients[2].call("CLIENT \(command)").hasPrefix("-NOPERM"))
+        }
+        #expect(clients[2].call("CLIENT TRACKING ON", "CLIENT REPLY ON") == "+OK|+OK")
+    }
+}
+
+@Suite struct `CLIENT PAUSE` {
+    @Test(arguments: [0, 3])
+    func `suspends writes until the time is over`(ioThreads: Int) {
+        let harness = GatewayHarness(ioThreads: ioThreads)
+        let (admin, writer, queuer) = (harness.connect(), harness.connect(), harness.connect())
+        _ = queuer.call("MULTI", "INCR n")
+        #expect(admin.call("CLIENT PAUSE 2000 WRITE", "CLIENT PAUSE 1 WRITE") == "+OK|+OK")
+        #expect(harness.gateway.nextDeadline?.nanoseconds == 2_000_000_000)
+        #expect(writer.call("GET k", "SET k v", "GET k") == "$-1")
+        #expect(queuer.call("EXEC") == "")
+        #expect(admin.call("EVAL_RO \"return 1\" 0") == ":1")
+        harness.pass(seconds: 1)
+        #expect(writer.answer == "")
+        harness.pass(seconds: 1)
+        #expect(writer.answer == "+OK|$1|v")
+        #expect(queuer.answer == "*1|:1")
+    }
+
+    @Test(arguments: [0, 3])
+    func `suspends all commands, also of new connections, until UNPAUSE`(ioThreads: Int) {
+        let harness = GatewayHarness(ioThreads: ioThreads)
+        #expect(harness.connect().call("CLIENT PAUSE 60000") == "+OK")
+        let late = harness.connect()
+        #expect(late.call("PING") == "")
+        #expect(harness.connect().call("CLIENT UNPAUSE") == "+OK")
+        #expect(late.answer == "+PONG")
+    }
+
+    @Test(arguments: ["x", "-1", "1 READ", "9223372036854775807"])
+    func `refuses invalid arguments`(arguments: String) {
+        let answer = GatewayHarness().connect().call("CLIENT PAUSE \(arguments)", "PING")
+        #expect(answer.hasPrefix("-ERR ") && answer.hasSuffix("|+PONG"))
+    }
+}
+
+@Suite struct `CLIENT REPLY` {
+    private let harness = GatewayHarness()
+
+    @Test func `OFF drops all replies until ON, and keeps those of earlier commands`() {
+        let client = harness.connect()
+        client.ask("INCR n", "CLIENT REPLY OFF", "INCR n", "PING", "NOSUCH", "INCR n")
+        harness.turn()
+        #expect(harness.node.writes.map(\.batch.count) == [3])
+        #expect(client.call("CLIENT REPLY ON", "GET n") == ":1|+OK|$1|3")
+    }
+
+    @Test func `SKIP drops the reply to the next command only`() {
+        let client = harness.connect()
+        #expect(client.call("CLIENT REPLY SKIP", "ECHO a", "ECHO b") == "$1|b")
+        #expect(client.call("CLIENT REPLY SKIP", "INCR n", "INCR n") == ":2")
+        // The second WATCH waits for the first, and is started again.
+        #expect(client.call("WATCH a", "CLIENT REPLY SKIP", "WATCH b", "PING") == "+OK|+PONG")
+    }
+
+    @Test func `OFF returns a long value to the store unsent`() {
+        let client = harness.connect()
+        _ = client.call("SETRANGE long 1000000 x")
+        let reads = Array(repeating: "GET long\r\n", count: 20).joined()
+        client.send("CLIENT REPLY OFF\r\n" + reads)
+        #expect(client.call("CLIENT REPLY ON") == "+OK")
+    }
+
+    @Test func `OFF does not drop pushed messages, and ends with RESET`() {
+        let client = harness.connect()
+        #expect(client.call("CLIENT REPLY OFF", "SUBSCRIBE c") == "*3|$9|subscribe|$1|c|:1")
+        _ = harness.connect().call("PUBLISH c m")
+        #expect(client.call("RESET", "PING") == "*3|$7|message|$1|c|$1|m|+RESET|+PONG")
+    }
+}
