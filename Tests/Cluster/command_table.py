@@ -25,7 +25,7 @@ DIFFERENCES = {
     ("georadiusbymember", "categories"): "without STORE it only reads",
 }
 #: Redis 7.0 lacks these, or has them only as a Sentinel.
-NOT_IN_REDIS = {"sentinel", "client|setinfo", "client|no-touch"}
+NOT_IN_REDIS = {"sentinel", "client|setinfo", "client|no-touch", "client|capa"}
 #: Words that decide where keys are, and what is done with them.
 WORDS = ["0", "1", "2", "3", "-1", "a", "b", "c", "d"]
 OPTIONS = {

@@ -87,6 +87,27 @@ import Testing
     }
 }
 
+@Suite struct `A script that asks about a new subcommand of CLIENT` {
+    @Test(arguments: [
+        ("+@all -@dangerous", ":1", "$-1"), ("+eval +@connection", "$-1", ":1"),
+        ("+eval +client|kill", ":1", ":1"),
+    ])
+    func `gets the old answer under an old machine version`(rules: String, old: String, new: String)
+        throws
+    {
+        for (version, answer) in [(KVStore.memoryUsageVersion, old), (KVStore.redis8Version, new)] {
+            let harness = GatewayHarness()
+            try harness.node.applier.begin(
+                at: Origin(members: [], versions: Versions(machine: version)))
+            let client = harness.connect()
+            #expect(client.call("ACL SETUSER app on nopass \(rules)") == "+OK")
+            #expect(
+                client.call("AUTH app x", "EVAL \"return redis.acl_check_cmd('client','kill')\" 0")
+                    == "+OK|" + answer)
+        }
+    }
+}
+
 @Suite struct `CLIENT PAUSE` {
     @Test(arguments: [0, 3])
     func `suspends writes until the time is over`(ioThreads: Int) {
@@ -117,7 +138,8 @@ import Testing
 
     @Test(arguments: ["x", "-1", "1 READ", "9223372036854775807"])
     func `refuses invalid arguments`(arguments: String) {
-        let answer = GatewayHarness().connect().call("CLIENT PAUSE \(arguments)", "PING")
+        let harness = GatewayHarness()
+        let answer = harness.connect().call("CLIENT PAUSE \(arguments)", "PING")
         #expect(answer.hasPrefix("-ERR ") && answer.hasSuffix("|+PONG"))
     }
 }

@@ -106,7 +106,8 @@ extension StoreBench {
             for _ in 0..<100 {
                 // An endless script would have all its steps here.
                 let commands = (0..<8).map { _ in fuzzer.words { $0.group != .scripting } }
-                var bytes = commands.flatMap(Self.request)
+                var bytes = commands.map { Self.stopsOthers($0) ? ["PING".bytes] : $0 }
+                    .flatMap(Self.request)
                 if fuzzer.chance(5) { bytes = "MULTI\r\n".bytes + bytes + "EXEC\r\n".bytes }
                 while fuzzer.chance(2) { bytes.alter(with: tokens, using: &fuzzer.random) }
                 let client = harness.connect()
@@ -127,6 +128,12 @@ extension StoreBench {
             }
             #expect(bystander.call("DEL nothing") == ":0", "seed \(seed)")
         }
+    }
+
+    /// True for `CLIENT KILL` and `CLIENT PAUSE`, whose purpose is that other clients are not served.
+    private static func stopsOthers(_ words: [[UInt8]]) -> Bool {
+        let name = words.prefix(2).map { String(decoding: $0, as: UTF8.self).lowercased() }
+        return name == ["client", "kill"] || name == ["client", "pause"]
     }
 
     private static func request(_ words: [[UInt8]]) -> [UInt8] {

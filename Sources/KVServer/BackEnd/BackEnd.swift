@@ -165,9 +165,9 @@ package final class BackEnd {
         store.news.isWatched = true
         pubSub.publish([])
         watchers.restartHistory()
-        tracking.restart(store.news)
         blocked.checkAllKeys(of: store)
         clients.broadcast(.messagesLost)
+        tracking.restart(store.news)
     }
 
     private func observe(_ status: NodeStatus) {

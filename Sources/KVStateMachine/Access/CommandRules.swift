@@ -56,9 +56,18 @@ struct CommandRules: Sendable {
                 places.contains { allowed[$0] != isAllowed }
                 || arguments.contains { places.contains($0.place) }
             for place in places { allow(place, isAllowed) }
+            if isAllowed, CommandUnits.redis8Subcommands.contains(subject) {
+                allowFirstArgument(subject)
+            }
             return isNews
         }
-        guard isAllowed, let bar = subject.firstIndex(of: "|"),
+        return isAllowed && allowFirstArgument(subject)
+    }
+
+    /// Allows a command with one first argument, as in `select|0`.
+    /// - Returns: Whether that has made a difference.
+    @discardableResult private mutating func allowFirstArgument(_ subject: String) -> Bool {
+        guard let bar = subject.firstIndex(of: "|"),
             let place = CommandUnits.place(of: String(subject[..<bar])), !allowed[place]
         else { return false }
         arguments.append((place, String(subject[subject.index(after: bar)...])))

@@ -49,13 +49,26 @@ enum CommandUnits {
         all[ofCommand[Int(command.place)].lowerBound].name
     }
 
+    /// The subcommands that rules tell apart only from ``KVStore/redis8Version`` on. Under earlier versions, a script's
+    /// caller has the permissions of the container for them, or those of a rule about the first argument.
+    static let redis8Subcommands = Set(
+        """
+        client|caching client|capa client|getredir client|kill client|pause client|reply client|tracking \
+        client|trackinginfo client|unpause cluster|help command|help config|help config|rewrite function|dump \
+        function|help function|restore memory|doctor memory|help memory|malloc-stats memory|purge memory|stats \
+        object|freq object|help pubsub|shardchannels pubsub|shardnumsub script|debug script|show xgroup|help xinfo|help
+        """.split(separator: " ").map(String.init))
+
     /// What a command is, by its first argument if it is many.
-    static func place(of command: CommandID, _ arguments: [ByteView]) -> Int {
+    /// - Parameter isRedis8: False to ignore the ``redis8Subcommands``.
+    static func place(of command: CommandID, _ arguments: [ByteView], isRedis8: Bool = true) -> Int
+    {
         let places = ofCommand[Int(command.place)]
         guard places.count > 1, let first = arguments.first, first.count <= 32 else {
             return places.lowerBound
         }
         let name = "\(all[places.lowerBound].name)|\(first.text.lowercased())"
+        guard isRedis8 || !redis8Subcommands.contains(name) else { return places.lowerBound }
         return places.first { all[$0].name == name } ?? places.lowerBound
     }
 }

@@ -22,9 +22,10 @@ extension User {
     }
 
     /// - Parameter arguments: Without its name.
-    func refusal(of command: CommandID, _ arguments: [ByteView]) -> Refusal? {
+    func refusal(of command: CommandID, _ arguments: [ByteView], isRedis8: Bool = true) -> Refusal?
+    {
         guard !mayDoEverything, !command.isForAll else { return nil }
-        let unit = CommandUnits.place(of: command, arguments)
+        let unit = CommandUnits.place(of: command, arguments, isRedis8: isRedis8)
         let keys = KeyUse.all(of: command, arguments)
         var worst = (place: -1, refusal: Refusal.command(CommandUnits.all[unit].name))
         for selector in rules.selectors where selector.commands.allow(unit, arguments) {
@@ -39,7 +40,7 @@ extension User {
     }
 
     /// The same for a command that stands in words of its own, its name first.
-    func refusal(of command: CommandID, _ words: [[UInt8]]) -> Refusal? {
+    func refusal(of command: CommandID, _ words: [[UInt8]], isRedis8: Bool = true) -> Refusal? {
         guard !mayDoEverything else { return nil }
         let bytes = words.dropFirst().flatMap(\.self)
         return unsafe bytes.withUnsafeBytes { bytes in
@@ -49,7 +50,7 @@ extension User {
                 defer { start += word.count }
                 return bytes.view(at: start, count: word.count)
             }
-            return refusal(of: command, arguments)
+            return refusal(of: command, arguments, isRedis8: isRedis8)
         }
     }
 

@@ -205,7 +205,8 @@ struct ScriptRun: LongWork {
         guard let command = CommandID(named: words[0]), store.knows(command),
             command.spec.wordCounts.contains(words.count)
         else { return .error(Array("ERR Invalid command passed to redis.acl_check_cmd()".utf8)) }
-        return .boolean(caller?.refusal(of: command, words) == nil)
+        let isRedis8 = store.semantics.isRedis8
+        return .boolean(caller?.refusal(of: command, words, isRedis8: isRedis8) == nil)
     }
 
     private func charge(for words: [[UInt8]]) {
@@ -229,7 +230,9 @@ struct ScriptRun: LongWork {
             throw KVError("ERR Wrong number of args calling Redis command from script")
         }
         guard !spec.flags.contains(.noscript) else { throw .notInScript }
-        if let caller, let refusal = caller.refusal(of: command, words) {
+        if let refusal = caller?.refusal(of: command, words, isRedis8: store.semantics.isRedis8),
+            let caller
+        {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
         }
