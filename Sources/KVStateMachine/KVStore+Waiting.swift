@@ -10,7 +10,8 @@ package struct Wish {
         /// An entry of a stream behind an id.
         case entry(after: EntryID)
         /// An entry of a stream that a group was not given yet.
-        case delivery(to: [UInt8])
+        /// With `claimingAfter`, also a pending entry of the group that has been idle for so many milliseconds.
+        case delivery(to: [UInt8], claimingAfter: Int64? = nil)
     }
 
     /// Under which keys.
@@ -60,7 +61,9 @@ extension Wish {
                 guard !request.hasGroup else { return nil }
                 subject = .entry(after: id)
             case .coming: subject = .entry(after: .greatest)
-            case .undelivered: subject = .delivery(to: request.group.bytes)
+            case .last: subject = .entry(after: .zero)
+            case .undelivered:
+                subject = .delivery(to: request.group.bytes, claimingAfter: request.minimumIdle)
             }
             keys.append((stream.key.bytes, subject))
         }
@@ -90,19 +93,41 @@ extension KVStore {
         }
     }
 
+    /// The pending entries that a client could claim who waits under a key.
+    /// - Returns: How many are idle enough as of the last applied entry, and the cluster time at which the next one will be.
+    package borrowing func claimableEntries(
+        for subject: Wish.Subject, under key: [UInt8], in database: UInt8
+    ) -> (count: Int, nextTime: Int64?) {
+        guard case .delivery(let name, let minimumIdle?) = subject else { return (0, nil) }
+        return unsafe key.withUnsafeBytes { bytes in
+            let key = unsafe Key(ByteView(bytes))
+            return withDatabase(database) { store in
+                guard let entry = store.shards[key.hash].entry(of: key, at: now),
+                    entry.type == .stream,
+                    let group = unsafe name.withUnsafeBytes({
+                        unsafe entry.elements.group(ByteView($0))
+                    })
+                else { return (0, nil) }
+                return entry.elements.claimableEntries(
+                    of: group.number, idleFor: minimumIdle, at: now)
+            }
+        }
+    }
+
     /// The arguments of `XREAD` with the ids that `$` stands for now.
     package borrowing func settle(_ command: CommandID, _ arguments: [UInt8]) -> [UInt8] {
         unsafe arguments.withUnsafeBytes { bytes in
             var call = CommandCall(command, unsafe ByteView(bytes), now: now)
             guard let request = try? StreamRequest(&call) else { return arguments }
             var writer = ByteWriter()
-            let ids = request.streams.map { stream in
+            let ids = request.streams.map { stream -> [UInt8] in
                 switch stream.start {
-                case .entries(let id): id
+                case .entries(let id): id.text
+                case .last: Array("+".utf8)
                 case .coming, .undelivered:
                     withDatabase(command.database) {
                         (try? $0.elements(of: Key(stream.key), .stream))?.stream.last ?? .zero
-                    }
+                    }.text
                 }
             }
             func write(_ text: String) { writer.write(counted: Array(text.utf8)) }
@@ -114,7 +139,7 @@ extension KVStore {
             }
             write("STREAMS")
             for stream in request.streams { unsafe writer.write(counted: stream.key.buffer) }
-            for id in ids { writer.write(counted: id.text) }
+            for id in ids { writer.write(counted: id) }
             return writer.bytes
         }
     }
@@ -130,7 +155,7 @@ extension Wish.Subject {
             }
             // There is enough for all.
             return (.stream, elements.entries(after: id).isEmpty ? 0 : .max)
-        case .delivery(let name):
+        case .delivery(let name, _):
             let group = unsafe name.withUnsafeBytes { name in
                 elements?.type == .stream ? unsafe elements?.group(ByteView(name)) : nil
             }

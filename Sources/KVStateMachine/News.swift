@@ -18,6 +18,8 @@ package final class News {
     package struct Message {
         package let channel: [UInt8]
         package let text: [UInt8]
+        /// True for `SPUBLISH`, whose channels have their own namespace.
+        package let isSharded: Bool
     }
 
     private var messages: [Message] = []
@@ -67,7 +69,8 @@ package final class News {
 
     /// Adds a message, and forgets those of earlier entries that nobody has taken.
     /// - Returns: How many the entry had before; nil if it has too many, which is the same on all members.
-    func add(_ channel: ByteView, _ text: ByteView, of index: LogIndex) -> UInt32? {
+    func add(_ channel: ByteView, _ text: ByteView, isSharded: Bool, of index: LogIndex) -> UInt32?
+    {
         if index != self.index {
             messages.removeAll()
             self.index = index
@@ -76,7 +79,7 @@ package final class News {
         guard messageBytes + channel.count + text.count <= Self.mostMessageBytes else { return nil }
         messageBytes += channel.count + text.count
         unsafe messages.append(
-            Message(channel: Array(channel.buffer), text: Array(text.buffer)))
+            Message(channel: Array(channel.buffer), text: Array(text.buffer), isSharded: isSharded))
         return UInt32(messages.count - 1)
     }
 

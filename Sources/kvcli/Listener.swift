@@ -31,7 +31,7 @@ struct Listener {
     static func isMeant(by command: [[UInt8]]) -> Bool {
         let name = String(decoding: command.first ?? [], as: UTF8.self).uppercased()
         return name == "KV.WATCH"
-            || ["SUBSCRIBE", "PSUBSCRIBE"].contains(name) && command.count > 1
+            || ["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"].contains(name) && command.count > 1
     }
 
     /// Runs until the task is cancelled; fails if not even the first member can be found.

@@ -82,6 +82,11 @@ enum CommandScenarios {
         XGROUP CREATE stream new 0|XGROUP SETID stream g 0|XACK stream g {ids}|XPENDING stream g|XPENDING stream g - + {n}
         XPENDING stream g IDLE 99999 - + {n} a|XINFO STREAM stream|XINFO STREAM stream FULL COUNT 0|XINFO GROUPS stream
         XINFO CONSUMERS stream g|XCLAIM stream g c 0 {ids} LASTID 99999999|XAUTOCLAIM stream g c 0 0 COUNT {n}
+        XDELEX stream DELREF IDS {n} {ids}|XDELEX stream ACKED IDS {n} {ids}|XACKDEL stream g IDS {n} {ids}
+        XACKDEL stream g ACKED IDS {n} {ids}|XNACK stream g FAIL IDS {n} {ids}|XNACK stream fresh FATAL IDS {n} {ids} FORCE
+        XTRIM stream MAXLEN 1 DELREF|XADD stream DELREF IDMP p i MAXLEN 1 * f v|XADD stream IDMPAUTO p * {doubles}
+        XREADGROUP GROUP g c CLAIM 0 STREAMS stream >|XCFGSET stream IDMP-MAXSIZE 5|XIDMPRECORD stream p {last} 1
+        XREAD STREAMS stream +|SPUBLISH channel {last}
         """
 
     private static let others = """

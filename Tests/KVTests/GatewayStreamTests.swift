@@ -18,6 +18,11 @@ import Testing
         third = harness.connect()
     }
 
+    private func useRedis8Version() throws {
+        let versions = Versions(machine: KVStore.redis8Version)
+        try harness.node.applier.begin(at: Origin(members: [], versions: versions))
+    }
+
     private static func entry(_ key: String, _ id: String) -> String {
         "*1|*2|$1|\(key)|*1|*2|$3|\(id)|*2|$1|f|$1|v"
     }
@@ -70,6 +75,43 @@ import Testing
         #expect(other.answer == Self.entry("a", "2-0"))
         // What a consumer has already is told at once, and so is that there is nothing.
         #expect(client.call("XREADGROUP GROUP g c BLOCK 0 STREAMS a 0") == "*1|*2|$1|a|*0")
+    }
+
+    @Test func `XREAD with + gets the last entry, or waits for one`() {
+        #expect(client.call("XREAD BLOCK 0 STREAMS a +") == "")
+        _ = third.call("XADD a 1 f v")
+        #expect(client.answer == Self.entry("a", "1-0"))
+        _ = third.call("XADD a 2 f v")
+        #expect(client.call("XREAD BLOCK 0 STREAMS a +") == Self.entry("a", "2-0"))
+    }
+
+    @Test func `a read with CLAIM wakes when an entry has been idle for long enough`() throws {
+        try useRedis8Version()
+        _ = third.call(
+            "XADD a 1 f v", "XGROUP CREATE a g 0", "XREADGROUP GROUP g gone STREAMS a >")
+        #expect(client.call("XREADGROUP GROUP g c BLOCK 0 CLAIM 2500 STREAMS a >") == "")
+        let rounds = harness.statistics.writeRounds
+        harness.pass(seconds: 2)
+        #expect(client.answer == "" && harness.statistics.writeRounds == rounds)
+        #expect(harness.backEnd.nextDeadline != nil)
+        harness.pass(seconds: 1)
+        #expect(client.answer == "*1|*2|$1|a|*1|*4|$3|1-0|*2|$1|f|$1|v|:3000|:1")
+        #expect(harness.backEnd.isIdle)
+    }
+
+    @Test func `a read with CLAIM wakes for a released entry, and sleeps through a deleted one`()
+        throws
+    {
+        try useRedis8Version()
+        _ = third.call(
+            "XADD a 1 f v", "XADD a 2 f v", "XGROUP CREATE a g 0",
+            "XREADGROUP GROUP g gone STREAMS a >", "XNACK a g FAIL IDS 1 1", "XDEL a 1")
+        #expect(client.call("XREADGROUP GROUP g c BLOCK 0 CLAIM 60000 STREAMS a >") == "")
+        let rounds = harness.statistics.writeRounds
+        harness.pass(seconds: 2)
+        #expect(client.answer == "" && harness.statistics.writeRounds == rounds)
+        #expect(third.call("XNACK a g FAIL IDS 1 2") == ":1")
+        #expect(client.answer.hasPrefix("*1|*2|$1|a|*1|*4|$3|2-0|"))
     }
 
     @Test func `who waits in a group that is removed is told so`() {

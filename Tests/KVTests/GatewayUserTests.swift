@@ -59,6 +59,8 @@ extension GatewayHarness {
         ("+select|0", "SELECT 1", "select"), ("+@all -@dangerous ~*", "FLUSHALL", "flushall"),
         ("+@all -@admin", "KV.MEMBER REMOVE 1", "kv.member"), ("+@all", "PUBLISH c x", "channels"),
         ("+@all &c*", "PUBLISH c x", ""), ("+@all &c*", "SUBSCRIBE d", "channels"),
+        ("+@all &c*", "SPUBLISH c x", ""), ("+@all &c*", "SPUBLISH d x", "channels"),
+        ("+@all &c*", "SSUBSCRIBE c", ""), ("+@all &c*", "SSUBSCRIBE c d", "channels"),
         ("+@all &c*", "PSUBSCRIBE c", "channels"), ("+@all &c*", "PSUBSCRIBE c*", ""),
         ("-@all (+get ~a) (+set ~b)", "GET a", ""),
         ("-@all (+get ~a) (+set ~b)", "SET a 1", "keys"),

@@ -132,7 +132,7 @@ extension KVReply {
         ),
         (
             "XREAD STREAMS a b 0",
-            "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+            "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified."
         ),
         ("XREAD BLOCK x STREAMS s 0", "ERR timeout is not an integer or out of range"),
         ("XREADGROUP STREAMS a b c 0 0 0", "ERR Missing GROUP option for XREADGROUP"),
@@ -259,7 +259,7 @@ extension KVReply {
                     .grouped(
                         [
                             .text("name"), .text("a"), .text("pending"), .integer(0), .text("idle"),
-                            .integer(0),
+                            .integer(0), .text("inactive"), .integer(-1),
                         ], .map)
                 ]))
     }
@@ -340,7 +340,7 @@ extension KVReply {
             Issue.record("no map")
             return
         }
-        #expect(facts.prefix(2) == [.text("length"), .integer(4)] && facts.count == 18)
+        #expect(facts.prefix(2) == [.text("length"), .integer(4)] && facts.count == 30)
         #expect(try kv.ask("XINFO STREAM none").text == "ERR no such key")
     }
 

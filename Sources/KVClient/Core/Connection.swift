@@ -105,7 +105,8 @@ public struct Connection: Sendable {
     }
 
     private static func isConfirmation(_ parts: [Value]) -> Bool {
-        ["subscribe", "psubscribe", "unsubscribe", "punsubscribe"].contains(parts.first?.text)
+        ["subscribe", "psubscribe", "unsubscribe", "punsubscribe", "ssubscribe", "sunsubscribe"]
+            .contains(parts.first?.text)
     }
 
     /// Adds bytes received from the server.

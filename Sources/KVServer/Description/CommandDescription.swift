@@ -78,7 +78,7 @@ struct CommandDescription: Sendable {
     /// The keys of a call with what it does to each; empty if its arguments are malformed.
     func keys(in arguments: RequestArguments) -> [Key] {
         var keys: [Key] = []
-        for spec in keySpecs {
+        for spec in keySpecs where spec.isKey {
             guard let indexes = spec.indexes(in: arguments) else { return [] }
             keys += indexes.map { ($0, spec.flags) }
         }

@@ -28,6 +28,9 @@ struct KeySpec: Sendable {
         self.flags = flags.split(separator: " ").map(String.init)
     }
 
+    /// False for a shard channel, which cluster clients route like a key.
+    var isKey: Bool { flags != [Self.notKey] }
+
     /// The indexes of the keys; nil if the arguments are malformed.
     func indexes(in arguments: RequestArguments) -> [Int]? {
         let end = arguments.count
@@ -76,6 +79,7 @@ extension KeySpec {
         return [KeySpec(search, spec.flags.contains(.readonly) ? read : update)]
     }
 
+    private static let notKey = "not_key"
     private static let read = "RO access"
     private static let update = "RW access update"
     private static let take = "RW access delete"
@@ -111,8 +115,11 @@ extension KeySpec {
             [at(1, "RW update")],
             "expire expireat pexpire pexpireat persist setrange hset hmset lset zadd geoadd"
         ),
-        ([at(1, "RW update")], "xadd xack xclaim xsetid"),
-        ([at(1, "RW delete")], "hdel lrem ltrim srem xdel xtrim xautoclaim"),
+        ([at(1, "RW update")], "xadd xack xclaim xsetid xnack xcfgset xidmprecord"),
+        ([at(1, "RW update delete")], "xackdel"),
+        ([at(1, notKey)], "spublish"),
+        ([from(1, notKey)], "ssubscribe sunsubscribe"),
+        ([at(1, "RW delete")], "hdel lrem ltrim srem xdel xdelex xtrim xautoclaim"),
         ([at(1, "RW delete")], "zrem zremrangebylex zremrangebyrank zremrangebyscore"),
         ([at(1, take)], "getdel lpop rpop spop zpopmin zpopmax"),
         ([at(1, update + " variable_flags")], "set bitfield"),

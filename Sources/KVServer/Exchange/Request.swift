@@ -154,8 +154,8 @@ enum AdminRequest {
     case readSnapshot(LogIndex, offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])
     case setConfig(ConfigChange)
-    case channels(pattern: [UInt8])
-    case subscriberCounts([[UInt8]])
+    case channels(Topic, pattern: [UInt8])
+    case subscriberCounts(Topic, [[UInt8]])
     case patternCount
     case refusals(count: Int)
     case resetRefusals
@@ -165,8 +165,8 @@ enum AdminRequest {
     /// The bytes of the arrays that a client can make long.
     var byteCount: Int {
         if case .getConfig(let words) = self { return words.reduce(0) { $0 + $1.count } }
-        if case .subscriberCounts(let words) = self { return words.reduce(0) { $0 + $1.count } }
-        if case .channels(let pattern) = self { return pattern.count }
+        if case .subscriberCounts(_, let words) = self { return words.reduce(0) { $0 + $1.count } }
+        if case .channels(_, let pattern) = self { return pattern.count }
         return 0
     }
 }

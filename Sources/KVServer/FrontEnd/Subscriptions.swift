@@ -14,7 +14,7 @@ struct Subscriptions {
     /// The approximate memory that the subscriptions take here and in the back end.
     private(set) var byteCount = 0
 
-    private var names = Topics<Set<[UInt8]>>(channels: [], patterns: [])
+    private var names = Topics<Set<[UInt8]>>(channels: [], patterns: [], shardChannels: [])
     private var watchedPrefix: [UInt8]?
 
     /// The bytes that a subscription takes besides its name: two table entries and one list entry.
@@ -36,7 +36,7 @@ struct Subscriptions {
                 added.append(name)
                 byteCount += name.count + Self.overhead
             }
-            confirm(topic.words.begin, name, writer, to: &reply)
+            confirm(topic.words.begin, topic, name, writer, to: &reply)
         }
         isActive = true
         return (added, reply)
@@ -53,15 +53,15 @@ struct Subscriptions {
                 removed.append(name)
                 byteCount -= name.count + Self.overhead
             }
-            confirm(topic.words.end, name, writer, to: &reply)
+            confirm(topic.words.end, topic, name, writer, to: &reply)
         }
-        if unwanted.isEmpty { confirm(topic.words.end, nil, writer, to: &reply) }
+        if unwanted.isEmpty { confirm(topic.words.end, topic, nil, writer, to: &reply) }
         return (removed, reply)
     }
 
     /// The back end has made the last change of channels or patterns.
     mutating func changeConfirmed() {
-        receivesMessages = total > 0
+        receivesMessages = Topic.allCases.contains { count(of: $0) > 0 }
         isActive = receivesMessages || watchedPrefix != nil
     }
 
@@ -90,18 +90,24 @@ struct Subscriptions {
 
     func arePermitted(for user: User) -> Bool {
         names.channels.allSatisfy { user.mayHear($0, isPattern: false) }
+            && names.shardChannels.allSatisfy { user.mayHear($0, isPattern: false) }
             && names.patterns.allSatisfy { user.mayHear($0, isPattern: true) }
             && watchedPrefix.map { user.mayFollow($0) } ?? true
     }
 
-    private var total: Int { names.channels.count + names.patterns.count }
+    /// The number in a confirmation. Shard channels are counted separately.
+    private func total(with topic: Topic) -> Int {
+        topic == .shardChannel
+            ? names.shardChannels.count : names.channels.count + names.patterns.count
+    }
 
     private func confirm(
-        _ word: String, _ name: [UInt8]?, _ writer: ReplyWriter, to out: inout [UInt8]
+        _ word: String, _ topic: Topic, _ name: [UInt8]?, _ writer: ReplyWriter,
+        to out: inout [UInt8]
     ) {
         writer.beginPush(3, to: &out)
         writer.bulk(word, to: &out)
         if let name { writer.bulk(name, to: &out) } else { writer.null(to: &out) }
-        writer.integer(Int64(total), to: &out)
+        writer.integer(Int64(total(with: topic)), to: &out)
     }
 }

@@ -42,9 +42,10 @@ struct ConsumerGroupModel {
             consumers[name] = nil
             return .number(owned.count)
         case .readNew(let consumer, let count, let isNoAck):
+            consumers[consumer] = now
             let ids = stream.ids.filter { $0 > lastDelivered }.prefix(count)
             guard let last = ids.last else { return .null }
-            (lastDelivered, consumers[consumer]) = (last, now)
+            lastDelivered = last
             for id in ids where !isNoAck {
                 pending[id] = PendingEntry(consumer: consumer, deliveredAt: now)
             }
@@ -60,8 +61,10 @@ struct ConsumerGroupModel {
         case .acknowledge(let ids):
             return .number(ids.compactMap { pending.removeValue(forKey: $0) }.count)
         case .claim(let ids, let claim):
+            consumers[claim.consumer] = now
             return .array(ids.compactMap { take(claim, $0, in: stream, at: now) })
         case .autoClaim(let start, let count, let claim):
+            consumers[claim.consumer] = now
             return autoClaim(claim, from: start, count: count, in: stream, at: now)
         case .pendingSummary: return summary
         case .pending(let start, let count, let minimumIdle, let consumer):
@@ -115,7 +118,6 @@ struct ConsumerGroupModel {
         pending[id] = PendingEntry(
             consumer: claim.consumer, deliveredAt: now - (claim.idle ?? 0),
             deliveries: claim.retryCount ?? deliveries)
-        consumers[claim.consumer] = now
         return claim.isJustID ? .word(id) : stream.entry(id)
     }
 

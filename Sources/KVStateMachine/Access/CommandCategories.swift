@@ -111,7 +111,9 @@ extension CommandSpec {
             ("load delete flush", [.scripting, .write, .slow]),
             ("list stats kill", [.scripting, .slow]),
         ],
-        "pubsub": [("channels numsub numpat", [.pubsub, .slow]), ("help", .slow)],
+        "pubsub": [
+            ("channels numsub numpat shardchannels shardnumsub", [.pubsub, .slow]), ("help", .slow),
+        ],
         "client": [
             ("id info getname setname setinfo no-touch help", [.connection, .slow]),
             ("caching capa getredir reply tracking trackinginfo", [.connection, .slow]),

@@ -37,6 +37,7 @@ struct KeyUse: Sendable {
         ([at(2, [])], "object memory"),
         ([at(2, .read)], "xinfo"),
         ([at(2, .write)], "xgroup"),
+        ([at(1, .write)], "xdelex xackdel xnack xcfgset xidmprecord"),
         ([KeyUse(.counted(1), .read)], "sintercard zunion zinter zdiff zintercard"),
         ([KeyUse(.counted(1), .all)], "lmpop zmpop"),
         ([KeyUse(.counted(2), .all)], "blmpop bzmpop eval evalsha fcall"),

@@ -21,9 +21,9 @@ enum UnsupportedCommands {
         """
         asking bgrewriteaof bgsave clusterscan commandlog debug delex delifeq digest dump failover hotkeys increx \
         lastsave latency lcs lolwut migrate module monitor msetex pfdebug pfselftest psync replconf replicaof \
-        restore restore-asking save shutdown slaveof slowlog spublish ssubscribe sunsubscribe sync trimslots wait \
+        restore restore-asking save shutdown slaveof slowlog sync trimslots wait \
         waitaof \
-        xackdel xcfgset xdelex xidmprecord xnack vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
+        vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \
         arlastitems arlen armget armset arnext arop arring arscan arseek arset \
         @array @json @search @timeseries @bloom @cuckoo @cms @topk @tdigest
@@ -52,7 +52,7 @@ enum UnsupportedCommands {
         ("latency", "doctor graph help histogram history latest reset"),
         ("memory", "doctor help malloc-stats purge stats"),
         ("module", "help list load loadex unload"), ("object", "freq help"),
-        ("pubsub", "shardchannels shardnumsub"), ("script", "debug show"),
+        ("script", "debug show"),
         ("slowlog", "get help len reset"), ("xgroup", "help"), ("xinfo", "help"),
     ]
 

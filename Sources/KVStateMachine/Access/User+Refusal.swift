@@ -108,8 +108,8 @@ extension Selector {
         let channels: Range<Int>
         var isPattern = false
         switch CommandUnits.name(of: command) {
-        case "publish": channels = 0..<1
-        case "subscribe": channels = arguments.indices
+        case "publish", "spublish": channels = 0..<1
+        case "subscribe", "ssubscribe": channels = arguments.indices
         case "psubscribe":
             channels = arguments.indices
             isPattern = true

@@ -91,10 +91,16 @@ extension PackedTree {
             replies.append(KVReply(element.entry))
             return true
         }
-        guard !ids.isEmpty else { return ([], nil) }
+        guard !ids.isEmpty else {
+            if semantics.isRedis8 {
+                noteConsumer(member.consumer, of: group.number, at: now, isActive: false)
+            }
+            return ([], nil)
+        }
         for id in ids { progress.pass(id, &group) }
         setGroup(member.group, group)
-        let consumer = noteConsumer(member.consumer, of: group.number, at: now)
+        let consumer = noteConsumer(
+            member.consumer, of: group.number, at: now, isActive: isPending || !semantics.isRedis8)
         if isPending {
             setDeliveries(
                 of: ids, to: group.number, Delivery(consumer: consumer, time: now, count: 1))
@@ -106,10 +112,12 @@ extension PackedTree {
     /// - Parameter admits: Whether one more entry is given; it gets nil for one that is gone.
     func deliverAgain(
         to member: StreamMember, after id: EntryID, most: Int, at now: Int64,
+        _ semantics: Semantics,
         admits: (Element?) -> Bool
     ) -> Delivered {
         guard let group = elements.group(member.group)?.number else { return ([], nil) }
-        let consumer = noteConsumer(member.consumer, of: group, at: now)
+        let consumer = noteConsumer(
+            member.consumer, of: group, at: now, isActive: !semantics.isRedis8)
         var ids: [EntryID] = []
         if let first = id.next {
             elements.visit(elements.pending(of: consumer, in: group, from: first)) { element in
@@ -153,6 +161,8 @@ extension PackedTree {
         for (offset, id) in ids.enumerated() {
             insert(StreamElement.delivery.name(group, id: id), value, at: later.lowerBound + offset)
         }
+        guard elements.hasIdleIndex(group) else { return }
+        for id in ids { updateIdleIndex(of: group, id, from: nil, to: delivery.time) }
     }
 
     private func insert(_ name: [UInt8], _ value: [UInt8], at place: Int) {
@@ -175,6 +185,10 @@ extension PackedTree {
         elements.visit(pending) {
             ids.append($0.entryID)
             return true
+        }
+        guard !elements.hasIdleIndex(group) else {
+            for id in ids { _ = removeDelivery(of: id, to: group) }
+            return ids.count
         }
         remove(pending)
         var runs: [Range<Int>] = []

@@ -15,7 +15,7 @@ internal import Raft
 /// | entry | its id | fields and values, each behind its length |
 ///
 /// So entries come last, where new ones are added, and how many there are follows from where the first one is. Numbers
-/// in names have eight bytes, the highest first.
+/// in names have eight bytes, the highest first. ``StreamSubelement`` lists the kinds that were added later.
 enum StreamElement: UInt8 {
     case stream, group, consumer, name, delivery, pending, entry
 
@@ -63,6 +63,9 @@ struct StreamConsumer {
     let number: UInt64
     /// When it was last heard of.
     var seen: Int64
+    /// When an entry last became pending for it; nil if none ever did. Stored only if it differs from ``seen``, which it never
+    /// does before machine version 11.
+    var active: Int64?
 }
 
 /// An entry that a consumer was given and has not acknowledged.
@@ -70,6 +73,15 @@ struct Delivery {
     var consumer: UInt64
     var time: Int64
     var count: Int64
+
+    /// The ``consumer`` of an entry that `XNACK` has released.
+    static let noConsumer: UInt64 = 0
+
+    /// Whether the entry has no owner. Its ``time`` is then negative, and orders it among the released entries.
+    var isReleased: Bool { consumer == Self.noConsumer }
+
+    /// The delivery time that clients see.
+    var reportedTime: Int64 { isReleased ? 0 : time }
 
     /// The value of its element.
     var bytes: [UInt8] {
@@ -83,9 +95,9 @@ struct Delivery {
 
 extension ByteView {
     /// One of the numbers that a value consists of.
-    fileprivate func number(_ place: Int) -> UInt64 { load(UInt64.self, at: 8 * place) }
-    fileprivate func signed(_ place: Int) -> Int64 { load(Int64.self, at: 8 * place) }
-    fileprivate func id(_ place: Int) -> EntryID { EntryID(number(place), number(place + 1)) }
+    func number(_ place: Int) -> UInt64 { load(UInt64.self, at: 8 * place) }
+    func signed(_ place: Int) -> Int64 { load(Int64.self, at: 8 * place) }
+    func id(_ place: Int) -> EntryID { EntryID(number(place), number(place + 1)) }
 }
 
 extension Element {
@@ -117,7 +129,9 @@ extension Element {
     }
 
     var consumer: StreamConsumer {
-        StreamConsumer(number: value.number(0), seen: value.signed(1))
+        let active = value.signed(value.count == 16 ? 1 : 2)
+        return StreamConsumer(
+            number: value.number(0), seen: value.signed(1), active: active < 0 ? nil : active)
     }
 
     var delivery: Delivery {
@@ -128,9 +142,11 @@ extension Element {
     var isSoundInStream: Bool {
         guard name.count > 0, let kind = StreamElement(rawValue: name[0]) else { return false }
         return switch kind {
-        case .stream: name.count == 1 && value.count == 48
+        case .stream where name.count > 1:
+            StreamSubelement(rawValue: name[1])?.isSound(self) ?? false
+        case .stream: value.count == 48
         case .group: value.count == 32
-        case .consumer: name.count >= 9 && value.count == 16
+        case .consumer: name.count >= 9 && (value.count == 16 || value.count == 24)
         case .name: name.count == 17
         case .delivery: name.count == 25 && value.count == 24
         case .pending: name.count == 33 && value.count == 0
@@ -152,7 +168,7 @@ extension Elements {
     func place(of name: [UInt8]) -> Int { search(name).place }
 
     /// The places of elements from a name to another one, that not included.
-    private func places(from first: [UInt8], to end: [UInt8]) -> Range<Int> {
+    func places(from first: [UInt8], to end: [UInt8]) -> Range<Int> {
         let start = place(of: first)
         return start..<max(start, place(of: end))
     }
@@ -229,19 +245,19 @@ extension Elements {
 
 extension PackedTree {
     /// Gives an element of a stream a value of numbers.
-    private func put(_ name: [UInt8], _ numbers: UInt64...) {
+    func put(_ name: [UInt8], _ numbers: UInt64...) {
         var writer = ByteWriter(capacity: 8 * numbers.count)
         for number in numbers { writer.write(number) }
         put(name, writer.bytes)
     }
 
-    private func put(_ name: [UInt8], _ value: [UInt8]) {
+    func put(_ name: [UInt8], _ value: [UInt8]) {
         unsafe name.withUnsafeBytes { name in
             unsafe value.withUnsafeBytes { unsafe _ = put(ByteView(name), ByteView($0)) }
         }
     }
 
-    private func remove(_ name: [UInt8]) {
+    func remove(_ name: [UInt8]) {
         unsafe name.withUnsafeBytes { unsafe _ = remove(ByteView($0)) }
     }
 
@@ -262,8 +278,8 @@ extension PackedTree {
         put(StreamElement.entry.name(id: id), words)
     }
 
-    /// The next number for a group or a consumer.
-    private func takeNumber() -> UInt64 {
+    /// The next number for a group, a consumer, a producer, a record or a released entry.
+    func takeNumber() -> UInt64 {
         var head = elements.stream
         head.numbers += 1
         setStream(head)
@@ -288,19 +304,34 @@ extension PackedTree {
             remove(start..<elements.place(of: kind.name(number + 1)))
         }
         remove(StreamElement.group.name(text: name))
+        removeIdleIndex(of: number)
     }
 
     /// Has heard of a consumer, which is there from now on.
+    /// - Parameter isActive: Whether an entry becomes pending for it.
     /// - Returns: Its number.
     @discardableResult
-    func noteConsumer(_ name: ByteView, of group: UInt64, at now: Int64) -> UInt64 {
-        var number = elements.consumer(name, of: group)?.number ?? 0
+    func noteConsumer(_ name: ByteView, of group: UInt64, at now: Int64, isActive: Bool = true)
+        -> UInt64
+    {
+        let old = elements.consumer(name, of: group)
+        var number = old?.number ?? 0
         if number == 0 {
             number = takeNumber()
             put(StreamElement.name.name(group, number), name.bytes)
         }
-        put(StreamElement.consumer.name(group, text: name), number, UInt64(bitPattern: now))
+        setConsumer(
+            name, of: group,
+            StreamConsumer(number: number, seen: now, active: isActive ? now : old?.active))
         return number
+    }
+
+    /// Sets the times of a consumer that exists.
+    func setConsumer(_ name: ByteView, of group: UInt64, _ consumer: StreamConsumer) {
+        let key: [UInt8] = StreamElement.consumer.name(group, text: name)
+        let seen = UInt64(bitPattern: consumer.seen)
+        guard consumer.active != consumer.seen else { return put(key, consumer.number, seen) }
+        put(key, consumer.number, seen, UInt64(bitPattern: consumer.active ?? -1))
     }
 
     /// Removes a consumer that has nothing pending.
@@ -311,21 +342,30 @@ extension PackedTree {
 
     /// Notes that a consumer was given an entry, and that nobody else of the group has it.
     func setDelivery(of id: EntryID, to group: UInt64, _ delivery: Delivery) {
-        let old = elements.delivery(of: id, to: group)?.consumer
-        if old != delivery.consumer {
-            if let old { remove(StreamElement.pending.name(group, old, id: id)) }
+        let old = elements.delivery(of: id, to: group)
+        if old?.consumer != delivery.consumer {
+            if let old { remove(StreamElement.pending.name(group, old.consumer, id: id)) }
             put(StreamElement.pending.name(group, delivery.consumer, id: id), [])
         }
         put(StreamElement.delivery.name(group, id: id), delivery.bytes)
+        updateIdleIndex(of: group, id, from: old?.time, to: delivery.time)
+    }
+
+    /// Makes an entry pending without an owner, after all entries that were released earlier.
+    func release(_ id: EntryID, in group: UInt64, count: Int64) {
+        let time: Int64 = -(1 << 62) + Int64(takeNumber() % (1 << 62))
+        setDelivery(
+            of: id, to: group, Delivery(consumer: Delivery.noConsumer, time: time, count: count))
     }
 
     /// Notes that nobody of a group has an entry.
     /// - Returns: Whether somebody had it.
     func removeDelivery(of id: EntryID, to group: UInt64) -> Bool {
         let (place, found) = elements.search(StreamElement.delivery.name(group, id: id))
-        guard let consumer = found?.delivery.consumer else { return false }
+        guard let delivery = found?.delivery else { return false }
         remove(at: place)
-        remove(StreamElement.pending.name(group, consumer, id: id))
+        remove(StreamElement.pending.name(group, delivery.consumer, id: id))
+        updateIdleIndex(of: group, id, from: delivery.time, to: nil)
         return true
     }
 }

@@ -13,6 +13,8 @@ package struct CommandCall {
     var position = 0
     /// Whether it comes from the log: then it does the same on all members.
     var isLogged = true
+    /// False if the command is applied under a machine version before 11, which lacks the options of Redis 8.8.
+    var isRedis8 = true
     /// Whether it is one of the commands of a transaction that writes.
     var isInTransaction = false
     /// Which of its script's commands it is, from 1 on; 0 if it is none's: random choices differ.

@@ -154,6 +154,7 @@ extension CommandSpec {
         + lists + sets + setOperations + sortedSets + sortedSetRanges + sortedSetOperations
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages
+        + streamDeletion + streamReleases + idempotentProducers
         + scripts + functions + users + dataLimits + eviction + transactions + gateway
 
     /// An entry for a command that leaves everything as it is.

@@ -15,7 +15,7 @@ package enum GatewayCommand: Sendable {
     /// Who may use it, and what for.
     case acl
     // Messages.
-    case subscribe, unsubscribe, psubscribe, punsubscribe, pubsub
+    case subscribe, unsubscribe, psubscribe, punsubscribe, ssubscribe, sunsubscribe, pubsub
     /// Changes of keys.
     case follow
     // The members, for clients that look for whom to talk to.
@@ -85,12 +85,22 @@ extension CommandSpec {
             "Unsubscribe from the given patterns, or from all", syntax: "[pattern ...]",
             complexity: "O(N) where N is the number of patterns."),
         gateway(
+            .ssubscribe, "ssubscribe", -2, listening, .pubsub, since: "7.0.0",
+            "Subscribe to shard channels", syntax: "shardchannel [shardchannel ...]",
+            complexity: "O(N) where N is the number of channels.", from: KVStore.redis8Version),
+        gateway(
+            .sunsubscribe, "sunsubscribe", -1, listening, .pubsub, since: "7.0.0",
+            "Unsubscribe from the given shard channels, or from all", syntax: "[shardchannel ...]",
+            complexity: "O(N) where N is the number of channels.", from: KVStore.redis8Version),
+        gateway(
             .pubsub, "pubsub", -2, [.pubsub, .loading, .stale], .pubsub, since: "2.8.0",
             "Describe the subscriptions on this member",
             syntax: """
                 CHANNELS [pattern]
                 NUMSUB [channel ...]
                 NUMPAT
+                SHARDCHANNELS [pattern]
+                SHARDNUMSUB [shardchannel ...]
                 """, complexity: subcommand),
 
         gateway(
@@ -269,13 +279,14 @@ extension CommandSpec {
     private static func gateway(
         _ command: GatewayCommand, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
-        complexity: StaticString? = nil, keys: KeyPositions = .none
+        complexity: StaticString? = nil, keys: KeyPositions = .none,
+        from version: MachineVersion = .first
     ) -> CommandSpec {
         CommandSpec(
             number: 0, name: name, arity: arity, flags: flags, keys: keys, group: group,
             since: since, summary: summary, syntax: syntax,
             complexity: complexity ?? keys.complexity,
-            version: .first,
+            version: version,
             action: .gateway(command))
     }
 }

@@ -6,9 +6,12 @@ struct EntryRoom {
     private let isLegacy: Bool
     /// What each item of the reply counts as. Transactions and scripts drop a reply that has too many.
     private let itemBytes: Int
+    /// The items of an entry besides its fields and values.
+    private let fixedItems: Int
     private var isEmpty = true
 
-    init(for call: CommandCall, _ semantics: Semantics) {
+    init(for call: CommandCall, _ semantics: Semantics, hasClaimFields: Bool = false) {
+        fixedItems = hasClaimFields ? 5 : 3
         isLegacy = semantics.isLegacy
         // A little is left for the keys of the streams.
         bytes = KVStore.maximumReplyBytes - (isLegacy ? KVStore.maximumValueBytes : 1 << 20)
@@ -26,7 +29,7 @@ struct EntryRoom {
         bytes -= entry?.bytes.count ?? 0
         if isLegacy { return true }
         bytes -= KVReply.overhead
-        if itemBytes > 0 { bytes -= itemBytes * (3 + (entry?.wordCount ?? 0)) }
+        if itemBytes > 0 { bytes -= itemBytes * (fixedItems + (entry?.wordCount ?? 0)) }
         defer { isEmpty = false }
         return bytes >= 0 || isEmpty
     }
@@ -65,6 +68,10 @@ struct GroupRead: LongWork {
     /// What is found in the stream that is being read.
     private var entries: [KVReply] = []
     private var room: EntryRoom
+    /// The argument of `CLAIM`.
+    private let minimumIdle: Int64?
+    /// What is left to claim in the stream that is being read.
+    private var claim: IdleEntryClaim?
 
     init(_ request: StreamRequest, for call: CommandCall, _ semantics: Semantics) {
         group = request.group.bytes
@@ -72,13 +79,15 @@ struct GroupRead: LongWork {
         count = request.count ?? (semantics.isLegacy ? StreamRequest.usualCount : .max)
         isPending = request.isPending
         self.semantics = semantics
-        room = EntryRoom(for: call, semantics)
+        minimumIdle = request.minimumIdle
+        room = EntryRoom(for: call, semantics, hasClaimFields: minimumIdle != nil)
         for stream in request.streams.reversed() {
             var id: EntryID?
             if case .entries(let its) = stream.start { id = its }
             streams.append((stream.key.bytes, id))
             if let id, !semantics.isLegacy { unmeasured.append((stream.key.bytes, id)) }
         }
+        claim = newClaim
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
@@ -90,14 +99,37 @@ struct GroupRead: LongWork {
         }
         while let stream = streams.last, !semantics.isLegacy || !room.isUsedUp {
             guard steps > 0 else { return nil }
+            guard claimIdleEntries(of: stream, &steps, in: &store), steps > 0 else { return nil }
             guard read(stream, &steps, in: &store) else { continue }
             streams.removeLast()
             if stream.id != nil || !entries.isEmpty {
                 found += [.bytes(stream.key), .array(entries)]
             }
             entries = []
+            claim = newClaim
         }
         return found.isEmpty ? .noArray : .grouped(found, .keyed)
+    }
+
+    private var newClaim: IdleEntryClaim? {
+        minimumIdle.map { IdleEntryClaim(minimumIdle: $0, count: count) }
+    }
+
+    /// Continues with the `CLAIM` option, which does not apply to a read of the consumer's own pending entries.
+    /// - Returns: Whether nothing is left to claim in this stream.
+    private mutating func claimIdleEntries(
+        of stream: Stream, _ steps: inout Int, in store: inout KVStore
+    ) -> Bool {
+        guard stream.id == nil, var work = claim.take() else { return true }
+        let now: Int64 = store.now
+        var room: EntryRoom = room
+        let isDone: Bool = store.changeAgain(stream.key, .stream) { tree in
+            withMember { work.proceed(for: $0, in: tree, at: now, &room, &steps) }
+        }
+        self.room = room
+        steps -= priceOfStream(stream.key)
+        if isDone { entries = work.replies } else { claim = work }
+        return isDone
     }
 
     private func priceOfStream(_ key: [UInt8]) -> Int {
@@ -151,11 +183,15 @@ struct GroupRead: LongWork {
                         to: member, most: most, isPending: isPending, at: now, semantics,
                         admits: admits)
                 }
-                return tree.deliverAgain(to: member, after: id, most: most, at: now, admits: admits)
+                return tree.deliverAgain(
+                    to: member, after: id, most: most, at: now, semantics, admits: admits)
             }
         }
         self.room = room
-        entries += part.replies
+        let hasClaimFields: Bool = minimumIdle != nil && stream.id == nil
+        entries +=
+            hasClaimFields
+            ? part.replies.map { $0.withClaimFields(idle: 0, count: 0) } : part.replies
         steps -= part.replies.count + byteSteps + priceOfStream(stream.key)
         if stream.id != nil, let last = part.last { streams[streams.count - 1].id = last }
         return part.replies.count < most && !isPaused || entries.count == count

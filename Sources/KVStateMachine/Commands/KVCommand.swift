@@ -54,15 +54,17 @@ public struct KVCommand: Sendable {
     }
 
     /// Makes a command of the store from its words, as many as it may have.
-    init(_ command: CommandID, _ words: [[UInt8]]) throws(KVError) {
+    init(_ command: CommandID, _ words: [[UInt8]], isRedis8: Bool = true) throws(KVError) {
         var writer = ByteWriter()
-        _ = try Self.encode(command, Array(words.dropFirst()), at: 0, to: &writer)
+        _ = try Self.encode(
+            command, Array(words.dropFirst()), at: 0, isRedis8: isRedis8, to: &writer)
         reader = ByteReader(writer.bytes)
     }
 
-    /// Writes a command whose arguments stand in arrays: see ``encode(_:count:extent:at:to:argument:)``.
+    /// Writes a command whose arguments stand in arrays: see ``encode(_:count:extent:at:isRedis8:to:argument:)``.
     package static func encode(
-        _ command: CommandID, _ arguments: [[UInt8]], at now: Int64, to writer: inout ByteWriter
+        _ command: CommandID, _ arguments: [[UInt8]], at now: Int64, isRedis8: Bool = true,
+        to writer: inout ByteWriter
     ) throws(KVError) -> CommandSpec.AnswerSize {
         var bytes: [UInt8] = []
         var ends = [0]
@@ -75,7 +77,7 @@ public struct KVCommand: Sendable {
                 try unsafe encode(
                     command, count: arguments.count + 1,
                     extent: bytes.count + CommandCall.lengthBytes * arguments.count, at: now,
-                    to: &writer
+                    isRedis8: isRedis8, to: &writer
                 ) {
                     unsafe UnsafeRawBufferPointer(rebasing: bytes[ends[$0 - 1]..<ends[$0]])
                 }
@@ -98,11 +100,13 @@ public struct KVCommand: Sendable {
     ///   - count: How many words there are, the name included; as many as the command may have.
     ///   - extent: At least as many bytes as all words have, each with a length of 32 bits.
     ///   - now: The cluster time in milliseconds.
+    ///   - isRedis8: False for a script under a machine version before 11, which checks arguments by its own rules.
     ///   - writer: Holds something else than the command if that is refused.
     ///   - argument: Gives the word at an index from 1 on.
     /// - Throws: What the client is to be told.
     package static func encode(
-        _ command: CommandID, count: Int, extent: Int, at now: Int64, to writer: inout ByteWriter,
+        _ command: CommandID, count: Int, extent: Int, at now: Int64, isRedis8: Bool = true,
+        to writer: inout ByteWriter,
         argument: (Int) -> UnsafeRawBufferPointer
     ) throws(KVError) -> CommandSpec.AnswerSize {
         let argumentsPerKey = command.spec.keys.step
@@ -133,6 +137,7 @@ public struct KVCommand: Sendable {
             Result { () throws(KVError) in
                 let arguments = unsafe ByteView(bytes)[start + numberBytes..<bytes.count]
                 var call = CommandCall(command, arguments, now: now)
+                call.isRedis8 = isRedis8
                 if count > KVStore.maximumUnslicedArguments { try call.checkArgumentCount() }
                 return try check(&call)
             }

@@ -173,7 +173,7 @@ private struct Claim {
     /// Whether an entry that exists is taken over.
     func takes(_ old: Delivery?) -> Bool {
         guard let old else { return isForced }
-        return idle <= 0 || now - old.time >= idle
+        return idle <= 0 || old.isReleased || now - old.time >= idle
     }
 
     mutating func take(_ id: EntryID, from tree: PackedTree, _ steps: inout Int) -> Outcome {
@@ -202,9 +202,15 @@ private struct Claim {
         return .taken(reply)
     }
 
-    private func noteConsumer(in tree: PackedTree) -> UInt64 {
+    /// From machine version 11 on, the consumer exists and has been seen even if it has claimed nothing.
+    func finish(in store: inout KVStore) {
+        guard semantics.isRedis8, number == nil else { return }
+        _ = store.changeAgain(key, .stream) { noteConsumer(in: $0, isActive: false) }
+    }
+
+    private func noteConsumer(in tree: PackedTree, isActive: Bool = true) -> UInt64 {
         unsafe consumer.withUnsafeBytes {
-            unsafe tree.noteConsumer(ByteView($0), of: group, at: now)
+            unsafe tree.noteConsumer(ByteView($0), of: group, at: now, isActive: isActive)
         }
     }
 }
@@ -242,7 +248,9 @@ private struct ClaimedEntries: LongWork {
                 next += 1
             }
         }
-        return isDone ? .array(taken) : nil
+        guard isDone else { return nil }
+        claim.finish(in: &store)
+        return .array(taken)
     }
 
     /// Earlier machine versions stop when the reply is half full.
@@ -311,6 +319,7 @@ private struct ClaimedRange: LongWork {
             return false
         }
         guard isDone else { return nil }
+        claim.finish(in: &store)
         return .array([.bytes((next ?? .zero).text), .array(taken), .array(gone)])
     }
 

@@ -196,7 +196,7 @@ private struct GroupChange {
         case .addConsumer(let consumer):
             let number = try group(in: elements).number
             guard elements.consumer(consumer, of: number) == nil else { return .integer(0) }
-            tree.noteConsumer(consumer, of: number, at: now)
+            tree.noteConsumer(consumer, of: number, at: now, isActive: !semantics.isRedis8)
             return .integer(1)
         case .removeConsumer: preconditionFailure("a consumer is removed in parts")
         }
@@ -303,8 +303,8 @@ private struct PendingRange {
             let id = element.entryID
             guard let its = areDeliveries ? element.delivery : elements.delivery(of: id, to: group)
             else { return nil }
-            let elapsed = max(0, now - its.time)
-            guard elapsed >= idle else { return nil }
+            let elapsed = its.isReleased ? -1 : max(0, now - its.time)
+            guard its.isReleased || elapsed >= idle else { return nil }
             return .array([
                 .bytes(id.text), .bytes(elements.name(ofConsumer: its.consumer, of: group).bytes),
                 .integer(elapsed), .integer(its.count),

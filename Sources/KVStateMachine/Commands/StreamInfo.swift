@@ -48,7 +48,8 @@ struct StreamQuestion {
         let progress = StreamProgress(elements, semantics)
         switch subject {
         case .stream(let full):
-            let outline = Self.outline(of: elements, progress)
+            var outline = Self.outline(of: elements, progress)
+            if semantics.isRedis8 { outline += Self.idempotency(of: elements, at: now) }
             guard let full else {
                 return .reply(.grouped(outline + Self.edges(of: elements), .map))
             }
@@ -72,13 +73,17 @@ struct StreamQuestion {
             }
             return .list(elements, elements.consumers(of: group), in: store, semantics) { element in
                 let consumer = element.consumer
-                return .grouped(
-                    [
-                        .word("name"), .bytes(element.name(after: 9).bytes),
-                        .word("pending"),
-                        .count(elements.pending(of: consumer.number, in: group)),
-                        .word("idle"), .integer(max(0, now - consumer.seen)),
-                    ], .map)
+                var fields: [KVReply] = [
+                    .word("name"), .bytes(element.name(after: 9).bytes),
+                    .word("pending"), .count(elements.pending(of: consumer.number, in: group)),
+                    .word("idle"), .integer(max(0, now - consumer.seen)),
+                ]
+                if semantics.isRedis8 {
+                    fields += [
+                        .word("inactive"), .integer(consumer.active.map { max(0, now - $0) } ?? -1),
+                    ]
+                }
+                return .grouped(fields, .map)
             }
         }
     }
@@ -96,6 +101,18 @@ struct StreamQuestion {
             .word("max-deleted-entry-id"), .bytes(head.lastDeleted.text),
             .word("entries-added"), .integer(head.added),
             .word("recorded-first-entry-id"), .bytes(progress.first.text),
+        ]
+    }
+
+    private static func idempotency(of elements: Elements, at now: Int64) -> [KVReply] {
+        let (settings, tracked) = (elements.idempotency, elements.trackedCounts(at: now))
+        return [
+            .word("idmp-duration"), .integer(settings.duration),
+            .word("idmp-maxsize"), .integer(settings.maximumSize),
+            .word("pids-tracked"), .integer(Int64(tracked.producers)),
+            .word("iids-tracked"), .integer(Int64(tracked.records)),
+            .word("iids-added"), .integer(settings.added),
+            .word("iids-duplicates"), .integer(settings.duplicates),
         ]
     }
 
@@ -172,18 +189,26 @@ private struct StreamReport {
                 [
                     .word("name"), .bytes(element.name(after: 9).bytes),
                     .word("seen-time"), .integer(element.consumer.seen),
+                ] + newerField("active-time", .integer(element.consumer.active ?? -1)) + [
                     .word("pel-count"), .count(pending), .word("pending"),
                 ], list(shown) { delivery($0, of: group.number, withOwner: false) })
         }
+        let released: Range<Int> = elements.pending(of: Delivery.noConsumer, in: group.number)
         return Self.map(
             [
                 .word("name"), .bytes(element.name(after: 1).bytes),
                 .word("last-delivered-id"), .bytes(group.last.text),
                 .word("entries-read"), .number(group.read),
                 .word("lag"), .number(progress.lag(of: group)),
-                .word("pel-count"), .count(deliveries), .word("pending"),
-            ], list(deliveries.prefix(most)) { delivery($0, of: group.number, withOwner: true) },
+                .word("pel-count"), .count(deliveries),
+            ] + newerField("nacked-count", .count(released)) + [.word("pending")],
+            list(deliveries.prefix(most)) { delivery($0, of: group.number, withOwner: true) },
             .answer(.reply(.word("consumers"))), consumers)
+    }
+
+    /// A field that machine versions before 11 leave out.
+    private func newerField(_ name: StaticString, _ value: KVReply) -> [KVReply] {
+        semantics.isRedis8 ? [.word(name), value] : []
     }
 
     private func delivery(_ element: Element, of group: UInt64, withOwner: Bool) -> Part {
@@ -193,7 +218,7 @@ private struct StreamReport {
         if withOwner {
             fields.append(.bytes(elements.name(ofConsumer: its.consumer, of: group).bytes))
         }
-        return .answer(.reply(.array(fields + [.integer(its.time), .integer(its.count)])))
+        return .answer(.reply(.array(fields + [.integer(its.reportedTime), .integer(its.count)])))
     }
 
     private func list(_ places: Range<Int>, _ item: @escaping (Element) -> Part) -> Part {

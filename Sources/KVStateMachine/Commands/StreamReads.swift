@@ -9,14 +9,20 @@ extension CommandSpec {
             "Read new entries from streams, or block until there are some",
             syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
             keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
-            check: { call throws(KVError) in try StreamRequest(&call).answerSize }
+            check: { call throws(KVError) in
+                try StreamRequest(&call, isRedis8: call.isRedis8).answerSize
+            }
         ) { store, call throws(KVError) in
-            let request = try StreamRequest(&call)
+            let request = try StreamRequest(&call, isRedis8: store.semantics(of: call).isRedis8)
             var found: [StreamAnswer] = []
             for stream in request.streams {
                 let elements = try store.elements(of: Key(stream.key), .stream)
-                guard case .entries(let id) = stream.start else { continue }
-                let places = elements.entries(after: id).prefix(request.count ?? .max)
+                let places: Range<Int> =
+                    switch stream.start {
+                    case .entries(let id): elements.entries(after: id).prefix(request.count ?? .max)
+                    case .last: elements.entries().suffix(1)
+                    case .coming, .undelivered: 0..<0
+                    }
                 if places.isEmpty { continue }
                 found.append(
                     StreamAnswer(
@@ -28,13 +34,15 @@ extension CommandSpec {
             408, "xreadgroup", -7, [.blocking, .movablekeys, .expands], .stream, since: "5.0.0",
             "Read entries as a consumer of a group, or block until there are some",
             syntax: """
-                GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key \
-                [key ...] >|id [id ...]
+                GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-milliseconds] \
+                [NOACK] STREAMS key [key ...] >|id [id ...]
                 """,
             keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
-            check: { call throws(KVError) in try StreamRequest(&call).answerSize }
+            check: { call throws(KVError) in
+                try StreamRequest(&call, isRedis8: call.isRedis8).answerSize
+            }
         ) { store, call throws(KVError) in
-            let request = try StreamRequest(&call)
+            let request = try StreamRequest(&call, isRedis8: store.semantics.isRedis8)
             for stream in request.streams {
                 let elements = try store.elements(of: Key(stream.key), .stream)
                 guard elements.group(request.group) != nil else {
@@ -65,6 +73,8 @@ struct StreamRequest {
         case entries(after: EntryID)
         /// `$`: those to come.
         case coming
+        /// `+`: the last entry.
+        case last
         /// `>`: those that the group was not given yet.
         case undelivered
     }
@@ -75,13 +85,15 @@ struct StreamRequest {
     /// How many milliseconds the client waits; 0: for ever; nil: not at all.
     private(set) var timeout: Int64?
     private(set) var isPending = true
+    /// The argument of `CLAIM`: pending entries that have been idle for so many milliseconds are delivered again.
+    private(set) var minimumIdle: Int64?
     let hasGroup: Bool
     private(set) var streams: [(key: ByteView, start: Start)] = []
 
     /// The most streams of one command: each is looked at before any is read.
     static let mostStreams = 1024
 
-    init(_ call: inout CommandCall) throws(KVError) {
+    init(_ call: inout CommandCall, isRedis8: Bool = true) throws(KVError) {
         hasGroup = call.command.kind == .write
         var isGrouped = false
         while !call.take("STREAMS") {
@@ -89,7 +101,7 @@ struct StreamRequest {
                 let number = try call.integer()
                 count = number > 0 ? Int(number) : nil
             } else if call.take("BLOCK"), !call.isEmpty {
-                guard call.turn == 0 else {
+                guard isRedis8 || call.turn == 0 else {
                     throw KVError(
                         "ERR \(call.command.name) command is not allowed with BLOCK option from scripts"
                     )
@@ -102,6 +114,9 @@ struct StreamRequest {
             } else if call.take("NOACK") {
                 guard hasGroup else { throw Self.onlyWithGroup("NOACK") }
                 isPending = false
+            } else if isRedis8, call.take("CLAIM"), !call.isEmpty {
+                guard hasGroup else { throw Self.onlyWithGroup("CLAIM") }
+                minimumIdle = try Self.idleTime(call.next())
             } else {
                 throw .syntax
             }
@@ -109,8 +124,10 @@ struct StreamRequest {
         let number = call.count
         guard number > 0 else { throw .syntax }
         guard number.isMultiple(of: 2) else {
+            let name: String = isRedis8 ? "'\(call.command.name)'" : "XREAD"
+            let ids: String = !isRedis8 ? "ID or '$'" : hasGroup ? "ID or '>'" : "ID, '+', or '$'"
             throw KVError(
-                "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+                "ERR Unbalanced \(name) list of streams: for each stream key an \(ids) must be specified."
             )
         }
         guard isGrouped == hasGroup else {
@@ -119,17 +136,17 @@ struct StreamRequest {
         guard number / 2 <= Self.mostStreams else { throw .tooManyStreams }
         var keys: [ByteView] = []
         for _ in 0..<number / 2 { keys.append(try call.name()) }
-        for key in keys { streams.append((key, try Self.start(call.next(), hasGroup: hasGroup))) }
+        for key in keys { streams.append((key, try start(call.next(), isRedis8: isRedis8))) }
     }
 
-    private static func start(_ text: ByteView, hasGroup: Bool) throws(KVError) -> Start {
-        if text.matches("$") {
+    private func start(_ text: ByteView, isRedis8: Bool) throws(KVError) -> Start {
+        if text.matches("$") || isRedis8 && text.matches("+") {
             guard !hasGroup else {
                 throw KVError(
-                    "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
+                    "ERR The \(text.text) ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The \(text.text) ID would just return an empty result set."
                 )
             }
-            return .coming
+            return text.matches("$") ? .coming : .last
         }
         if text.matches(">") {
             guard hasGroup else {
@@ -148,6 +165,16 @@ struct StreamRequest {
             throw KVError("ERR timeout is not an integer or out of range")
         }
         guard milliseconds >= 0 else { throw KVError("ERR timeout is negative") }
+        return milliseconds
+    }
+
+    private static func idleTime(_ text: ByteView) throws(KVError) -> Int64 {
+        guard let milliseconds = IntegerText.parse(text) else {
+            throw KVError("ERR min-idle-time is not an integer or out of range")
+        }
+        guard milliseconds >= 0 else {
+            throw KVError("ERR min-idle-time must be a positive integer")
+        }
         return milliseconds
     }
 

@@ -8,28 +8,23 @@ extension CommandSpec {
             400, "xadd", -5, [.denyoom, .fast], .stream, since: "5.0.0",
             "Append an entry to a stream",
             syntax: """
-                key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value \
-                [field value ...]
+                key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer | IDMP producer idempotent-id] \
+                [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...]
                 """,
             complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
             check: { call throws(KVError) in
                 _ = call.next()
-                _ = try StreamOptions(&call, ofAddition: true)
-                _ = try NewEntryID(&call)
+                let options = try StreamOptions(&call, ofAddition: true, isRedis8: call.isRedis8)
+                if case .first = try NewEntryID(&call), options.idempotency != nil {
+                    throw KVError(
+                        "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
+                }
                 try call.checkWords()
                 return .small
             }
         ) { store, call throws(KVError) in
             let key = call.key()
-            let options = try StreamOptions(&call, ofAddition: true)
-            let wanted = try NewEntryID(&call)
-            return try store.change(key, .stream) { tree throws(KVError) in
-                guard options.createsStream || !tree.isEmpty else { return .null }
-                let id = try wanted.id(after: tree.elements.stream.last, at: call.now)
-                tree.append(id, call.words())
-                if let trimming = options.trimming { _ = tree.trim(trimming) }
-                return .bytes(id.text)
-            }
+            return try store.addEntry(to: key, &call)
         },
         .read(
             401, "xlen", 2, .fast, .stream, since: "5.0.0",
@@ -59,13 +54,22 @@ extension CommandSpec {
         .write(
             405, "xtrim", -4, [], .stream, since: "5.0.0",
             "Remove the oldest entries of a stream",
-            syntax: "key MAXLEN|MINID [=|~] threshold [LIMIT count]",
-            complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
+            syntax: "key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]",
+            complexity:
+                "O(log(N)) where N is the number of entries. With DELREF or ACKED, that for each entry and group.",
+            from: KVStore.streamVersion,
             check: afterKey { call throws(KVError) in
-                _ = try StreamOptions(&call, ofAddition: false)
+                _ = try StreamOptions(&call, ofAddition: false, isRedis8: call.isRedis8)
             }
         ) { store, call throws(KVError) in
-            let (key, options) = (call.key(), try StreamOptions(&call, ofAddition: false))
+            let key = call.key()
+            let options = try StreamOptions(
+                &call, ofAddition: false, isRedis8: store.semantics.isRedis8)
+            if let trimming = options.trimming, let policy = options.groupPolicy {
+                guard try !store.elements(of: key, .stream).isEmpty else { return .integer(0) }
+                store.unfinished = TrimmingByReference(key.bytes, trimming, policy)
+                return .null
+            }
             return try store.change(key, .stream) { tree throws(KVError) in
                 guard !tree.isEmpty, let trimming = options.trimming else { return .integer(0) }
                 return .integer(Int64(tree.trim(trimming)))
@@ -79,9 +83,10 @@ extension CommandSpec {
             check: afterKey { call throws(KVError) in _ = try StreamState(&call) }
         ) { store, call throws(KVError) in
             let (key, state) = (call.key(), try StreamState(&call))
+            let semantics = store.semantics
             return try store.change(key, .stream) { tree throws(KVError) in
                 guard !tree.isEmpty else { throw .noKey }
-                tree.setStream(try state.head(of: tree.elements))
+                tree.setStream(try state.head(of: tree.elements, semantics))
                 return .ok
             }
         },
@@ -113,6 +118,55 @@ extension CommandSpec {
             }
             return .elements(ElementAnswer(elements, .entry, places, isReversed: isReversed))
         }
+    }
+}
+
+// MARK: - XADD
+
+/// A new entry whose id has been chosen.
+struct StreamAddition {
+    let id: EntryID
+    fileprivate let words: [UInt8]
+    fileprivate let token: ProducerToken?
+    fileprivate let now: Int64
+
+    func add(to tree: PackedTree) {
+        tree.append(id, words)
+        token?.add(for: id, to: tree, at: now)
+    }
+}
+
+extension KVStore {
+    /// - Parameter call: Has the arguments after the key left.
+    fileprivate mutating func addEntry(to key: Key, _ call: inout CommandCall) throws(KVError)
+        -> KVReply
+    {
+        let options = try StreamOptions(&call, ofAddition: true, isRedis8: semantics.isRedis8)
+        let wanted = try NewEntryID(&call)
+        var token: ProducerToken?
+        if let option = options.idempotency { token = option.token(for: call, in: self) }
+        var work: TrimmingByReference?
+        let reply: KVReply = try change(key, .stream) { tree throws(KVError) in
+            guard options.createsStream || !tree.isEmpty else { return .null }
+            // Redis sends its replicas the id that it has chosen. It has added that entry, so the entry is no duplicate.
+            if case .any = wanted, let known = token?.recordedID(in: tree.elements, at: call.now) {
+                var settings: IdempotencySettings = tree.elements.idempotency
+                settings.duplicates = settings.duplicates.oneMore
+                tree.setIdempotency(settings)
+                return .bytes(known.text)
+            }
+            let id = try wanted.id(after: tree.elements.stream.last, at: call.now)
+            let addition = StreamAddition(id: id, words: call.words(), token: token, now: call.now)
+            if let trimming = options.trimming, let policy = options.groupPolicy {
+                work = TrimmingByReference(key.bytes, trimming, policy, after: addition)
+                return .null
+            }
+            addition.add(to: tree)
+            if let trimming = options.trimming { _ = tree.trim(trimming) }
+            return .bytes(id.text)
+        }
+        if let work { unfinished = work }
+        return reply
     }
 }
 
@@ -200,85 +254,6 @@ extension CommandCall {
     }
 }
 
-/// What `XADD` and `XTRIM` are given besides the key and the entry.
-private struct StreamOptions {
-    private(set) var trimming: Trimming?
-    private(set) var createsStream = true
-
-    init(_ call: inout CommandCall, ofAddition isAddition: Bool) throws(KVError) {
-        var limit: Int64?
-        while !call.isEmpty {
-            let isLength = call.take("MAXLEN")
-            if isLength || call.take("MINID") {
-                guard trimming == nil else {
-                    throw KVError(
-                        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible"
-                    )
-                }
-                trimming = try Trimming(&call, isLength: isLength)
-            } else if call.take("LIMIT"), !call.isEmpty {
-                let number = try call.integer()
-                guard number >= 0 else { throw KVError("ERR The LIMIT argument must be >= 0.") }
-                limit = number
-            } else if isAddition, call.take("NOMKSTREAM") {
-                createsStream = false
-            } else {
-                guard isAddition else { throw .syntax }
-                break
-            }
-        }
-        guard !isAddition || !call.isEmpty else { throw .wrongArity(call.command) }
-        guard let trimming else {
-            guard limit == nil, isAddition else {
-                throw KVError(
-                    limit == nil
-                        ? "ERR syntax error, XTRIM must be called with a trimming strategy"
-                        : "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
-                )
-            }
-            return
-        }
-        guard let limit else { return }
-        guard trimming.isRough else {
-            throw KVError(
-                "ERR syntax error, LIMIT cannot be used without the special ~ option")
-        }
-        self.trimming?.limit = limit == 0 ? .max : Int(limit)
-    }
-}
-
-/// Which entries a stream is to lose, always the first: `MAXLEN | MINID [= | ~] threshold [LIMIT count]`
-private struct Trimming {
-    enum Threshold {
-        case length(Int)
-        case id(EntryID)
-    }
-
-    let threshold: Threshold
-    /// Whether some of them may stay: then they go in groups.
-    let isRough: Bool
-    /// How many may go at most, if it is rough.
-    var limit = 10_000
-
-    init(_ call: inout CommandCall, isLength: Bool) throws(KVError) {
-        isRough = call.take("~")
-        if !isRough { _ = call.take("=") }
-        guard !call.isEmpty else { throw .syntax }
-        guard isLength else {
-            threshold = .id(try call.entryID())
-            return
-        }
-        let length = try call.integer()
-        guard length >= 0 else { throw KVError("ERR The MAXLEN argument must be >= 0.") }
-        threshold = .length(Int(length))
-    }
-
-    /// How many entries Redis keeps in one piece, which it removes as a whole.
-    static func groupSize(_ count: Int, _ bytes: Int) -> Int {
-        max(1, min(100, 4096 * count / max(1, bytes)))
-    }
-}
-
 /// `start end [COUNT count]`
 private struct EntryRange {
     let first: EntryID
@@ -322,7 +297,11 @@ private struct StreamState {
         }
     }
 
-    func head(of elements: Elements) throws(KVError) -> StreamHead {
+    func head(of elements: Elements, _ semantics: Semantics) throws(KVError) -> StreamHead {
+        guard !semantics.isRedis8 || last >= elements.stream.lastDeleted else {
+            throw KVError(
+                "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+        }
         let entries = elements.entries()
         if !entries.isEmpty {
             guard last >= elements.element(at: entries.upperBound - 1).entryID else {
@@ -347,7 +326,7 @@ private struct StreamState {
 
 extension PackedTree {
     /// - Returns: How many there were.
-    fileprivate func delete(_ ids: [EntryID]) -> Int {
+    func delete(_ ids: [EntryID]) -> Int {
         var (head, deleted) = (elements.stream, 0)
         for id in ids where elements.entry(id) != nil {
             let place = elements.entries(from: id).lowerBound
@@ -357,25 +336,5 @@ extension PackedTree {
         }
         if deleted > 0 { setStream(head) }
         return deleted
-    }
-
-    /// - Returns: How many entries have gone.
-    /// - Complexity: O(log n).
-    fileprivate func trim(_ trimming: Trimming) -> Int {
-        let entries = elements.entries()
-        var excess =
-            switch trimming.threshold {
-            case .length(let most): max(0, entries.count - most)
-            case .id(let id): entries.count - elements.entries(from: id).count
-            }
-        if trimming.isRough {
-            excess = min(excess, trimming.limit)
-            let bytes = elements.byteCount - elements.bytes(before: entries.lowerBound)
-            if excess < entries.count {
-                excess -= excess % Trimming.groupSize(entries.count, bytes)
-            }
-        }
-        remove(entries.lowerBound..<entries.lowerBound + excess)
-        return excess
     }
 }

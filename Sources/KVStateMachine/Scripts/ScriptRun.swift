@@ -258,7 +258,9 @@ struct ScriptRun: LongWork {
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
         command.database = database
-        return carryOut(try KVCommand(command, words), isRead: spec.kind == .read, on: &store)
+        return carryOut(
+            try KVCommand(command, words, isRedis8: store.semantics.isRedis8),
+            isRead: spec.kind == .read, on: &store)
     }
 
     private mutating func carryOut(
@@ -309,7 +311,7 @@ struct ScriptRun: LongWork {
             .auth,
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
             .snapshot, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
-            .punsubscribe,
+            .punsubscribe, .ssubscribe, .sunsubscribe,
             .pubsub, .follow, .sentinel, .cluster, .role, .browser:
             throw .notInScript
         }

@@ -60,11 +60,11 @@ final class AdminRequests {
         case .setConfig(let change):
             apply(change)
             ticket.send(.output(.ok))
-        case .channels(let pattern):
-            ticket.answer(words: pubSub.subscribers.channels.names(matching: pattern))
-        case .subscriberCounts(let names):
+        case .channels(let topic, let pattern):
+            ticket.answer(words: pubSub.subscribers[topic].names(matching: pattern))
+        case .subscriberCounts(let topic, let names):
             let pairs = names.flatMap { name -> [KVReply] in
-                [.bytes(name), .integer(Int64(pubSub.subscribers.channels[name].count))]
+                [.bytes(name), .integer(Int64(pubSub.subscribers[topic][name].count))]
             }
             ticket.answer { $0.append(.array(pairs), to: &$1) }
         case .patternCount: ticket.send(.output(.integer(Int64(pubSub.subscribers.patterns.count))))

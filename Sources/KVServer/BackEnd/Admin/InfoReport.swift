@@ -121,6 +121,7 @@ struct InfoReport {
             ("keyspace_misses", String(statistics.keyspaceMisses)),
             ("pubsub_channels", String(pubSub.subscribers.channels.count)),
             ("pubsub_patterns", String(pubSub.subscribers.patterns.count)),
+            ("pubsubshard_channels", String(pubSub.subscribers.shardChannels.count)),
             ("tracking_total_keys", String(member.tracking.keys)),
             ("tracking_total_items", String(member.tracking.items)),
             ("tracking_total_prefixes", String(member.tracking.prefixes)),

@@ -36,7 +36,11 @@ final class BlockedClients {
     var hasClientsToWake: Bool { queues.hasChanges }
 
     /// The next deadline in milliseconds.
-    var nextTimeout: UInt64 { timeouts.first?.deadline ?? .max }
+    var nextTimeout: UInt64 {
+        let timeout: UInt64 = timeouts.first?.deadline ?? .max
+        guard let claimTime = queues.nextClaimTime else { return timeout }
+        return min(timeout, member.now + UInt64(clamping: claimTime - member.clusterTime))
+    }
 
     /// Starts a blocking command. Its client has no other request until it is answered.
     /// - Parameter isStale: True if the client accepts stale reads.
@@ -124,6 +128,7 @@ final class BlockedClients {
 
     /// Wakes as many clients as there are elements, and ends the waits that have timed out.
     func wakeClients() {
+        queues.advance(toClusterTime: member.clusterTime)
         while queues.hasChanges {
             for queue in queues.takeChanged() { wake(queue) }
         }

@@ -133,6 +133,8 @@ extension Change {
         case "bzpopmax": return ("zpopmax", type)
         // Consumer group bookkeeping does not count as a change of the stream.
         case "xgroup", "xreadgroup", "xack", "xclaim", "xautoclaim": return nil
+        case "xnack", "xcfgset", "xidmprecord": return nil
+        case "xdelex", "xackdel": return ("xdel", type)
         case let name: return (name, type)
         }
     }

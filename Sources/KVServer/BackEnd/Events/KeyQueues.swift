@@ -95,6 +95,11 @@ struct KeyQueues {
     private var groupQueues = 0
     private var changed: [AwaitedKey] = []
 
+    /// For queues of `XREADGROUP … CLAIM`: the cluster time at which one more pending entry has been idle for long enough.
+    private var claimTimes: [AwaitedKey: Int64] = [:]
+    /// No element of ``claimTimes`` is earlier.
+    private(set) var nextClaimTime: Int64?
+
     /// True if a client has to learn when a key becomes a string.
     var awaitsGroups: Bool { groupQueues > 0 }
 
@@ -118,6 +123,7 @@ struct KeyQueues {
             queues[key]?.commands.remove(at: index)
             guard queues[key]?.commands.isEmpty == true else { continue }
             queues[key] = nil
+            if !claimTimes.isEmpty { claimTimes[key] = nil }
             if case .delivery = key.subject { groupQueues -= 1 }
             subjects[key.key]?.removeAll { $0 == key.subject }
             if subjects[key.key]?.isEmpty == true { subjects[key.key] = nil }
@@ -131,7 +137,26 @@ struct KeyQueues {
         let found = store.lookOut(for: key.subject, under: key.key.bytes, in: key.key.database)
         queues[key]?.type = found.type
         queues[key]?.count = found.count
+        if case .delivery(_, _?) = key.subject, found.count < .max {
+            let idle = store.claimableEntries(
+                for: key.subject, under: key.key.bytes, in: key.key.database)
+            queues[key]?.count += idle.count
+            claimTimes[key] = idle.nextTime
+            if let time = idle.nextTime { nextClaimTime = min(time, nextClaimTime ?? time) }
+        }
         markChanged(key)
+    }
+
+    /// Counts the pending entries that have become idle enough through the passing of time alone.
+    mutating func advance(toClusterTime now: Int64) {
+        guard let next = nextClaimTime, next <= now else { return }
+        let due = claimTimes.filter { $0.value <= now }.map(\.key)  // unordered: sorted
+        for key in due.sorted(by: isBefore) {
+            claimTimes[key] = nil
+            if let count = queues[key]?.count, count < .max { queues[key]?.count = count + 1 }
+            markChanged(key)
+        }
+        nextClaimTime = claimTimes.values.min()  // unordered: a minimum
     }
 
     /// Looks up a key for all commands that wait for it.
@@ -161,6 +186,13 @@ struct KeyQueues {
             guard let queue = queues[key], queue.type != .none else { return false }
             return queue.type != command.type || queue.count >= queue.commands.count
         }
+    }
+
+    /// Orders queues by their longest-waiting commands, and the queues of one command by key.
+    private func isBefore(_ one: AwaitedKey, _ other: AwaitedKey) -> Bool {
+        let numbers: [UInt64] = [one, other].map { queues[$0]?.commands.first?.number ?? 0 }
+        guard numbers[0] == numbers[1] else { return numbers[0] < numbers[1] }
+        return one.key.bytes.lexicographicallyPrecedes(other.key.bytes)
     }
 
     private func position(of command: BlockedCommand, in key: AwaitedKey) -> Int {

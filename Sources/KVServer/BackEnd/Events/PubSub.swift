@@ -11,7 +11,8 @@ final class PubSub {
     /// The value of `notify-keyspace-events`; nil until a client sets it.
     var keyEvents: KeyEvents?
     private(set) var subscribers = Topics(
-        channels: SubscriberIndex(of: .channel), patterns: SubscriberIndex(of: .pattern))
+        channels: SubscriberIndex(of: .channel), patterns: SubscriberIndex(of: .pattern),
+        shardChannels: SubscriberIndex(of: .shardChannel))
 
     private let member: MemberState
     private let memory: ClientMemory
@@ -45,7 +46,7 @@ final class PubSub {
     @inline(__always)
     func publish(_ messages: [News.Message]) {
         if !receivers.isEmpty { receivers.removeAll(keepingCapacity: true) }
-        for message in messages { receivers.append(send(message.text, to: message.channel)) }
+        for message in messages { receivers.append(send(message)) }
     }
 
     /// The output of a log command, in which each `PUBLISH` has the number of its receivers on this member.
@@ -100,6 +101,14 @@ final class PubSub {
             return .array(replies.map { countingReceivers(in: $0) })
         }
         return reply
+    }
+
+    /// - Returns: The number of receivers.
+    private func send(_ message: News.Message) -> Int64 {
+        guard message.isSharded else { return send(message.text, to: message.channel) }
+        return push(
+            [Array("smessage".utf8), message.channel, message.text],
+            to: subscribers.shardChannels[message.channel])
     }
 
     /// - Parameter includes: Whether a pattern that matches the channel gets the message.

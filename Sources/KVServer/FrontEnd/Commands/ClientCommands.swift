@@ -102,7 +102,8 @@ enum ClientCommands {
             age=\((now - info.connectedAt) / 1000) idle=\((now - info.lastActiveAt) / 1000) \
             flags=\(flags(of: connection)) db=\(connection.database) \
             sub=\(subscriptions.count(of: .channel)) psub=\(subscriptions.count(of: .pattern)) \
-            ssub=0 multi=\(transaction.queuedCount) watch=\(transaction.watchedCount) \
+            ssub=\(subscriptions.count(of: .shardChannel)) \
+            multi=\(transaction.queuedCount) watch=\(transaction.watchedCount) \
             qbuf=\(connection.input.unread.count) \
             qbuf-free=\(connection.input.unread.heldBytes - connection.input.unread.count) \
             argv-mem=0 multi-mem=\(transaction.byteCount) \

@@ -100,7 +100,7 @@ enum CommandCommands {
             found = CommandDescription.named(container.name + "|" + arguments.string(at: 1))
         }
         guard let command = found else { return connection.refuse("ERR Invalid command specified") }
-        guard !command.keySpecs.isEmpty else {
+        guard command.keySpecs.contains(where: \.isKey) else {
             return connection.refuse("ERR The command has no key arguments")
         }
         guard command.accepts(argumentCount: arguments.count) else {

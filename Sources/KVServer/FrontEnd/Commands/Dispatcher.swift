@@ -12,6 +12,7 @@ enum Dispatcher {
     /// The commands that a subscribed RESP2 client may send. It could not tell other replies from messages.
     private static let subscriberCommands: [GatewayCommand] = [
         .subscribe, .unsubscribe, .psubscribe, .punsubscribe, .follow, .ping, .quit, .reset,
+        .ssubscribe, .sunsubscribe,
     ]
 
     /// Starts a command.
@@ -122,6 +123,10 @@ enum Dispatcher {
             return PubSubCommands.unsubscribe(from: .channel, arguments, on: connection)
         case .punsubscribe:
             return PubSubCommands.unsubscribe(from: .pattern, arguments, on: connection)
+        case .ssubscribe:
+            return PubSubCommands.subscribe(to: .shardChannel, arguments, on: connection)
+        case .sunsubscribe:
+            return PubSubCommands.unsubscribe(from: .shardChannel, arguments, on: connection)
         case .pubsub: return PubSubCommands.pubsub(arguments, on: connection)
         case .follow: return PubSubCommands.watchChanges(arguments, on: connection)
         case .ping: return ConnectionCommands.ping(id, arguments, on: connection)

@@ -7,7 +7,7 @@ internal import RESP
 ///
 /// A change waits for all earlier replies, so that no message overtakes them, and later commands wait for the change.
 enum PubSubCommands {
-    /// `SUBSCRIBE channel [channel …]`, `PSUBSCRIBE pattern [pattern …]`
+    /// `SUBSCRIBE channel [channel …]`, `PSUBSCRIBE pattern [pattern …]`, `SSUBSCRIBE channel [channel …]`
     static func subscribe(to topic: Topic, _ arguments: RequestArguments, on connection: Connection)
         -> Step
     {
@@ -20,7 +20,7 @@ enum PubSubCommands {
         return connection.send(.subscribe(topic, added), then: .confirmSubscriptions(reply))
     }
 
-    /// `UNSUBSCRIBE [channel …]`, `PUNSUBSCRIBE [pattern …]`
+    /// `UNSUBSCRIBE [channel …]`, `PUNSUBSCRIBE [pattern …]`, `SUNSUBSCRIBE [channel …]`
     static func unsubscribe(
         from topic: Topic, _ arguments: RequestArguments, on connection: Connection
     ) -> Step {
@@ -61,18 +61,20 @@ enum PubSubCommands {
         return connection.send(.watchChanges(request), then: .watchChanges)
     }
 
-    /// `PUBSUB CHANNELS [pattern] | NUMSUB [channel …] | NUMPAT | HELP`
+    /// `PUBSUB CHANNELS [pattern] | NUMSUB [channel …] | NUMPAT | SHARDCHANNELS [pattern] | SHARDNUMSUB [channel …] | HELP`
     static func pubsub(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let count = arguments.count
         let word = arguments.string(at: 1).lowercased()
+        let topic: Topic = word.hasPrefix("shard") ? .shardChannel : .channel
         switch word {
-        case "channels" where count <= 3:
+        case "channels" where count <= 3, "shardchannels" where count <= 3:
             let pattern = count == 3 ? arguments.bytes(at: 2) : [UInt8(ascii: "*")]
-            return connection.ask(.channels(pattern: pattern))
-        case "numsub": return connection.ask(.subscriberCounts(arguments.all(from: 2)))
+            return connection.ask(.channels(topic, pattern: pattern))
+        case "numsub", "shardnumsub":
+            return connection.ask(.subscriberCounts(topic, arguments.all(from: 2)))
         case "numpat" where count == 2: return connection.ask(.patternCount)
         case "help" where count == 2: return connection.answer(lines: help)
-        case "channels", "numpat", "help":
+        case "channels", "shardchannels", "numpat", "help":
             return connection.refuse(ErrorText.wrongArity("pubsub|" + word))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "PUBSUB"))
         }
@@ -85,6 +87,10 @@ enum PubSubCommands {
         "NUMPAT", "    Return how many patterns they have subscribed to.",
         "NUMSUB [<channel> ...]",
         "    Return how many of them have subscribed to each channel.",
+        "SHARDCHANNELS [<pattern>]",
+        "    Return the shard channels that they have subscribed to.",
+        "SHARDNUMSUB [<shardchannel> ...]",
+        "    Return how many of them have subscribed to each shard channel.",
         "HELP", "    Prints this help.",
     ]
 }

@@ -139,7 +139,7 @@ enum TransactionCommands {
                 }
             case .session, .hello, .auth, .readonly, .readwrite, .info, .hash, .age, .snapshot,
                 .moveLeader, .member, .acl, .sentinel, .cluster, .role, .subscribe, .unsubscribe,
-                .psubscribe, .punsubscribe, .follow:
+                .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)
             }
         } else {
