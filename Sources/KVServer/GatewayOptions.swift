@@ -108,7 +108,5 @@ package struct ProcessDescription: Sendable {
     package var residentBytes: (@Sendable () -> Int)?
     /// Returns `byteCount` cryptographically secure random bytes as hexadecimal digits.
     package var randomHexadecimal: (@Sendable (_ byteCount: Int) -> String)?
-
-    /// The version of Redis whose behavior kvd has. Clients look for one.
-    static let redisVersion = "7.0.15"
+    package var services = ProcessServices()
 }

@@ -22,6 +22,8 @@ package final class News {
         package let isSharded: Bool
     }
 
+    package let operations = OperatorNews()
+
     private var messages: [Message] = []
     /// Whose messages they are.
     private var index = LogIndex.zero

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""COMMAND reports what a real Redis 7.0 reports, and ACL rules may name all that Redis has.
+"""COMMAND reports what Redis 8.8 reports, and ACL rules may name all that Redis has.
 
 For every command and subcommand that both servers have, the script compares arity, flags, key
 positions, ACL categories, tips and key specifications. Then it compares GETKEYS and
@@ -11,6 +11,7 @@ import environment  # noqa: F401 (enters the virtual environment)
 # isort: split
 import random
 
+import conda_tools
 import wire
 from cluster import Cluster, expect
 from redis_server import Redis
@@ -19,13 +20,11 @@ from script import run, say
 #: Intended differences by command and field.
 DIFFERENCES = {
     ("readonly", "arity"): "kvd adds the option MAXAGE",
-    ("command|getkeys", "arity"): "as in Redis 7.2, the command needs no argument",
-    ("command|getkeysandflags", "arity"): "as in Redis 7.2, the command needs no argument",
     ("georadius", "categories"): "without STORE it only reads",
     ("georadiusbymember", "categories"): "without STORE it only reads",
 }
-#: Redis 7.0 lacks these, or has them only as a Sentinel.
-NOT_IN_REDIS = {"sentinel", "client|setinfo", "client|no-touch", "client|capa"}
+#: Only Valkey or a Sentinel has these commands and their subcommands.
+NOT_IN_REDIS = {"sentinel", "commandlog", "delifeq", "client|capa"}
 #: Words that decide where keys are, and what is done with them.
 WORDS = ["0", "1", "2", "3", "-1", "a", "b", "c", "d"]
 OPTIONS = {
@@ -81,7 +80,7 @@ def is_intended(name, field):
 
 
 def compare_tables(ours, theirs):
-    names = [n for n in ours if not n.startswith("kv.") and n not in NOT_IN_REDIS]
+    names = [n for n in ours if not n.startswith("kv.") and not {n, n.split("|")[0]} & NOT_IN_REDIS]
     wrong = [
         f"{name} {field}: {value}, but Redis has {theirs[name][field]}"
         for name in names
@@ -135,7 +134,8 @@ def check_rules(kvd, theirs):
 
 
 def main(_):
-    with Cluster(1) as cluster, Redis(cluster.folder) as server:
+    program = conda_tools.tool("redis-server")
+    with Cluster(1) as cluster, Redis(cluster.folder, program=program) as server:
         cluster.start()
         with cluster.members[0].connect() as kvd, wire.Wire(server.client_port) as redis:
             theirs = table(redis)

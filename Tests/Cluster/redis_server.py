@@ -15,11 +15,12 @@ environment.require_tools("redis-server", "setpriv")
 class Redis:
     """One redis-server after another on the same folder and port, with every write in its AOF."""
 
-    def __init__(self, folder, sync="always"):
+    def __init__(self, folder, sync="always", program="redis-server"):
         self.client_port = free_ports(1)[0]
         self.folder = folder / "redis"
         self.folder.mkdir()
         self.sync = sync
+        self.program = program
         self.process = None
 
     def __enter__(self):
@@ -30,7 +31,7 @@ class Redis:
         """Starts a process and waits until it has loaded its data; the seconds that took."""
         start = time.monotonic()
         self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "redis-server", "--port", str(self.client_port),
+            ["setpriv", "--pdeathsig", "KILL", self.program, "--port", str(self.client_port),
              "--bind", "127.0.0.1", "--dir", str(self.folder), "--save", "",
              "--appendonly", "yes", "--appendfsync", self.sync,
              "--auto-aof-rewrite-percentage", "0"],

@@ -34,7 +34,7 @@ import Testing
         harness.run()
         #expect(
             client.answer
-                == "+OK|$-1|%7|$6|server|$5|redis|$7|version|$6|7.0.15|$5|proto|:3|$2|id|:1"
+                == "+OK|$-1|%7|$6|server|$5|redis|$7|version|$5|8.8.0|$5|proto|:3|$2|id|:1"
                 + "|$4|mode|$10|standalone|$4|role|$6|master|$7|modules|*0|_|%1|$4|save|$0|")
         #expect(client.call("HELLO 2", "GET x").hasSuffix("|$-1"))
     }

@@ -85,7 +85,7 @@ import Testing
         #expect(client.call("INFO stats").contains("|keyspace_hits:2|keyspace_misses:1|"))
         let all = client.call("INFO")
         for part in [
-            "# Server|redis_version:7.0.15|", "|connected_clients:1|", "|loading:0|",
+            "# Server|redis_version:8.8.0|", "|connected_clients:1|", "|loading:0|",
             "|role:master|", "|total_commands_processed:6|", "|# Raft|",
         ] {
             #expect(all.contains(part))

@@ -60,7 +60,7 @@ import Testing
 
     @Test func `an error does not refer to a HELP that is missing`() {
         let client = harness.connect()
-        #expect(client.call("CONFIG HELP").hasSuffix("CONFIG supports GET, SET, RESETSTAT"))
+        #expect(client.call("KV.SNAPSHOT HELP").hasSuffix("KV.SNAPSHOT supports READ"))
         #expect(client.call("SENTINEL FOO").contains("SENTINEL supports MASTERS, "))
         #expect(client.call("CLIENT FOO").hasSuffix("Try CLIENT HELP."))
     }
@@ -77,7 +77,7 @@ import Testing
 
     @Test(arguments: [
         "+@all -debug -shutdown", "+@all -client|import-source -config|rewrite",
-        "-@all +get +slowlog|get",
+        "-@all +get +hotkeys|get",
         "-@all +get +debug|sleep +@json +ft.search", "+@all -sentinel|failover",
     ])
     func `may name commands that kvd lacks, and are shown as given`(rules: String) {

@@ -91,7 +91,7 @@ import Testing
         ("NONE", "-ERR unknown command 'NONE', with args beginning with: "),
         ("KV.SESSION NEW", "-ERR Command not allowed inside a transaction"),
         ("KV.IDEM t SET k 2", "-ERR Command not allowed inside a transaction"),
-        ("INFO", "-ERR Command not allowed inside a transaction"),
+        ("SAVE", "-ERR Command not allowed inside a transaction"),
     ])
     func `if a command is refused, none is carried out`(line: String, refusal: String) {
         #expect(

@@ -20,6 +20,7 @@ package final class BackEnd {
     private let watchers: Watchers
     private let blocked: BlockedClients
     private let tracking: KeyTracking
+    private let operations: OperatorRequests
     private let admin: AdminRequests
     private let runner: RequestRunner
     /// When the status is next refreshed, in milliseconds; never before the member serves.
@@ -45,8 +46,10 @@ package final class BackEnd {
         watchers = Watchers(member, reads)
         blocked = BlockedClients(member, reads, admission, writes)
         tracking = KeyTracking(member, memory, clients, writes)
-        let info = InfoReport(member, memory, inFlight, dataLimit, pubSub, blocked)
-        admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info)
+        operations = OperatorRequests(member, memory, reads, writes, dataLimit)
+        let info = InfoReport(
+            member, memory, inFlight, dataLimit, pubSub, blocked, operations.saves)
+        admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info, operations)
         runner = RequestRunner(
             member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking)
     }
@@ -139,6 +142,7 @@ package final class BackEnd {
         for (user, refusal) in store.news.takeRefusals() {
             admin.logRefusal(refusal, .script, user: user, client: "")
         }
+        operations.applied(store.news.operations)
         // Nothing is applied during a read, so the state of a long read has been replaced.
         reads.answerer.abandonLongRead()
         // A snapshot may be just one entry ahead, but it carries no record of changes or messages.
@@ -173,6 +177,7 @@ package final class BackEnd {
     private func observe(_ status: NodeStatus) {
         member.learn(status)
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
+        operations.observe(status)
         dataLimit.reconcile(status)
         evictor.enforceLimit()
     }
@@ -208,6 +213,7 @@ package final class BackEnd {
     func receive(_ batch: RequestBatch) {
         clients.receive(headerOf: batch)
         member.statistics.add(frontEnd: batch.statistics)
+        member.diagnostics.add(batch.commands, at: member.clusterTime)
         let frontEnd = batch.frontEnd
         unsafe batch.payload.bytes.withUnsafeBytes { payload in
             var next = 0
@@ -247,6 +253,7 @@ package final class BackEnd {
             client.stopEvents()
             blocked.cancel(client)
             tracking.remove(client)
+            operations.monitors.remove(client)
             memory.forget(client)
             clients.remove(client)
         case .backlog(let backlog): client.learn(backlog)
@@ -259,6 +266,8 @@ package final class BackEnd {
         case .denied(let refusal, let context, let user, let description):
             admin.logRefusal(refusal, context, user: user, client: description)
         case .audit(let line): audit?(line)
+        case .monitored(let line): operations.monitors.send(line)
+        case .stoppedMonitoring: operations.monitors.remove(client)
         }
     }
 
@@ -297,6 +306,7 @@ package final class BackEnd {
             }
             memory.grantWaiting()
         } while clients.hasScheduled || blocked.hasClientsToWake
+        operations.waits.checkIfDue()
         watchers.sendNewChanges()
     }
 
@@ -313,11 +323,14 @@ package final class BackEnd {
     func reuse(_ batch: ReplyBatch) { clients.outboxes[batch.frontEnd].reuse(batch) }
 
     /// True if the next iteration must follow without sleeping.
-    var hasWork: Bool { clients.hasWork || blocked.hasClientsToWake }
+    var hasWork: Bool {
+        clients.hasWork || blocked.hasClientsToWake || operations.waits.nextCheck == 0
+    }
 
     var nextDeadline: MonotonicTime? {
         let next = min(
-            memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd)
+            memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
+            operations.waits.nextCheck)
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)

@@ -9,6 +9,7 @@ final class MemberState {
     unowned let node: any GroupNode
     var statistics = GatewayStatistics()
     var tracking = TrackingStatistics()
+    let diagnostics = Diagnostics()
     /// The last entry whose changes and messages have been processed.
     var appliedIndex = LogIndex.zero
     var locate: (() -> [MemberPlace])?

@@ -5,7 +5,7 @@ internal import RESP
 
 /// What `COMMAND` reports about a command or subcommand.
 ///
-/// Clients route commands by it, so it follows Redis 7.0. The flags and key positions of ``CommandSpec`` cannot be reported
+/// Clients route commands by it, so it follows Redis 8.8. The flags and key positions of ``CommandSpec`` cannot be reported
 /// as they are: they control execution, and a script, for example, is a write there because it goes through the log.
 struct CommandDescription: Sendable {
     typealias Key = (index: Int, flags: [String])

@@ -20,6 +20,7 @@ struct MemberView {
     var isRetiring = false
     var machineVersion: MachineVersion
     var isLeader = false
+    var observation = ObservationSettings()
     /// True once the member has applied all of its own log that it knows to be committed.
     var hasReplayedLog = false
     /// The commands that `CLIENT PAUSE` suspends; nil if there is no pause.
@@ -32,6 +33,9 @@ struct MemberView {
         let user = users.defaultUser
         return user.rules.isOn && user.rules.acceptsAnything(password) ? user : nil
     }
+
+    /// The version of Redis whose commands clients can use. Client libraries choose their features by it.
+    var redisVersion: String { supports(KVStore.redis8Version) ? "8.8.0" : "7.0.15" }
 
     /// The error for data commands while the member is not serving.
     var unavailableError: String { diversion ?? ErrorText.loading }

@@ -85,6 +85,8 @@ enum ConnectionEvent {
     case tracking(TrackingEvent)
     /// Whether the front end has to stop sending requests, because too many wait in the back end.
     case pause(Bool)
+    /// A line of `MONITOR` in RESP.
+    case monitorLine([UInt8])
     /// The answer to ``Notice/wantsMemory(_:)``.
     case memoryGranted
     /// Close the connection after its replies.

@@ -153,7 +153,8 @@ enum AdminRequest {
     case takeSnapshot
     case readSnapshot(LogIndex, offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])
-    case setConfig(ConfigChange)
+    case setConfig([ConfigChange])
+    case operations(OperatorRequest)
     case channels(Topic, pattern: [UInt8])
     case subscriberCounts(Topic, [[UInt8]])
     case patternCount
@@ -177,6 +178,11 @@ enum ConfigChange {
     case evictionPolicy(EvictionPolicy)
     case keyEvents(KeyEvents)
     case refusalLogLength(Int)
+    case idleSeconds(UInt64)
+    case slowMicroseconds(Int64), slowLogLength(Int)
+    case latencyMilliseconds(UInt64), tracksLatency(Bool), percentiles([Double])
+    /// Succeeds only if a parameter that cannot change has this value already.
+    case keep(ConfigParameter, value: String)
     case resetStatistics
 }
 
@@ -195,6 +201,23 @@ enum ConfigParameter: String, CaseIterable {
     case maximumValue = "proto-max-bulk-len"
     case timeout
     case clusterEnabled = "cluster-enabled"
+    case ioThreads = "io-threads"
+    case replicaReadOnly = "replica-read-only"
+    case slaveReadOnly = "slave-read-only"
+    case slowThreshold = "slowlog-log-slower-than"
+    case slowLogLength = "slowlog-max-len"
+    case commandLogThreshold = "commandlog-execution-slower-than"
+    case commandLogLength = "commandlog-slow-execution-max-len"
+    case largeRequestBytes = "commandlog-request-larger-than"
+    case largeReplyBytes = "commandlog-reply-larger-than"
+    case latencyThreshold = "latency-monitor-threshold"
+    case latencyTracking = "latency-tracking"
+    case percentiles = "latency-tracking-info-percentiles"
+    case hashEntries = "hash-max-listpack-entries"
+    case hashValueBytes = "hash-max-listpack-value"
+    case sortedSetEntries = "zset-max-listpack-entries"
+    case sortedSetValueBytes = "zset-max-listpack-value"
+    case integerSetEntries = "set-max-intset-entries"
 
     func matches(_ pattern: [UInt8]) -> Bool { GlobPattern.matches(rawValue, pattern) }
 }

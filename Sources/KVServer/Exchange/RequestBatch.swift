@@ -18,6 +18,7 @@ package final class RequestBatch: @unchecked Sendable {
     var payload = ByteWriter()
     /// What the front end has counted since its previous batch.
     var statistics = GatewayStatistics()
+    var commands = CommandReport()
     var usage = FrontEndUsage()
 
     /// One item of the batch: a request, or a placeholder for a message. It is a plain value, so that the common
@@ -67,6 +68,9 @@ enum Notice {
     case denied(Refusal?, RefusalLog.Context, user: [UInt8], client: String)
     /// A line for the audit log.
     case audit(String)
+    /// A line for the clients that run `MONITOR`, without its time.
+    case monitored([UInt8])
+    case stoppedMonitoring
 }
 
 /// What a front end still holds for a connection after it has written to the socket. Usually that is nothing.

@@ -13,8 +13,9 @@ enum AccessControl {
         -> Step?
     {
         guard let user = connection.login.user else {
-            return command.spec.flags.contains(.noAuth)
-                ? nil : connection.refuse(ErrorText.authenticationRequired)
+            if command.spec.flags.contains(.noAuth) { return nil }
+            connection.calls.note(.rejected)
+            return connection.refuse(ErrorText.authenticationRequired)
         }
         guard
             let refusal = unsafe user.refusal(
@@ -24,6 +25,11 @@ enum AccessControl {
         connection.info.view.noteDataCommand()
         let context: RefusalLog.Context = connection.transaction.isQueuing ? .transaction : .command
         let step = TransactionCommands.reject(command, ErrorText.refusal(refusal), on: connection)
+        // As in Redis, an unknown subcommand is not logged. Client libraries send them to detect features.
+        let isUnknown =
+            arguments.count > 1 && !command.spec.subcommandUnits.isEmpty
+            && CallObserver.identify(command, arguments).index == command.place
+        if isUnknown { return step }
         connection.log(
             .denied(
                 refusal, context, user: user.name,
@@ -82,6 +88,7 @@ enum AccessControl {
             else { continue }
             recheckRequests(of: connection, as: nil)
             if connection.login.password == nil, !connection.login.endsWithPassword {
+                OperatorCommands.stopMonitoring(connection)
                 connection.login.change(to: nil)
             } else {
                 connection.beginClosing()
@@ -108,5 +115,6 @@ enum AccessControl {
         // The queued commands were checked against other rules.
         connection.transaction.abort()
         if !connection.subscriptions.arePermitted(for: changed) { connection.beginClosing() }
+        if connection.calls.isMonitor, !OperatorCommands.mayMonitor(changed) { connection.evict() }
     }
 }

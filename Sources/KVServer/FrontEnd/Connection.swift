@@ -19,7 +19,8 @@ final class Connection {
     var info: ClientInfo
     var login: Login
     var input = ConnectionInput()
-    var replies = ReplyQueue()
+    @safe @exclusivity(unchecked) var replies = ReplyQueue()
+    @safe @exclusivity(unchecked) var calls = CallState()
     var socket = SocketState()
     /// The protocol of the replies to the following commands.
     var version = ProtocolVersion.resp2
@@ -41,6 +42,7 @@ final class Connection {
         self.info = info
         self.context = context
         login = Login(context.view.anonymousUser)
+        calls.needsObserver = context.view.observation.hasMonitors
     }
 
     /// True while a blocking command waits for a key.
@@ -61,6 +63,7 @@ final class Connection {
     func answer(_ body: (ReplyWriter, inout [UInt8]) -> Void) -> Step {
         scheduleFlush()
         let writer = ReplyWriter(version: version)
+        calls.note(.answered)
         if transaction.isCapturingReply {
             transaction.insertReply { body(writer, &$0) }
         } else {
@@ -74,7 +77,8 @@ final class Connection {
     /// Answers the current command with an error.
     @discardableResult
     func refuse(_ text: [UInt8]) -> Step {
-        context.outbox.count { $0.errorReplies += 1 }
+        context.countError(text)
+        calls.note(.failed)
         info.refusalCount &+= 1
         return answer { $0.error(text, to: &$1) }
     }
@@ -109,7 +113,13 @@ final class Connection {
         -> UInt32
     {
         let end = context.outbox.payload.bytes.count
-        let number = replies.owe(ReplyQueue.Slot(version: version, kind: kind))
+        let number = replies.owe(
+            ReplyQueue.Slot(
+                version: version, kind: kind, context.meter.stamp(calls.current),
+                position: context.meter.position(of: start), count: end &- start))
+        if end &- start > RequestHistory.longestRequest {
+            CallObserver.summarize(from: start, kind, reply: number, on: self)
+        }
         let request = Request(
             reply: number, version: version, bytes: start..<end, body: body, ownedBytes: ownedBytes)
         input.queued.add(request.byteCount, to: context.outbox.sequence)
@@ -145,6 +155,7 @@ final class Connection {
             isShort || !replies.owesAdminReply && replies.outputBytes < context.options.assuredBytes
         else { return .wait }
         guard effect == nil || awaited == nil else { return .wait }
+        calls.note(.asked)
         return send(
             .admin(request), isShort ? .read : .admin, byteCount: request.byteCount,
             then: transaction.isCapturingReply ? .insertIntoTransaction : effect)

@@ -5,8 +5,8 @@ package import Raft
 
 /// Owns a set of client connections: it parses and authorizes their commands, and writes their replies in order.
 ///
-/// It sends what needs the store or the node to the back end as ``RequestBatch``es. It does no I/O, reads no clock and is
-/// confined to one thread.
+/// It sends what needs the store or the node to the back end as ``RequestBatch``es. It does no I/O and is confined to
+/// one thread. Apart from ``ProcessServices/currentTime``, which only statistics depend on, it reads no clock.
 package final class FrontEnd {
     /// The reply to a client that ``connect(address:socket:kind:)`` has refused.
     package static let tooManyClients = Array("-ERR max number of clients reached\r\n".utf8)
@@ -27,6 +27,7 @@ package final class FrontEnd {
     private let connections: ConnectionTable
     private let parser: CommandParser
     private var slowClients = SlowClientMonitor()
+    private var idleTimeout = IdleTimeout()
     private var arrived: [ReplyBatch] = []
 
     init(
@@ -41,7 +42,10 @@ package final class FrontEnd {
     }
 
     /// Sets the time. Call it in every iteration before anything else.
-    package func beginIteration(now: MonotonicTime) { context.now = now.nanoseconds / 1_000_000 }
+    package func beginIteration(now: MonotonicTime) {
+        context.now = now.nanoseconds / 1_000_000
+        context.meter.beginIteration(now: now)
+    }
 
     /// Admits a connection.
     /// - Parameter address: The client's address as `HOST:PORT`.
@@ -115,8 +119,10 @@ package final class FrontEnd {
 
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {
-        guard context.load.isShortOfMemory else { return nil }
-        return MonotonicTime(nanoseconds: slowClients.nextCheck * 1_000_000)
+        let next: UInt64 = min(
+            context.load.isShortOfMemory ? slowClients.nextCheck : .max,
+            context.view.observation.idleSeconds > 0 ? idleTimeout.nextCheck : .max)
+        return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
 
     /// True if every command has been answered and every reply sent.
@@ -124,13 +130,18 @@ package final class FrontEnd {
         connections.all.allSatisfy { $0.replies.isEmpty && !$0.input.isStalled }
     }
 
-    func takeRequests() -> RequestBatch? { context.outbox.takeBatch() }
+    func takeRequests() -> RequestBatch? {
+        guard let batch = context.outbox.takeBatch() else { return nil }
+        context.meter.complete(batch)
+        return batch
+    }
 
     func reuse(_ batch: RequestBatch) { context.outbox.reuse(batch) }
 
     func receive(_ batch: ReplyBatch) {
         context.receive(headerOf: batch)
-        let router = ReplyRouter(connections: connections, context: context)
+        let router = ReplyRouter(connections: connections, context: context, meter: context.meter)
+        router.meter.beginReplies(at: context.options.process.services.currentTime?())
         unsafe batch.payload.withUnsafeBytes { payload in
             var next = 0
             for entry in batch.entries {
@@ -143,6 +154,7 @@ package final class FrontEnd {
                 }
             }
         }
+        router.meter.endRun()
         // A connection can append to a buffer that it has adopted only if it has the sole reference.
         if !batch.messages.isEmpty { batch.messages.removeAll(keepingCapacity: true) }
     }
@@ -153,6 +165,7 @@ package final class FrontEnd {
         if context.load.isShortOfMemory {
             slowClients.evictStalled(connections, context)
         }
+        if context.view.observation.idleSeconds > 0 { idleTimeout.closeIdle(connections, context) }
         let writer = ConnectionWriter(connections: connections, parser: parser, sink: sink)
         while let slot = context.flushQueue.next() {
             if let connection = connections[slot: slot] { writer.serve(connection) }

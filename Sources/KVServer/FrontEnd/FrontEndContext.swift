@@ -9,6 +9,7 @@ final class FrontEndContext {
     /// The number of the I/O thread from 1 on; 0 if there are no I/O threads.
     let threadNumber: Int
     let commands = CommandTable()
+    let meter = CommandMeter()
     var outbox: RequestOutbox
     var flushQueue = FlushQueue()
     /// The connections whose redirected invalidations wait for a reply.
@@ -25,6 +26,7 @@ final class FrontEndContext {
         self.view = view
         threadNumber = options.process.ioThreads == 0 ? 0 : number + 1
         outbox = RequestOutbox(frontEnd: number)
+        meter.slowMicroseconds = view.observation.slowMicroseconds
     }
 
     /// An estimate of cluster time in milliseconds, good enough to check that an expiry time does not overflow.
@@ -35,6 +37,11 @@ final class FrontEndContext {
         load = batch.load
         clusterOffset = batch.clusterTime &- Int64(now)
         for slot in outbox.takeWaitingSlots() { flushQueue.add(slot) }
+    }
+
+    func countError(_ text: [UInt8]) {
+        outbox.count { $0.errorReplies += 1 }
+        meter.count(error: text)
     }
 
     /// True if the given number of additional bytes fit within ``GatewayOptions/maximumCollectedBytes``.

@@ -26,12 +26,25 @@ struct ReplyQueue {
         /// True if the client does not want the reply (`CLIENT REPLY`).
         fileprivate(set) var isDiscarded = false
         fileprivate var isReady = false
+        /// The position of the request in the ``RequestHistory``.
+        private(set) var requestPosition: UInt32 = 0
+        private(set) var stamp = CallStamp.none
         fileprivate var offset = 0
         fileprivate var length = 0
+
+        /// The length of the request. Until the reply is ready, it takes the place of the reply's length.
+        var requestBytes: Int { length }
 
         init(version: ProtocolVersion, kind: Kind = .read) {
             self.version = version
             self.kind = kind
+        }
+
+        @inline(__always)
+        init(version: ProtocolVersion, kind: Kind, _ stamp: CallStamp, position: UInt32, count: Int)
+        {
+            self.init(version: version, kind: kind)
+            (self.stamp, requestPosition, length) = (stamp, position, count)
         }
     }
 
@@ -57,6 +70,9 @@ struct ReplyQueue {
     private static let keptBytes = 16 << 10
 
     var owedCount: Int { Int(next &- first) }
+
+    /// The number of the reply that was last added.
+    var lastNumber: UInt32 { next &- 1 }
 
     /// True if no reply is owed.
     var isSettled: Bool { next == first }

@@ -8,6 +8,7 @@ internal import Raft
 struct ReplyRouter {
     let connections: ConnectionTable
     let context: FrontEndContext
+    let meter: CommandMeter
 
     @inline(__always)
     func deliver(
@@ -17,6 +18,7 @@ struct ReplyRouter {
         guard connection.awaited == nil, !connection.transaction.isInFlight else {
             return unsafe deliver(.reply(id, number: number, .short(reply)), payload)
         }
+        meter.finish(number, on: connection)
         connection.scheduleFlush()
         connection.replies.complete(number) { unsafe write(reply, payload, to: &$0) }
     }
@@ -38,6 +40,7 @@ struct ReplyRouter {
         switch message {
         case .reply(let id, let number, let reply):
             guard let connection = connections[id] else { return }
+            meter.finish(number, on: connection)
             connection.scheduleFlush()
             if connection.awaited?.number == number, let awaited = connection.takeAwaited() {
                 unsafe complete(awaited, with: reply, payload, on: connection)
@@ -80,7 +83,7 @@ struct ReplyRouter {
         case .buffer(let bytes): out += bytes
         case .lent: preconditionFailure("a lent value cannot be part of another reply")
         case .output(let output):
-            if case .error = output { context.outbox.count { $0.errorReplies += 1 } }
+            if case .error(let error) = output { countFailure(error.text, slot) }
             if let inserted {
                 writer.append(output, inserting: inserted, to: &out)
             } else {
@@ -88,17 +91,21 @@ struct ReplyRouter {
             }
         case .failed(let error):
             let isQuery = slot.kind != .write
-            context.outbox.count {
-                $0.errorReplies += 1
-                if !isQuery, error.isInDoubt { $0.writesInDoubt += 1 }
-            }
-            writer.error(error.replyText(isQuery: isQuery), to: &out)
+            if !isQuery, error.isInDoubt { context.outbox.count { $0.writesInDoubt += 1 } }
+            let text = Array(error.replyText(isQuery: isQuery).utf8)
+            countFailure(text, slot)
+            writer.error(text, to: &out)
         case .refused(let text):
-            context.outbox.count { $0.errorReplies += 1 }
+            countFailure(text, slot)
             writer.error(text, to: &out)
         case .revisions(let revisions):
             for revision in revisions { writer.integer(Int64(bitPattern: revision), to: &out) }
         }
+    }
+
+    private func countFailure(_ text: [UInt8], _ slot: ReplyQueue.Slot) {
+        context.countError(text)
+        meter.count(slot.stamp.call, as: .failed)
     }
 
     /// Applies the effect of a reply to its connection, and completes it.
@@ -157,6 +164,8 @@ struct ReplyRouter {
             connection.replies.push { writer.append(change, to: &$0) }
         case .tracking(let event): connection.receive(event)
         case .pause(let isPaused): connection.input.isPaused = isPaused
+        case .monitorLine(let line):
+            if connection.calls.isMonitor { connection.replies.push { $0 += line } }
         case .memoryGranted:
             // More input may have completed the command meanwhile.
             if connection.input.parser != nil {
@@ -174,6 +183,10 @@ struct ReplyRouter {
         case .view(let view):
             let old = context.view
             context.view = view
+            meter.slowMicroseconds = view.observation.slowMicroseconds
+            if view.observation.hasMonitors, !old.observation.hasMonitors {
+                for connection in connections.all { connection.calls.needsObserver = true }
+            }
             AccessControl.review(connections, from: old, to: view)
             guard view.pause != old.pause else { return }
             for connection in connections.all where connection.input.isStalled {

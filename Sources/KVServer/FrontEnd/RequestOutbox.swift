@@ -92,6 +92,7 @@ struct RequestOutbox {
         if !used.messages.isEmpty { used.messages.removeAll(keepingCapacity: true) }
         used.payload.bytes.removeAll(keepingCapacity: true)
         used.statistics = GatewayStatistics()
+        used.commands.removeAll()
         used.isUrgent = false
         spare = used
     }

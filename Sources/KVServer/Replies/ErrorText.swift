@@ -18,11 +18,6 @@ enum ErrorText {
     static let tokenShare =
         "BUSY this connection has used 50000 idempotency tokens within 10 s, which is the limit: slow down, or use KV.ONCE; not executed"
     static let outOfMemory = KVError.outOfMemory.message + "; not executed"
-    static let notMemory =
-        "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - argument must be a memory value"
-    static let notKeyEvents =
-        "ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events') - "
-        + "Invalid event class character. Use 'Ag$lshzxeKEtd'."
     static let diskFull =
         "NOSPACE the cluster's disks are full: free disk space or delete keys; not executed"
     static let diskStalled =
@@ -154,13 +149,9 @@ enum ErrorText {
         _ arguments: RequestArguments, of container: String
     ) -> [UInt8] {
         let start = bytes("ERR unknown subcommand '") + word(arguments, 1, limit: 128)
-        // Redis' text refers to HELP. That is no use for commands that Redis lacks, or if HELP itself is unknown.
-        var known = ownSubcommands[container]
-        if known == nil, arguments.matches(1, "HELP") {
-            known = CommandDescription.named(container)?.subcommands
-                .map { $0.name.dropFirst(container.count + 1).uppercased() }.joined(separator: ", ")
+        guard let known = ownSubcommands[container] else {
+            return start + bytes("'. Try \(container) HELP.")
         }
-        guard let known else { return start + bytes("'. Try \(container) HELP.") }
         return start + bytes("' or wrong number of arguments: \(container) supports \(known)")
     }
 
@@ -188,9 +179,8 @@ enum ErrorText {
             + word(arguments, index) + bytes("'")
     }
 
-    static func immutableParameter(_ arguments: RequestArguments, _ index: Int) -> [UInt8] {
-        bytes("ERR CONFIG SET failed (possibly related to argument '") + word(arguments, index)
-            + bytes("') - can't set immutable config")
+    static func configFailed(_ parameter: String, _ reason: String) -> String {
+        "ERR CONFIG SET failed (possibly related to argument '\(parameter)') - \(reason)"
     }
 
     private static func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }

@@ -100,14 +100,21 @@ extension CommandSpec {
 
     /// What commands are many by, and the categories of each: so rules can tell them apart.
     static let subcommands: [String: [(names: String, categories: CommandCategories)]] = [
-        "object": [("encoding idletime refcount", [.keyspace, .read, .slow])],
-        "memory": [("usage", [.read, .slow])],
-        "xinfo": [("stream groups consumers", [.stream, .read, .slow])],
+        "object": [
+            ("encoding idletime refcount freq", [.keyspace, .read, .slow]),
+            ("help", [.keyspace, .slow]),
+        ],
+        "memory": [("usage", [.read, .slow]), ("stats doctor purge malloc-stats help", .slow)],
+        "xinfo": [
+            ("stream groups consumers", [.stream, .read, .slow]), ("help", [.stream, .slow]),
+        ],
         "xgroup": [
-            ("create setid destroy createconsumer delconsumer", [.stream, .write, .slow])
+            ("create setid destroy createconsumer delconsumer", [.stream, .write, .slow]),
+            ("help", [.stream, .slow]),
         ],
         "script": [("load exists flush kill help", [.scripting, .slow])],
         "function": [
+            ("help", [.scripting, .slow]),
             ("load delete flush", [.scripting, .write, .slow]),
             ("list stats kill", [.scripting, .slow]),
         ],
@@ -119,9 +126,18 @@ extension CommandSpec {
             ("caching capa getredir reply tracking trackinginfo", [.connection, .slow]),
             ("list no-evict unblock kill pause unpause", [.admin, .dangerous, .connection, .slow]),
         ],
-        "command": [("count list info docs getkeys getkeysandflags", [.connection, .slow])],
-        "config": [("get set resetstat", [.admin, .dangerous, .slow])],
-        "cluster": [("slots shards nodes info myid keyslot", [.connection, .slow])],
+        "command": [("count list info docs getkeys getkeysandflags help", [.connection, .slow])],
+        "config": [("get set resetstat", [.admin, .dangerous, .slow]), ("help", .slow)],
+        "slowlog": [("get len reset", [.admin, .dangerous, .slow]), ("help", .slow)],
+        "commandlog": [("get len reset", [.admin, .dangerous, .slow]), ("help", .slow)],
+        "latency": [
+            ("latest history graph reset histogram doctor", [.admin, .dangerous, .slow]),
+            ("help", .slow),
+        ],
+        "module": [("list", [.admin, .dangerous, .slow]), ("help", .slow)],
+        "cluster": [
+            ("slots shards nodes info myid keyslot", [.connection, .slow]), ("help", .slow),
+        ],
         "acl": [
             ("whoami cat genpass help", .slow),
             (

@@ -19,10 +19,9 @@ enum UnsupportedCommands {
 
     private static let commands = words(
         """
-        asking bgrewriteaof bgsave clusterscan commandlog debug delex delifeq digest dump failover hotkeys increx \
-        lastsave latency lcs lolwut migrate module monitor msetex pfdebug pfselftest psync replconf replicaof \
-        restore restore-asking save shutdown slaveof slowlog sync trimslots wait \
-        waitaof \
+        asking clusterscan debug delex delifeq digest dump failover hotkeys increx \
+        lcs migrate msetex pfdebug pfselftest psync replconf replicaof \
+        restore restore-asking shutdown slaveof sync trimslots \
         vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \
         arlastitems arlen armget armset arnext arop arring arscan arseek arset \
@@ -35,7 +34,7 @@ enum UnsupportedCommands {
             "cluster",
             """
             addslots addslotsrange bumpepoch cancelslotmigrations count-failure-reports countkeysinslot delslots \
-            delslotsrange failover flushslot flushslots forget getkeysinslot getslotmigrations help links meet \
+            delslotsrange failover flushslot flushslots forget getkeysinslot getslotmigrations links meet \
             migrateslots migration myshardid replicas replicate reset saveconfig set-config-epoch setslot slaves \
             slot-stats syncslots
             """
@@ -47,13 +46,10 @@ enum UnsupportedCommands {
             pending-scripts remove reset set simulate-failure
             """
         ),
-        ("command", "help"), ("commandlog", "get help len reset"), ("config", "help rewrite"),
-        ("function", "dump help restore"), ("hotkeys", "get help reset start stop"),
-        ("latency", "doctor graph help histogram history latest reset"),
-        ("memory", "doctor help malloc-stats purge stats"),
-        ("module", "help list load loadex unload"), ("object", "freq help"),
+        ("config", "rewrite"),
+        ("function", "dump restore"), ("hotkeys", "get help reset start stop"),
+        ("module", "load loadex unload"),
         ("script", "debug show"),
-        ("slowlog", "get help len reset"), ("xgroup", "help"), ("xinfo", "help"),
     ]
 
     private static let names = Set(

@@ -40,7 +40,9 @@ extension User {
     }
 
     /// The same for a command that stands in words of its own, its name first.
-    func refusal(of command: CommandID, _ words: [[UInt8]], isRedis8: Bool = true) -> Refusal? {
+    package func refusal(of command: CommandID, _ words: [[UInt8]], isRedis8: Bool = true)
+        -> Refusal?
+    {
         guard !mayDoEverything else { return nil }
         let bytes = words.dropFirst().flatMap(\.self)
         return unsafe bytes.withUnsafeBytes { bytes in

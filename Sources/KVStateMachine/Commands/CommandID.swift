@@ -68,7 +68,7 @@ package import Raft
 
     /// The command that is written so in the log.
     @inline(__always)
-    init?(logged: UInt16) {
+    package init?(logged: UInt16) {
         let number = Int(logged & (Self.callerBit - 1))
         guard number < Self.numbered.count, let found = Self.numbered[number] else { return nil }
         self = found

@@ -155,7 +155,7 @@ extension CommandSpec {
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages
         + streamDeletion + streamReleases + idempotentProducers
-        + scripts + functions + users + dataLimits + eviction + transactions + gateway
+        + scripts + functions + users + dataLimits + eviction + transactions + gateway + operations
 
     /// An entry for a command that leaves everything as it is.
     /// - Parameters:

@@ -85,12 +85,17 @@ package struct CommandForm: Sendable {
 }
 
 extension CommandSpec {
+    /// True for a container command, such as `CONFIG`.
+    package var hasSubcommands: Bool {
+        syntax.description.contains("\n") || Self.subcommands[name.description] != nil
+    }
+
     /// The ways to call the command, with names in upper case. Each access parses the entry's syntax.
     package var forms: [CommandForm] {
         let command: String = name.description.uppercased()
         let lines: [Substring] = syntax.description.split(
             separator: "\n", omittingEmptySubsequences: false)
-        let hasSubcommands: Bool = lines.count > 1 || Self.subcommands[name.description] != nil
+        let hasSubcommands: Bool = self.hasSubcommands
         return lines.map { line in
             CommandForm("\(command) \(line)") {
                 hasSubcommands ? $0 == $0.uppercased() : $0 == command

@@ -31,8 +31,14 @@ extension CommandSpec {
         },
         .read(
             181, "memory", -2, [], .server, since: "4.0.0",
-            "Estimate the memory that a key and its value take",
-            syntax: "USAGE key [SAMPLES count]",
+            "Estimate the memory of a key, or describe that of this member",
+            syntax: """
+                USAGE key [SAMPLES count]
+                STATS
+                DOCTOR
+                MALLOC-STATS
+                PURGE
+                """,
             keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: 4,
             check: { call throws(KVError) in
                 _ = try call.measuredKey()

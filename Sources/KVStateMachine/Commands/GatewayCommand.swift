@@ -3,7 +3,7 @@
 internal import Raft
 
 /// A command that the gateway of a member answers by itself: it never comes to the store.
-package enum GatewayCommand: Sendable {
+package enum GatewayCommand: Equatable, Sendable {
     // Exactly once.
     case once, idem, session
     // What becomes one command of the store.
@@ -12,6 +12,7 @@ package enum GatewayCommand: Sendable {
     case ping, echo, hello, auth, client, select, readonly, readwrite, reset, quit
     // The member.
     case command, config, info, time, hash, age, snapshot, moveLeader, member
+    case operations(OperatorCommand)
     /// Who may use it, and what for.
     case acl
     // Messages.
@@ -168,17 +169,18 @@ extension CommandSpec {
             "Describe commands",
             syntax: """
                 COUNT
-                LIST
+                LIST [FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]
                 INFO [name ...]
                 DOCS [name ...]
                 GETKEYS command [argument ...]
+                GETKEYSANDFLAGS command [argument ...]
                 """, complexity: "O(N) where N is the number of commands."),
         gateway(
             .config, "config", -2, [.noscript, .loading, .stale, .admin], .server,
             since: "2.0.0", "Get or set the configuration of this member",
             syntax: """
                 GET pattern [pattern ...]
-                SET name value
+                SET name value [name value ...]
                 RESETSTAT
                 """, complexity: subcommand),
         gateway(
@@ -276,7 +278,7 @@ extension CommandSpec {
     private static let carried: StaticString = "That of the command."
     private static let subcommand: StaticString = "Depends on subcommand."
 
-    private static func gateway(
+    static func gateway(
         _ command: GatewayCommand, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ group: Group, since: StaticString, _ summary: StaticString, syntax: StaticString,
         complexity: StaticString? = nil, keys: KeyPositions = .none,

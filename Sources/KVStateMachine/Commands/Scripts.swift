@@ -206,6 +206,8 @@ extension KVStore {
 
     /// Whether all members know a command that a script calls.
     func knows(_ command: CommandID) -> Bool {
-        command.spec.version <= max(version, Self.scriptVersion)
+        // Clients can use these commands under any version, but older members' scripts do not know them.
+        if case .gateway(.operations) = command.spec.action { return version >= Self.redis8Version }
+        return command.spec.version <= max(version, Self.scriptVersion)
     }
 }

@@ -236,6 +236,7 @@ struct ScriptRun: LongWork {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
         }
+        store.news.operations.note(scriptCall: words, in: database)
         switch spec.action {
         case .gateway(let own): return try answer(own, words, at: store.now)
         case .transaction: throw .notInScript
@@ -312,7 +313,7 @@ struct ScriptRun: LongWork {
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
             .snapshot, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
-            .pubsub, .follow, .sentinel, .cluster, .role, .browser:
+            .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser:
             throw .notInScript
         }
     }

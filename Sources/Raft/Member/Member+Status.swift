@@ -24,6 +24,7 @@ extension Member {
             configuration: core?.configuration,
             configuredAt: core?.configurations.newest.index ?? .zero,
             followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }
-                ?? [], waitingBytes: replica?.outbox.byteCount ?? 0)
+                ?? [], waitingBytes: replica?.outbox.byteCount ?? 0,
+            durableIndex: core?.durability.durableIndex ?? .zero)
     }
 }

@@ -225,6 +225,7 @@ final class Server: @unchecked Sendable {
             gateway.process.downAfter,
             Interval(nanoseconds: 3 * options.electionTimeout.nanoseconds))
         gateway.process.runID = SystemRandom.hexadecimal(byteCount: 20)
+        gateway.process.services = .system
         gateway.process.residentBytes = { ProcessMemory.residentBytes }
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
         return gateway
@@ -262,19 +263,21 @@ final class Server: @unchecked Sendable {
                 + " http=\(ports.http.address)\n"
             clients?.serve { Console.write(line, to: .standardOutput) }
         case .removed: leave()
-        case .membersChanged, .machineVersionRose, .snapshotInstalled:
+        case .membersChanged, .machineVersionRose, .snapshotInstalled, .snapshotGivenUp:
             clients?.backEnd.refreshStatus()
         case .roleChanged(let state):
             guard state.leader != leader else { return }
             if state.leader != nil { reporter?.leaderChanges += 1 }
             clients?.backEnd.refreshStatus()
             leader = state.leader
-        case .snapshotTaken: reporter?.lookAfterBackups()
+        case .snapshotTaken:
+            reporter?.lookAfterBackups()
+            clients?.backEnd.refreshStatus()
         case .recovered, .waitingForMembers, .beginsWithBackup, .joined, .initialMembersIgnored,
             .clock,
             .refused, .diskTrouble, .diskSilent, .diskAnswers, .diskFillsUp, .diskFull,
             .diskHasRoom,
-            .stateMissing, .statesDiffer, .snapshotGivenUp:
+            .stateMissing, .statesDiffer:
             break
         }
     }

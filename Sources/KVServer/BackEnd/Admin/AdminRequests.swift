@@ -14,12 +14,14 @@ final class AdminRequests {
     private let pubSub: PubSub
     private let blocked: BlockedClients
     private let info: InfoReport
+    private let operations: OperatorRequests
     private let cluster: ClusterRequests
     private var refusals = RefusalLog()
 
     init(
         _ member: MemberState, _ clients: ClientTable, _ reads: ReadBatcher, _ dataLimit: DataLimit,
-        _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport
+        _ pubSub: PubSub, _ blocked: BlockedClients, _ info: InfoReport,
+        _ operations: OperatorRequests
     ) {
         self.member = member
         control = ClientControl(member, clients)
@@ -28,6 +30,7 @@ final class AdminRequests {
         self.pubSub = pubSub
         self.blocked = blocked
         self.info = info
+        self.operations = operations
         cluster = ClusterRequests(member: member)
     }
 
@@ -57,9 +60,15 @@ final class AdminRequests {
                 ticket.answer(byteCount: bytes.count + 16) { $0.bulk(bytes, to: &$1) }
             }
         case .getConfig(let patterns): showConfig(patterns, ticket)
-        case .setConfig(let change):
-            apply(change)
+        case .setConfig(let changes):
+            for case .keep(let parameter, let wanted) in changes
+            where wanted != value(of: parameter) {
+                return ticket.refuse(
+                    ErrorText.configFailed(parameter.rawValue, "can't set immutable config"))
+            }
+            for change in changes { apply(change) }
             ticket.send(.output(.ok))
+        case .operations(let request): operations.start(request, ticket)
         case .channels(let topic, let pattern):
             ticket.answer(words: pubSub.subscribers[topic].names(matching: pattern))
         case .subscriberCounts(let topic, let names):
@@ -121,7 +130,17 @@ final class AdminRequests {
         case .evictionPolicy(let policy): dataLimit.policy = policy
         case .keyEvents(let events): pubSub.keyEvents = events
         case .refusalLogLength(let length): refusals.limit = length
+        case .idleSeconds(let seconds): member.changeView { $0.observation.idleSeconds = seconds }
+        case .slowMicroseconds(let threshold):
+            member.changeView { $0.observation.slowMicroseconds = threshold }
+        case .slowLogLength(let length): member.diagnostics.slowLog.limit = length
+        case .latencyMilliseconds(let threshold):
+            member.diagnostics.latency.thresholdMilliseconds = threshold
+        case .tracksLatency(let isOn): member.diagnostics.statistics.tracksLatency = isOn
+        case .percentiles(let numbers): member.diagnostics.statistics.percentiles = numbers
+        case .keep: break
         case .resetStatistics:
+            member.diagnostics.statistics.reset()
             member.statistics = GatewayStatistics()
             // As in Redis, the command itself counts.
             member.statistics.commandsProcessed = 1
@@ -154,8 +173,21 @@ final class AdminRequests {
         case .keyEvents: pubSub.keyEvents?.text ?? ""
         case .port: String(member.options.process.port)
         case .maximumValue: String(KVStore.maximumValueBytes)
-        case .timeout: "0"
-        case .clusterEnabled: "no"
+        case .timeout: String(member.view.observation.idleSeconds)
+        case .clusterEnabled, .replicaReadOnly, .slaveReadOnly: "no"
+        case .ioThreads: String(max(1, member.options.process.ioThreads))
+        case .slowThreshold, .commandLogThreshold: String(member.view.observation.slowMicroseconds)
+        case .slowLogLength, .commandLogLength: String(member.diagnostics.slowLog.limit)
+        case .largeRequestBytes, .largeReplyBytes: "-1"
+        case .latencyThreshold: String(member.diagnostics.latency.thresholdMilliseconds)
+        case .latencyTracking: member.diagnostics.statistics.tracksLatency ? "yes" : "no"
+        case .percentiles:
+            member.diagnostics.statistics.percentiles.map(CommandStatistics.text(of:))
+                .joined(separator: " ")
+        // The sizes at which the reply of `OBJECT ENCODING` changes.
+        case .hashEntries, .integerSetEntries: "512"
+        case .sortedSetEntries: "128"
+        case .hashValueBytes, .sortedSetValueBytes: "64"
         }
     }
 }

@@ -12,10 +12,11 @@ struct InfoReport {
     private let dataLimit: DataLimit
     private let pubSub: PubSub
     private let blocked: BlockedClients
+    private let saves: SaveRequests
 
     init(
         _ member: MemberState, _ memory: ClientMemory, _ inFlight: InFlightLimit,
-        _ dataLimit: DataLimit, _ pubSub: PubSub, _ blocked: BlockedClients
+        _ dataLimit: DataLimit, _ pubSub: PubSub, _ blocked: BlockedClients, _ saves: SaveRequests
     ) {
         self.member = member
         self.memory = memory
@@ -23,6 +24,7 @@ struct InfoReport {
         self.dataLimit = dataLimit
         self.pubSub = pubSub
         self.blocked = blocked
+        self.saves = saves
     }
 
     func text(_ sections: InfoSections, of store: borrowing KVStore, for view: ClientView) -> String
@@ -50,9 +52,16 @@ struct InfoReport {
                 ("loading", member.view.isServing || member.view.diversion != nil ? "0" : "1"),
                 ("async_loading", "0"),
                 ("aof_enabled", "1"),
-            ]
-        case .stats: statisticsLines(store.statistics)
+            ] + saves.infoLines
+        case .stats:
+            statisticsLines(store.statistics)
+                + [("expired_subkeys", String(store.expiredFieldCount))]
         case .replication: member.replicationRole(for: view).infoLines
+        case .cpu: cpuLines
+        case .modules: []
+        case .commandstats: member.diagnostics.statistics.commandLines
+        case .errorstats: member.diagnostics.statistics.errorLines
+        case .latencystats: member.diagnostics.statistics.latencyLines
         case .cluster: [("cluster_enabled", "0")]
         case .keyspace: keyspaceLines(store)
         case .raft: raftLines(clusterTime: store.clusterTime)
@@ -63,7 +72,7 @@ struct InfoReport {
         let uptime = (member.now - member.startedAt) / 1000
         let process = member.options.process
         return [
-            ("redis_version", ProcessDescription.redisVersion),
+            ("redis_version", member.view.redisVersion),
             ("redis_mode", view.expectsSentinel ? "sentinel" : "standalone"),
             ("kvd_version", process.version), ("arch_bits", "64"),
             ("process_id", String(process.id)), ("run_id", process.runID),
@@ -74,6 +83,16 @@ struct InfoReport {
             ("io_threads_active", process.ioThreads > 0 ? "1" : "0"),
             ("kvd_io_threads", String(process.ioThreads)),
         ]
+    }
+
+    /// The main thread is the one that applies commands.
+    private var cpuLines: [(name: String, value: String)] {
+        guard let usage = member.options.process.services.usage?() else { return [] }
+        return [
+            ("used_cpu_sys", usage.process.system), ("used_cpu_user", usage.process.user),
+            ("used_cpu_sys_main_thread", usage.callingThread.system),
+            ("used_cpu_user_main_thread", usage.callingThread.user),
+        ].map { ($0, decimal($1, over: 1_000_000, places: 6)) }
     }
 
     private var clientLines: [(name: String, value: String)] {
@@ -89,9 +108,9 @@ struct InfoReport {
     private func memoryLines(
         _ store: KVStore.Statistics
     ) -> [(name: String, value: String)] {
-        let resident = String(member.options.process.residentBytes?() ?? store.allocatedBytes)
-        return [
-            ("used_memory", resident), ("used_memory_rss", resident),
+        let report = MemoryReport(
+            store, member.options.process, clients: memory.heldBytes, limit: dataLimit.effective)
+        return report.infoLines + [
             ("used_memory_store", String(store.allocatedBytes)),
             // What counts against the limit. It is the same on all members.
             ("used_memory_dataset", String(store.datasetBytes)),
@@ -109,9 +128,12 @@ struct InfoReport {
         _ store: KVStore.Statistics
     ) -> [(name: String, value: String)] {
         let statistics = member.statistics
+        let rate = member.diagnostics.commandRate(
+            commands: statistics.commandsProcessed, at: member.now)
         return [
             ("total_connections_received", String(statistics.connectionsReceived)),
             ("total_commands_processed", String(statistics.commandsProcessed)),
+            ("instantaneous_ops_per_sec", String(rate)),
             ("total_net_input_bytes", String(statistics.inputBytes)),
             ("total_net_output_bytes", String(statistics.outputBytes)),
             ("rejected_connections", String(statistics.connectionsRejected)),
@@ -135,9 +157,16 @@ struct InfoReport {
     private func keyspaceLines(
         _ store: borrowing KVStore
     ) -> [(name: String, value: String)] {
-        store.keyspace.map {
-            ("db\($0.database)", "keys=\($0.keys),expires=\($0.keysWithDeadline),avg_ttl=0")
+        var lines: [(name: String, value: String)] = []
+        for space in store.keyspace {
+            let hashes: Int = store.fieldExpiryStatistics(in: UInt8(space.database)).hashes
+            // Older exporters skip a line that has `subexpiry`.
+            let value: String =
+                "keys=\(space.keys),expires=\(space.keysWithDeadline),avg_ttl=0"
+                + (hashes == 0 ? "" : ",subexpiry=\(hashes)")
+            lines.append(("db\(space.database)", value))
         }
+        return lines
     }
 
     private func raftLines(clusterTime: ClusterTime) -> [(name: String, value: String)] {
@@ -177,11 +206,15 @@ struct InfoReport {
 
 /// A section of `INFO`.
 enum InfoSection: String, CaseIterable {
-    case server, clients, memory, persistence, stats, replication, cluster, keyspace, raft
+    case server, clients, memory, persistence, stats, replication, cpu, modules
+    case commandstats, errorstats, latencystats, cluster, keyspace, raft
+
+    /// False for the sections that have a line for each command.
+    fileprivate var isDefault: Bool { self != .commandstats && self != .latencystats }
 
     fileprivate var title: String {
         let name = rawValue
-        return name.prefix(1).uppercased() + name.dropFirst()
+        return self == .cpu ? "CPU" : name.prefix(1).uppercased() + name.dropFirst()
     }
 }
 
@@ -189,13 +222,15 @@ enum InfoSection: String, CaseIterable {
 struct InfoSections {
     private var bits: UInt16 = 0
 
-    /// Reads the arguments of `INFO`; none means all sections.
+    /// Reads the arguments of `INFO`; none means the default sections.
     init(_ arguments: RequestArguments) {
         let names = (1..<arguments.count).map { arguments.string(at: $0).lowercased() }
-        let isAll =
-            names.isEmpty || names.contains { ["all", "default", "everything"].contains($0) }
+        let isAll = names.contains("all") || names.contains("everything")
+        let isDefault = names.isEmpty || names.contains("default")
         for (bit, section) in InfoSection.allCases.enumerated()
-        where isAll || names.contains(section.rawValue) { bits |= 1 << bit }
+        where isAll || isDefault && section.isDefault || names.contains(section.rawValue) {
+            bits |= 1 << bit
+        }
     }
 
     /// The sections, in their order.

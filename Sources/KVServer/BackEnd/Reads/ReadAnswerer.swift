@@ -154,8 +154,12 @@ final class ReadAnswerer {
 
     @inline(__always)
     private func send(_ answer: KVAnswer, byteCount: Int, _ ticket: Ticket) {
-        if case .reply(.error) = answer { member.statistics.errorReplies += 1 }
-        ticket.answer(byteCount: byteCount) { $0.append(answer, to: &$1) }
+        if case .reply(.error(let error)) = answer {
+            // The front end counts the error.
+            ticket.send(.refused(error.text), byteCount: error.text.count)
+        } else {
+            ticket.answer(byteCount: byteCount) { $0.append(answer, to: &$1) }
+        }
         finish(ticket)
     }
 

@@ -15,6 +15,8 @@ struct ClientWrites {
     /// True if one of them may make a value far longer than that.
     var isExpanding = false
     var habit = GroupCommit.Habit()
+    /// The entry that holds its latest finished command; zero before the first.
+    var lastIndex = LogIndex.zero
 }
 
 /// Owns the commands on their way through the log: it gathers those of one iteration into a proposal, and reports their outcomes.
@@ -229,6 +231,7 @@ final class WriteBatcher {
     ) {
         let client = ticket.client
         guard client.isOpen else { return }
+        if case .success(let applied) = result { client.writes.lastIndex = applied.index }
         client.writes.count -= 1
         if client.writes.count == 0 {
             client.writes.longest = 0

@@ -13,7 +13,8 @@ enum ACLCommands {
         let count = arguments.count
         let word = arguments.string(at: 1).lowercased()
         switch word {
-        case "setuser" where count >= 3: return setUser(arguments, on: connection)
+        case "setuser" where count >= 3:
+            return setUser(arguments.bytes(at: 2), arguments.all(from: 3), on: connection)
         case "deluser" where count >= 3:
             let names = arguments.all(from: 2)
             guard !names.contains(User.defaultName) else {
@@ -55,11 +56,30 @@ enum ACLCommands {
         connection.replies.isSettled ? connection.send(.users(question)) : .wait
     }
 
-    private static func setUser(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        let name = arguments.bytes(at: 2)
+    /// `CONFIG SET requirepass password` changes the default user on all members, so it needs the right to do that.
+    static func setDefaultPassword(_ password: [UInt8], on connection: Connection) -> Step {
+        if connection.transaction.isQueuing { return connection.refuse(ErrorText.notInTransaction) }
+        let words: [[UInt8]] = [Array("acl".utf8), Array("setuser".utf8)]
+        if let id = CommandID(named: words[0]),
+            let refusal = connection.login.user?.refusal(of: id, words)
+        {
+            return connection.refuse(ErrorText.refusal(refusal))
+        }
+        guard connection.context.view.isServing else {
+            return connection.refuse(connection.context.view.unavailableError)
+        }
+        let rules: [[UInt8]] =
+            password.isEmpty
+            ? [Array("nopass".utf8)] : [Array("resetpass".utf8), Array(">".utf8) + password]
+        return setUser(User.defaultName, rules, on: connection)
+    }
+
+    private static func setUser(_ name: [UInt8], _ words: [[UInt8]], on connection: Connection)
+        -> Step
+    {
         do throws(KVError) {
             let rules = try UserRules.words(
-                from: arguments.all(from: 3), for: name, connection.context.view.password)
+                from: words, for: name, connection.context.view.password)
             return propose("kv.setuser", [name] + rules, on: connection)
         } catch {
             return connection.refuse(error)

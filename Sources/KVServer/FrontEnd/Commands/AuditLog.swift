@@ -13,8 +13,12 @@ enum AuditLog {
     static func record(_ arguments: RequestArguments, on connection: Connection, isRefused: Bool) {
         guard isAdministrative(arguments) else { return }
         let user = connection.login.user?.name ?? Array("-".utf8)
-        // The value of an unknown parameter may be a secret: `CONFIG SET requirepass …`.
-        let count = isRefused && arguments.matches(0, "CONFIG") ? 3 : maximumWords
+        // The value of an unknown parameter may be a secret too.
+        let mayHaveSecret =
+            arguments.matches(0, "CONFIG")
+            && (isRefused
+                || (2..<arguments.count).contains { arguments.matches($0, "REQUIREPASS") })
+        let count = mayHaveSecret ? 3 : maximumWords
         let words = (0..<min(arguments.count, count)).map { index in
             index == 0
                 ? arguments.string(at: 0).uppercased()
@@ -35,7 +39,8 @@ enum AuditLog {
         case ("kv.member", _): word != "list"
         // A backup is read in many parts.
         case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")
-        case ("role", _): false
+        case ("slowlog", _), ("commandlog", _), ("latency", _): word == "reset"
+        case ("role", _), ("lastsave", _), ("module", _): false
         case _: true
         }
     }

@@ -54,6 +54,7 @@ enum BlockingCommands {
         }
         let start = connection.context.outbox.payload.bytes.count
         connection.context.outbox.payload.write(raw: encoded.bytes)
+        connection.calls.current |= CallStamp.untimed
         let number = connection.send(
             .other,
             .other(

@@ -73,6 +73,7 @@ enum ClientCommands {
     static func flags(of connection: Connection) -> String {
         let tracking = connection.modes.tracking
         let flags: [(letter: Character, isSet: Bool)] = [
+            ("O", connection.calls.isMonitor),
             ("P", connection.subscriptions.isActive),
             ("x", connection.transaction.isQueuing),
             ("b", connection.isBlocked),

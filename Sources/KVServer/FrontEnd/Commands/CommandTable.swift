@@ -28,6 +28,8 @@ struct CommandTable: Sendable {
         let isNew: Bool
         /// True if the command can block its client until data is available.
         let isBlocking: Bool
+        /// True if the command has subcommands.
+        let isContainer: Bool
         /// True if the command is recorded in the audit log.
         let isAudited: Bool
         let wordCounts: ClosedRange<Int>
@@ -42,7 +44,8 @@ struct CommandTable: Sendable {
             let spec = id.spec
             let command = Command(
                 id: id, kind: spec.kind, isNew: id.version(ofWords: .max) > .first,
-                isBlocking: spec.flags.contains(.blocking), isAudited: spec.isAudited,
+                isBlocking: spec.flags.contains(.blocking),
+                isContainer: ContainerCommands.isContainer(id), isAudited: spec.isAudited,
                 wordCounts: spec.wordCounts)
             guard spec.name.utf8CodeUnitCount <= CommandName.maximumLength else {
                 longer[id.name] = command

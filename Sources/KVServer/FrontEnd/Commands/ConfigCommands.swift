@@ -5,59 +5,127 @@ internal import RESP
 
 /// Validates `CONFIG` commands. It owns nothing.
 enum ConfigCommands {
-    /// `CONFIG GET pattern [pattern …] | SET parameter value | RESETSTAT`
+    /// Why a value is invalid, in the words of Redis.
+    private struct InvalidValue: Error {
+        let reason: String
+    }
+
+    /// `CONFIG GET pattern [pattern …] | SET parameter value [parameter value …] | RESETSTAT`
     static func config(_ arguments: RequestArguments, on connection: Connection) -> Step {
         connection.info.view.noteDataCommand()
         let word = arguments.string(at: 1).lowercased()
         switch word {
         case "get" where arguments.count > 2:
             return connection.ask(.getConfig(patterns: arguments.all(from: 2)))
+        case "set" where arguments.count == 4 && arguments.matches(2, "REQUIREPASS"):
+            return ACLCommands.setDefaultPassword(arguments.bytes(at: 3), on: connection)
         case "set" where arguments.count >= 4: return set(arguments, on: connection)
         case "resetstat" where arguments.count == 2:
-            return connection.ask(.setConfig(.resetStatistics))
+            guard connection.replies.isSettled else { return .wait }
+            return connection.ask(.setConfig([.resetStatistics]), then: .changeLoad)
         case "get", "set", "resetstat":
             return connection.refuse(ErrorText.wrongArity("config|" + word))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "CONFIG"))
         }
     }
 
+    /// Either all pairs take effect, or none.
     private static func set(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        let name = arguments.count == 4 ? arguments.string(at: 2).lowercased() : ""
-        let parameter = ConfigParameter(rawValue: name)
-        if parameter == .maximumMemory {
-            guard let bytes = byteCount(arguments.string(at: 3)) else {
-                return connection.refuse(ErrorText.notMemory)
-            }
-            return connection.ask(
-                .setConfig(.maximumMemory(bytes == 0 ? nil : bytes)), then: .changeLoad)
-        }
-        if parameter == .evictionPolicy {
-            guard let policy = EvictionPolicy(rawValue: arguments.string(at: 3).lowercased()) else {
-                let names = EvictionPolicy.allCases.map(\.rawValue).joined(separator: ", ")
+        guard arguments.count % 2 == 0 else { return connection.refuse(.syntax) }
+        var seen: [ConfigParameter] = []
+        var changes: [ConfigChange] = []
+        for index in stride(from: 2, to: arguments.count, by: 2) {
+            let name: String = arguments.string(at: index).lowercased()
+            if name == "requirepass" {
                 return connection.refuse(
-                    ErrorText.invalid(name, arguments, 3, expected: "one of \(names)"))
+                    ErrorText.configFailed(name, "set it in a command of its own"))
             }
-            return connection.ask(.setConfig(.evictionPolicy(policy)), then: .changeLoad)
-        }
-        if parameter == .keyEvents {
-            guard let events = KeyEvents(arguments.bytes(at: 3)) else {
-                return connection.refuse(ErrorText.notKeyEvents)
+            guard let parameter = ConfigParameter(rawValue: name) else {
+                return connection.refuse(ErrorText.unknownParameter(arguments, index))
             }
-            return connection.ask(.setConfig(.keyEvents(events)))
-        }
-        if parameter == .aclLogLength {
-            guard let length = arguments.integer(at: 3), 0...1024 ~= length else {
-                return connection.refuse(
-                    ErrorText.invalid(name, arguments, 3, expected: "0 to 1024"))
+            do throws(InvalidValue) {
+                if seen.contains(parameter) { throw InvalidValue(reason: "duplicate parameter") }
+                guard unsafe arguments[index + 1].count <= 1024 else {
+                    throw InvalidValue(reason: "argument must have at most 1024 bytes")
+                }
+                seen.append(parameter)
+                changes.append(try change(of: parameter, to: arguments.string(at: index + 1)))
+            } catch {
+                return connection.refuse(ErrorText.configFailed(name, error.reason))
             }
-            return connection.ask(.setConfig(.refusalLogLength(Int(length))))
         }
-        // Everything else is set by flags, the environment and the config file.
-        let pattern = arguments.bytes(at: 2)
-        return connection.refuse(
-            ConfigParameter.allCases.contains { $0.matches(pattern) }
-                ? ErrorText.immutableParameter(arguments, 2)
-                : ErrorText.unknownParameter(arguments, 2))
+        return connection.ask(.setConfig(changes), then: .changeLoad)
+    }
+
+    private static func change(of parameter: ConfigParameter, to text: String) throws(InvalidValue)
+        -> ConfigChange
+    {
+        switch parameter {
+        case .maximumMemory:
+            guard let bytes = byteCount(text) else {
+                throw InvalidValue(reason: "argument must be a memory value")
+            }
+            return .maximumMemory(bytes == 0 ? nil : bytes)
+        case .evictionPolicy:
+            guard let policy = EvictionPolicy(rawValue: text.lowercased()) else {
+                let names: String = EvictionPolicy.allCases.map(\.rawValue).joined(separator: ", ")
+                throw InvalidValue(reason: "argument(s) must be one of the following: \(names)")
+            }
+            return .evictionPolicy(policy)
+        case .keyEvents:
+            guard let events = KeyEvents(Array(text.utf8)) else {
+                throw InvalidValue(reason: "Invalid event class character. Use 'Ag$lshzxeKEtd'.")
+            }
+            return .keyEvents(events)
+        case .aclLogLength: return .refusalLogLength(try integer(text, in: 0...1024))
+        case .timeout: return .idleSeconds(UInt64(try integer(text, in: 0...Int(Int32.max))))
+        case .slowThreshold, .commandLogThreshold:
+            return .slowMicroseconds(Int64(try integer(text, in: -1...Int.max)))
+        case .slowLogLength, .commandLogLength:
+            return .slowLogLength(try integer(text, in: 0...10_000))
+        case .latencyThreshold:
+            return .latencyMilliseconds(UInt64(try integer(text, in: 0...Int.max)))
+        case .latencyTracking:
+            guard ["yes", "no"].contains(text.lowercased()) else {
+                throw InvalidValue(reason: "argument must be 'yes' or 'no'")
+            }
+            return .tracksLatency(text.lowercased() == "yes")
+        case .percentiles: return .percentiles(try percentiles(text))
+        // These are fixed, or are set by flags, the environment and the config file.
+        case .appendOnly, .appendSync, .save, .databases, .maximumClients, .clientMemory, .port,
+            .maximumValue, .clusterEnabled, .ioThreads, .replicaReadOnly, .slaveReadOnly,
+            .largeRequestBytes, .largeReplyBytes, .hashEntries, .hashValueBytes, .sortedSetEntries,
+            .sortedSetValueBytes, .integerSetEntries:
+            return .keep(parameter, value: text.lowercased())
+        }
+    }
+
+    private static func integer(_ text: String, in range: ClosedRange<Int>) throws(InvalidValue)
+        -> Int
+    {
+        guard let number = Int(text) else {
+            throw InvalidValue(reason: "argument couldn't be parsed into an integer")
+        }
+        guard range.contains(number) else {
+            throw InvalidValue(
+                reason:
+                    "argument must be between \(range.lowerBound) and \(range.upperBound) inclusive"
+            )
+        }
+        return number
+    }
+
+    private static func percentiles(_ text: String) throws(InvalidValue) -> [Double] {
+        let name: String = ConfigParameter.percentiles.rawValue
+        let words: [Substring] = text.split(separator: " ")
+        let numbers: [Double] = words.compactMap { Double($0) }
+        guard numbers.count == words.count, numbers.count <= 32 else {
+            throw InvalidValue(reason: "Invalid \(name) parameters")
+        }
+        guard numbers.allSatisfy({ $0 >= 0 && $0 <= 100 }) else {
+            throw InvalidValue(reason: "\(name) parameters should sit between [0.0,100.0]")
+        }
+        return numbers
     }
 
     /// Parses a size such as `1000`, `100mb` or `1G`.

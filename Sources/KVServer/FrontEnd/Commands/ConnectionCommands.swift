@@ -73,9 +73,10 @@ enum ConnectionCommands {
     private static func describeServer(to connection: Connection) -> Step {
         let id = Int64(connection.info.id)
         let isMaster = connection.info.view.seesMaster(onLeader: connection.context.view.isLeader)
+        let version = connection.context.view.redisVersion
         return connection.answer { writer, out in
             writer.beginMap(7, to: &out)
-            for word in ["server", "redis", "version", ProcessDescription.redisVersion, "proto"] {
+            for word in ["server", "redis", "version", version, "proto"] {
                 writer.bulk(word, to: &out)
             }
             writer.integer(Int64(writer.version.rawValue), to: &out)
@@ -127,6 +128,7 @@ enum ConnectionCommands {
     static func reset(_ connection: Connection) -> Step {
         guard connection.awaited == nil else { return .wait }
         connection.endSubscriptions()
+        OperatorCommands.stopMonitoring(connection)
         TransactionCommands.end(on: connection)
         connection.database = 0
         connection.version = .resp2

@@ -21,10 +21,12 @@ enum Dispatcher {
         as identity: CommandIdentity = .none
     ) -> Step {
         guard let command = unsafe connection.context.commands.find(arguments[0]) else {
+            defer { CallObserver.observe(nil, arguments, on: connection) }
             return TransactionCommands.reject(
                 nil, ErrorText.unknownCommand(arguments), on: connection)
         }
         guard command.wordCounts.contains(arguments.count) else {
+            defer { CallObserver.observe(command.id, arguments, on: connection) }
             return TransactionCommands.reject(
                 command.id, KVError.wrongArity(command.id).text, on: connection)
         }
@@ -34,6 +36,9 @@ enum Dispatcher {
             refusal(of: command, arguments, on: connection)
             ?? run(command, arguments, on: connection, as: identity)
         // A command that waits is started again.
+        if connection.calls.needsObserver, case .done = step {
+            CallObserver.observe(command.id, arguments, on: connection)
+        }
         if isAudited, case .done = step {
             AuditLog.record(
                 arguments, on: connection, isRefused: connection.info.refusalCount != refusals)
@@ -79,6 +84,13 @@ enum Dispatcher {
         var id = command.id
         id.database = connection.database
         connection.info.lastCommand = id
+        connection.calls.current = id.place
+        if command.isContainer {
+            connection.calls.current = CallObserver.identify(id, arguments).index
+            if !connection.transaction.isQueuing, ContainerCommands.handles(id, arguments) {
+                return ContainerCommands.run(id, arguments, on: connection)
+            }
+        }
         if connection.transaction.isQueuing,
             let step = TransactionCommands.queue(id, arguments, on: connection)
         {
@@ -106,7 +118,8 @@ enum Dispatcher {
         let isTooLong = arguments.count > maximumQuestions
         switch own {
         case .command where isTooLong && !CommandCommands.asksForKeys(arguments),
-            .config where isTooLong, .info where isTooLong, .pubsub where isTooLong:
+            .config where isTooLong, .info where isTooLong, .operations where isTooLong,
+            .pubsub where isTooLong:
             return connection.refuse(
                 ErrorText.tooManyArguments(id, limit: "\(maximumQuestions - 1)"))
         case .once: return SessionCommands.once(id, arguments, on: connection)
@@ -145,6 +158,8 @@ enum Dispatcher {
         case .config: return ConfigCommands.config(arguments, on: connection)
         case .acl: return ACLCommands.acl(arguments, on: connection)
         case .info: return connection.ask(.info(InfoSections(arguments), connection.info.view))
+        case .operations(let command):
+            return OperatorCommands.run(command, id, arguments, on: connection)
         case .time: return connection.ask(.time)
         case .hash: return connection.ask(.stateHash)
         case .age: return connection.ask(.stateAge)

@@ -84,6 +84,7 @@ enum TransactionCommands {
 
     /// Refuses a command before it has started. That aborts the transaction which it belongs to or would end.
     static func reject(_ id: CommandID?, _ text: [UInt8], on connection: Connection) -> Step {
+        connection.calls.note(.rejected)
         if id?.kind == .transaction {
             end(on: connection)
             return connection.refuse(ErrorText.transactionDiscarded(because: text))
@@ -114,7 +115,12 @@ enum TransactionCommands {
         if id.kind == .write, id.makesDataGrow, connection.context.load.isOverDataLimit {
             return reject(id, ErrorText.outOfMemory, on: connection)
         }
-        if case .gateway(let own) = id.spec.action {
+        if ContainerCommands.handles(id, arguments) {
+            let step = capture(on: connection) {
+                ContainerCommands.run(id, arguments, on: connection)
+            }
+            guard case .done = step else { return .wait }
+        } else if case .gateway(let own) = id.spec.action {
             switch own {
             case .multi, .discard, .watch, .reset, .quit, .browser: return nil
             case .once, .idem:
@@ -124,7 +130,9 @@ enum TransactionCommands {
                 return step
             case .client where !ClientCommands.isAllowedInTransaction(arguments):
                 return reject(id, ErrorText.notInTransaction, on: connection)
-            case .ping, .echo, .time, .client, .command, .config, .pubsub:
+            case .operations(.save), .operations(.monitor):
+                return reject(id, ErrorText.notInTransaction, on: connection)
+            case .ping, .echo, .time, .client, .command, .config, .pubsub, .info, .operations:
                 let step = capture(on: connection) {
                     Dispatcher.runOwn(id, arguments, on: connection)
                 }
@@ -137,7 +145,7 @@ enum TransactionCommands {
                 if let error = expectRevision(id, arguments, on: connection) {
                     return reject(id, error, on: connection)
                 }
-            case .session, .hello, .auth, .readonly, .readwrite, .info, .hash, .age, .snapshot,
+            case .session, .hello, .auth, .readonly, .readwrite, .hash, .age, .snapshot,
                 .moveLeader, .member, .acl, .sentinel, .cluster, .role, .subscribe, .unsubscribe,
                 .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Answers ``OperatorRequest``s, and owns the parts in which those requests wait.
+final class OperatorRequests {
+    let monitors: MonitorFeed
+    let saves: SaveRequests
+    let waits: DurabilityWaits
+
+    private let member: MemberState
+    private let memory: ClientMemory
+    private let reads: ReadBatcher
+    private let dataLimit: DataLimit
+    /// The earliest time at which `MEMORY PURGE` starts another trim, in milliseconds.
+    private var nextPurge: UInt64 = 0
+
+    init(
+        _ member: MemberState, _ memory: ClientMemory, _ reads: ReadBatcher, _ writes: WriteBatcher,
+        _ dataLimit: DataLimit
+    ) {
+        self.member = member
+        self.memory = memory
+        self.reads = reads
+        self.dataLimit = dataLimit
+        monitors = MonitorFeed(member, memory)
+        saves = SaveRequests(member)
+        waits = DurabilityWaits(member, writes)
+    }
+
+    func start(_ request: OperatorRequest, _ ticket: Ticket) {
+        let diagnostics: Diagnostics = member.diagnostics
+        switch request {
+        case .slowCommands(let count):
+            ticket.answer { diagnostics.slowLog.append(latest: count, with: $0, to: &$1) }
+        case .slowLogLength: ticket.send(.output(.integer(Int64(diagnostics.slowLog.count))))
+        case .resetSlowLog:
+            diagnostics.slowLog.removeAll()
+            ticket.send(.output(.ok))
+        case .latestLatencies: ticket.answer { $0.append(diagnostics.latency.latest, to: &$1) }
+        case .latencyAdvice: ticket.answer { $0.verbatim(diagnostics.latency.advice, to: &$1) }
+        case .latencyHistory(let event):
+            ticket.answer { $0.append(diagnostics.latency.history(of: event), to: &$1) }
+        case .latencyGraph(let event):
+            guard let graph = diagnostics.latency.graph(of: event, at: member.clusterTime) else {
+                return ticket.refuse("ERR No samples available for event '\(event.rawValue)'")
+            }
+            ticket.answer { $0.verbatim(graph, to: &$1) }
+        case .resetLatencies(let events):
+            ticket.send(.output(.integer(Int64(diagnostics.latency.reset(events)))))
+        case .histograms(let calls):
+            ticket.answer { diagnostics.statistics.appendHistograms(of: calls, with: $0, to: &$1) }
+        case .monitor: monitors.add(ticket)
+        case .save:
+            // After the read, this member has every write that any member has acknowledged.
+            reads.add(for: ticket, .linearizable) { [saves] _ in saves.begin(ticket) }
+        case .saveInBackground(let reply):
+            saves.begin(nil)
+            ticket.answer { $0.simpleString(reply, to: &$1) }
+        case .lastSave: ticket.send(.output(.integer(saves.lastSave)))
+        case .wait(let request): waits.begin(request, ticket)
+        case .memory(let question): answer(question, ticket)
+        }
+    }
+
+    /// Passes on what an applied entry has for `MONITOR` and `WAIT`.
+    func applied(_ news: OperatorNews) {
+        // A snapshot brings a new store.
+        news.recordsScriptCalls = member.view.observation.hasMonitors
+        guard let items = news.take() else { return }
+        for call in items.scriptCalls {
+            monitors.send(scriptCall: call.words, database: call.database)
+        }
+        waits.learn(items)
+    }
+
+    func observe(_ status: NodeStatus) {
+        saves.observe(status)
+        member.diagnostics.sample(commands: member.statistics.commandsProcessed, at: member.now)
+    }
+
+    private func answer(_ question: MemoryQuestion, _ ticket: Ticket) {
+        var report: MemoryReport {
+            MemoryReport(
+                member.node.inspect { $0.statistics }, member.options.process,
+                clients: memory.heldBytes, limit: dataLimit.effective)
+        }
+        switch question {
+        case .stats: ticket.answer { report.appendStatistics(with: $0, to: &$1) }
+        case .doctor: ticket.answer { $0.verbatim(report.advice, to: &$1) }
+        case .allocator: ticket.answer { $0.verbatim(report.allocatorText, to: &$1) }
+        case .purge:
+            if member.now >= nextPurge {
+                nextPurge = member.now + 1000
+                member.options.process.services.releaseMemory?()
+            }
+            ticket.send(.output(.ok))
+        }
+    }
+}

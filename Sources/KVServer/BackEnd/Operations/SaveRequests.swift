@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns the `SAVE` and `BGSAVE` commands that wait for a snapshot, and the time of the last snapshot.
+final class SaveRequests {
+    /// A command that waits for a snapshot that covers an entry.
+    private struct Request {
+        let index: LogIndex
+        /// nil if the client has had its reply.
+        let ticket: Ticket?
+        /// The number of snapshots that have been started for the request.
+        var attempts = 0
+    }
+
+    /// Seconds of cluster time. As in Redis, it is the start of the process until the first snapshot.
+    private(set) var lastSave: Int64 = 0
+
+    private let member: MemberState
+    private var requests: [Request] = []
+    private var snapshotIndex: LogIndex?
+    private var hasFailed = false
+
+    /// A member gives up a snapshot if its disk is full, or if the data changes faster than it is written.
+    private static var maximumAttempts: Int { 5 }
+
+    init(_ member: MemberState) { self.member = member }
+
+    /// The fields of `INFO persistence`.
+    var infoLines: [(name: String, value: String)] {
+        let isSaving: Bool = !requests.isEmpty || member.status?.isTakingSnapshot == true
+        let (progress, outcome) = (isSaving ? "1" : "0", hasFailed ? "err" : "ok")
+        return [
+            ("rdb_bgsave_in_progress", progress), ("rdb_last_save_time", String(lastSave)),
+            ("rdb_last_bgsave_status", outcome), ("aof_rewrite_in_progress", progress),
+            ("aof_last_bgrewrite_status", outcome),
+            ("aof_last_write_status", member.status?.isDiskFull == true ? "err" : "ok"),
+            ("aof_current_size", String(member.status?.logBytes ?? 0)),
+        ]
+    }
+
+    /// Has a snapshot taken of everything that the member has applied.
+    /// - Parameter ticket: Gets its reply when the snapshot is durable.
+    func begin(_ ticket: Ticket?) {
+        if ticket == nil { requests.removeAll { $0.ticket == nil } }
+        requests.append(Request(index: member.appliedIndex, ticket: ticket))
+        member.node.status { [self] in observe($0) }
+    }
+
+    func observe(_ status: NodeStatus) {
+        if status.snapshotIndex != snapshotIndex, member.view.isServing {
+            snapshotIndex = status.snapshotIndex
+            noteSave()
+        }
+        guard !requests.isEmpty else { return }
+        let waiting: [Request] = requests
+        requests = []
+        for var request in waiting {
+            if !status.isTakingSnapshot { request.attempts += 1 }
+            if request.index <= status.snapshotIndex {
+                noteSave()
+                request.ticket?.send(.output(.ok))
+            } else if request.attempts > Self.maximumAttempts {
+                hasFailed = true
+                request.ticket?.refuse(
+                    "ERR the snapshot failed \(Self.maximumAttempts) times: check this member's log and free disk space"
+                )
+            } else {
+                requests.append(request)
+            }
+        }
+        if !requests.isEmpty, !status.isTakingSnapshot { member.node.takeSnapshot() }
+    }
+
+    private func noteSave() {
+        lastSave = member.clusterTime / 1000
+        hasFailed = false
+    }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The ``AdminRequest``s behind `SLOWLOG`, `LATENCY`, `MONITOR`, `SAVE`, `WAIT` and `MEMORY`.
+enum OperatorRequest {
+    case slowCommands(count: Int)
+    case slowLogLength, resetSlowLog
+    case latestLatencies, latencyAdvice
+    case latencyHistory(LatencyEvent), latencyGraph(LatencyEvent)
+    case resetLatencies([LatencyEvent])
+    /// The histograms of these commands; of all commands if nil.
+    case histograms([CallID]?)
+    case monitor
+    case save
+    /// Starts a snapshot, and replies with this status at once.
+    case saveInBackground(reply: String)
+    case lastSave
+    case wait(DurabilityRequest)
+    case memory(MemoryQuestion)
+}
+
+/// A kind of latency spike.
+enum LatencyEvent: String, CaseIterable {
+    case command
+    /// A command in the ACL category `@fast`.
+    case fastCommand = "fast-command"
+}
+
+/// The arguments of `WAIT` or `WAITAOF`.
+struct DurabilityRequest {
+    /// Whether the asked member needs the writes on its own disk; nil for `WAIT`, whose reply does not say.
+    let needsOwnDisk: Bool?
+    let otherMembers: Int64
+    /// The longest wait; nil for no limit.
+    let milliseconds: UInt64?
+}
+
+/// The subcommands of `MEMORY` that describe the member.
+enum MemoryQuestion: String {
+    case stats, doctor, purge
+    case allocator = "malloc-stats"
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+
+/// Handles `HELP` of the commands that have subcommands, and the subcommands of `MEMORY` and `OBJECT` that do not read
+/// the store. It owns nothing.
+enum ContainerCommands {
+    /// The container commands by ``CommandID/place``.
+    private static let containers: [Bool] = CommandID.all.map(\.spec.hasSubcommands)
+    /// These commands explain each of their subcommands themselves.
+    private static let withOwnHelp: [String] = ["acl", "client", "pubsub"]
+
+    static func isContainer(_ id: CommandID) -> Bool { containers[Int(id.place)] }
+
+    /// True if ``run(_:_:on:)`` handles the command.
+    @inline(never)
+    static func handles(_ id: CommandID, _ arguments: RequestArguments) -> Bool {
+        guard isContainer(id), arguments.count > 1, unsafe arguments[1].count <= 32 else {
+            return false
+        }
+        if arguments.matches(1, "HELP") { return !withOwnHelp.contains(id.name) }
+        return id.name == "object" && arguments.matches(1, "FREQ")
+            || id.name == "memory"
+                && MemoryQuestion(rawValue: arguments.string(at: 1).lowercased()) != nil
+    }
+
+    @inline(never)
+    static func run(_ id: CommandID, _ arguments: RequestArguments, on connection: Connection)
+        -> Step
+    {
+        let word: String = arguments.string(at: 1).lowercased()
+        guard arguments.count == (word == "freq" ? 3 : 2) else {
+            return connection.refuse(ErrorText.wrongArity("\(id.name)|\(word)"))
+        }
+        if let question = MemoryQuestion(rawValue: word) {
+            return connection.ask(.operations(.memory(question)))
+        }
+        guard word == "help" else {
+            return connection.refuse(
+                "ERR An LFU maxmemory policy is not selected, access frequency not tracked. kvd has no LFU policy."
+            )
+        }
+        return connection.answer(lines: help(for: id.spec))
+    }
+
+    private static func help(for spec: CommandSpec) -> [String] {
+        let name: String = spec.name.description.uppercased()
+        return ["\(name) <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"]
+            + spec.forms.map { String($0.usage.dropFirst(name.count + 1)) }
+            + ["HELP", "    Print this help."]
+    }
+}
