@@ -62,8 +62,9 @@ let package = Package(
         .target(name: "Linearizability", dependencies: ["SwiftRaftJSON"], swiftSettings: strict),
 
         // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.
-        .target(name: "Lua", dependencies: ["SHA1Digest"], swiftSettings: strict),
+        .target(name: "Lua", dependencies: ["DoubleText", "SHA1Digest"], swiftSettings: strict),
         .target(name: "SHA1Digest", swiftSettings: strict),
+        .target(name: "DoubleText", swiftSettings: strict),
 
         // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
         .target(name: "RedisRDB", swiftSettings: strict),
@@ -71,9 +72,10 @@ let package = Package(
         // The key-value store. It uses the framework's public API, and some `package` API too.
         .systemLibrary(name: "CPages"),
         .target(
-            name: "KVStateMachine", dependencies: ["CChecksum", "CPages", "Lua", "Raft"],
+            name: "KVStateMachine",
+            dependencies: ["CChecksum", "CPages", "DoubleText", "Lua", "Raft"],
             swiftSettings: strict),
-        .target(name: "RESP", swiftSettings: strict),
+        .target(name: "RESP", dependencies: ["DoubleText"], swiftSettings: strict),
         .target(name: "HTTP", swiftSettings: strict),
         .target(
             name: "KVServer", dependencies: ["Raft", "RESP", "KVStateMachine"],

@@ -144,6 +144,7 @@ extension CommandCall {
         var command = command
         command.database = 0
         var call = CommandCall(command, arguments, now: now)
+        call.isRedis8 = isRedis8
         call.isLogged = isLogged
         call.isInTransaction = isInTransaction
         call.turn = turn

@@ -10,6 +10,8 @@ public struct LuaLibrary: Sendable {
     /// In the order in which they were registered; at least one.
     public let functions: [Function]
     fileprivate let program: Program
+    /// The same program with Valkey's name `server` for `redis`; nil if the text does not contain that word.
+    fileprivate let aliasedProgram: Program?
 
     /// What `redis.register_function` was told.
     public struct Function: Sendable {
@@ -47,20 +49,33 @@ public struct LuaLibrary: Sendable {
     public init(_ text: [UInt8], on machine: inout LuaMachine) throws(LuaSyntaxError) {
         let head = text.prefix { $0 != ASCII.lineFeed }
         name = try Self.name(in: String(decoding: head, as: UTF8.self))
+        // The declaration replaces the first line, so that the others keep their numbers.
+        func compiled(after declaration: String) throws(SyntaxFault) -> Program {
+            try Program(Array(declaration.utf8) + text[head.endIndex...], name: "user_function")
+        }
         do throws(SyntaxFault) {
-            // In the place of the first line, so that the others keep their numbers.
-            program = try Program(
-                Array("local redis = ...;".utf8) + text[head.endIndex...], name: "user_function")
+            program = try compiled(after: "local redis = ...;")
         } catch {
             throw LuaSyntaxError(
                 message: Array("ERR Error compiling function: ".utf8) + error.message)
         }
+        let aliased: Program? =
+            Self.mentionsServer(text)
+            ? try? compiled(after: "local redis, server = ..., ...;") : nil
+        aliasedProgram = aliased
         let spent = max(0, machine.limits.steps - Self.steps(in: machine.revision))
         machine.start(named: name, random: 0, spent: spent) {
-            [program] machine throws(Fault) in try machine.pushRegistrar(of: program)
+            [program] machine throws(Fault) in
+            try machine.pushRegistrar(of: program, aliased: aliased)
         }
         functions = try Self.registered(on: &machine).map(Function.init)
         guard !functions.isEmpty else { throw LuaSyntaxError("No functions registered") }
+    }
+
+    private static func mentionsServer(_ text: [UInt8]) -> Bool {
+        text.indices.contains {
+            text[$0] == UInt8(ascii: "s") && text[$0...].starts(with: "server".utf8)
+        }
     }
 
     private static func name(in head: String) throws(LuaSyntaxError) -> String {
@@ -113,51 +128,63 @@ public struct LuaLibrary: Sendable {
     }
 
     /// Runs a library. Then it calls one of its functions, or lists for each the name, the description and the flags.
-    fileprivate static let registrar = Program(
-        builtIn: """
-            local library, wanted, keys, arguments = ...
-            local callbacks, list, room = {}, {}, 262144
-            local own = {
-              log = redis.log, LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
-              REDIS_VERSION = redis.REDIS_VERSION, REDIS_VERSION_NUM = redis.REDIS_VERSION_NUM}
-            local function check(value, kind, what)
-              if type(value) ~= kind then
-                error(what .. ' argument given to redis.register_function must be a ' .. kind)
-              end
-              if kind == 'string' then room = room - #value end
-              if room < 0 then error('names and descriptions of functions are too long') end
-              return value
-            end
-            function own.register_function(name, callback)
-              local description, flags = false, {}
-              if type(name) == 'table' then
-                local named = name
-                for key, value in next, named do
-                  if key == 'function_name' then name = value
-                  elseif key == 'callback' then callback = value
-                  elseif key == 'description' then description = check(value, 'string', key)
-                  elseif key == 'flags' then
-                    for i, flag in ipairs(check(value, 'table', key)) do
-                      flags[i] = check(flag, 'string', 'flag')
-                    end
-                  else error('unknown argument given to redis.register_function') end
+    fileprivate static let registrar = makeRegistrar(
+        version: "REDIS_VERSION = redis.REDIS_VERSION, REDIS_VERSION_NUM = redis.REDIS_VERSION_NUM",
+        beforeCall: "")
+
+    /// The same for Redis 8.8. A library still sees version 7.0.15 while it registers its functions: a replica that loads
+    /// the library again from a snapshot must get the functions that the others got before an upgrade.
+    fileprivate static let redis8Registrar = makeRegistrar(
+        version: "REDIS_VERSION = '7.0.15', REDIS_VERSION_NUM = 0x07000F",
+        beforeCall: "own.REDIS_VERSION, own.REDIS_VERSION_NUM = nil, nil")
+
+    private static func makeRegistrar(version: String, beforeCall: String) -> Program {
+        Program(
+            builtIn: """
+                local library, wanted, keys, arguments = ...
+                local callbacks, list, room = {}, {}, 262144
+                local own = {
+                  log = redis.log, LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
+                  \(version)}
+                local function check(value, kind, what)
+                  if type(value) ~= kind then
+                    error(what .. ' argument given to redis.register_function must be a ' .. kind)
+                  end
+                  if kind == 'string' then room = room - #value end
+                  if room < 0 then error('names and descriptions of functions are too long') end
+                  return value
                 end
-              end
-              if callbacks[check(name, 'string', 'function_name')] then
-                error('Function already exists in the library')
-              end
-              callbacks[name] = check(callback, 'function', 'callback')
-              list[#list + 1] = {name, description, flags}
-            end
-            library(own)
-            if not wanted then return list end
-            if not callbacks[wanted] then
-              error('the library must register the same functions each time that it runs')
-            end
-            own.register_function, own.call = nil, redis.call
-            setmetatable(own, {__index = redis})
-            return callbacks[wanted](keys, arguments)
-            """, name: "registrar")
+                function own.register_function(name, callback)
+                  local description, flags = false, {}
+                  if type(name) == 'table' then
+                    local named = name
+                    for key, value in next, named do
+                      if key == 'function_name' then name = value
+                      elseif key == 'callback' then callback = value
+                      elseif key == 'description' then description = check(value, 'string', key)
+                      elseif key == 'flags' then
+                        for i, flag in ipairs(check(value, 'table', key)) do
+                          flags[i] = check(flag, 'string', 'flag')
+                        end
+                      else error('unknown argument given to redis.register_function') end
+                    end
+                  end
+                  if callbacks[check(name, 'string', 'function_name')] then
+                    error('Function already exists in the library')
+                  end
+                  callbacks[name] = check(callback, 'function', 'callback')
+                  list[#list + 1] = {name, description, flags}
+                end
+                library(own)
+                if not wanted then return list end
+                if not callbacks[wanted] then
+                  error('the library must register the same functions each time that it runs')
+                end
+                own.register_function, own.call = nil, redis.call \(beforeCall)
+                setmetatable(own, {__index = redis})
+                return callbacks[wanted](keys, arguments)
+                """, name: "registrar")
+    }
 }
 
 extension LuaLibrary.Function {
@@ -191,15 +218,16 @@ extension LuaMachine {
         arguments: [[UInt8]], random: UInt64 = 0, spent: Int = 0
     ) {
         start(named: function.name, random: random, spent: spent) { machine throws(Fault) in
-            try machine.pushRegistrar(of: library.program)
+            try machine.pushRegistrar(of: library.program, aliased: library.aliasedProgram)
             try machine.push(machine.heap.string(function.name))
             try machine.push(machine.list(keys))
             try machine.push(machine.list(arguments))
         }
     }
 
-    fileprivate mutating func pushRegistrar(of program: Program) throws(Fault) {
-        try push(load(LuaLibrary.registrar, isBuiltIn: true))
-        try push(load(program))
+    fileprivate mutating func pushRegistrar(of program: Program, aliased: Program?) throws(Fault) {
+        try push(
+            load(isRedis8 ? LuaLibrary.redis8Registrar : LuaLibrary.registrar, isBuiltIn: true))
+        try push(load(isRedis8 ? aliased ?? program : program))
     }
 }

@@ -34,6 +34,10 @@ public struct LuaMachine: ~Copyable {
     }
     /// The rules for the scripts that start from now on.
     public var revision = LuaRevision.boundedWork
+    /// True if scripts get the libraries, conversions and messages of Redis 8.8; false for those of Redis 7.0.
+    ///
+    /// It is fixed for a machine, because scripts can observe how much memory the libraries take.
+    package let isRedis8: Bool
     let limits: LuaLimits
     /// Built while native functions make a string.
     var output = Block<UInt8>()
@@ -61,6 +65,11 @@ public struct LuaMachine: ~Copyable {
     ///   - seed: Something that strangers don't know, against keys made to collide. It has no effect
     ///     that a script can see.
     public init(limits: LuaLimits = LuaLimits(), seed: UInt64 = 0x51AF_3C69_2B8E_D047) {
+        self.init(limits: limits, seed: seed, isRedis8: false)
+    }
+
+    package init(limits: LuaLimits, seed: UInt64, isRedis8: Bool) {
+        self.isRedis8 = isRedis8
         self.limits = limits
         heap = Heap(seed: seed)
         stack = Block(capacity: Self.stackSize)

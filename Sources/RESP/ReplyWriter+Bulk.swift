@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import DoubleText
+
 extension ReplyWriter {
     /// Appends a bulk string.
     public func bulk(_ bytes: [UInt8], to out: inout [UInt8]) {
@@ -100,7 +102,7 @@ extension ReplyWriter {
     ///
     /// The digits are the fewest that read back as `value`.
     public func double(_ value: Double, to out: inout [UInt8]) {
-        let text = Self.text(of: value)
+        let text = DoubleText.text(of: value)
         switch version {
         case .resp2: bulk(text, to: &out)
         case .resp3: line(UInt8(ascii: ","), text.utf8, to: &out)
@@ -113,14 +115,5 @@ extension ReplyWriter {
         case .resp2: integer(value ? 1 : 0, to: &out)
         case .resp3: line(UInt8(ascii: "#"), (value ? "t" : "f").utf8, to: &out)
         }
-    }
-
-    static func text(of value: Double) -> String {
-        if value.isNaN { return "nan" }
-        if value.isInfinite { return value < 0 ? "-inf" : "inf" }
-        // As with 17 digits, the most that tell numbers apart.
-        if abs(value) < 1e17, let whole = Int64(exactly: value) { return "\(whole)" }
-        let text = "\(value)"
-        return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
     }
 }

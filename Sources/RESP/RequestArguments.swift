@@ -13,6 +13,21 @@
         self.ranges = ranges
     }
 
+    /// Calls `body` with a command that did not arrive in a buffer.
+    package static func with<Result>(_ words: [[UInt8]], _ body: (RequestArguments) -> Result)
+        -> Result
+    {
+        var ranges: [RequestParser.Argument] = []
+        var bytes: [UInt8] = []
+        for word in words {
+            ranges.append(RequestParser.Argument(offset: bytes.count, length: word.count))
+            bytes += word
+        }
+        return unsafe bytes.withUnsafeBytes {
+            body(unsafe RequestArguments(source: $0, ranges: ranges))
+        }
+    }
+
     /// The number of arguments, the command's name included.
     @inlinable public var count: Int { ranges.count }
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import DoubleText
+
 /// A reply as a client sees it, of RESP2 or RESP3.
 public enum Value: Sendable, Hashable {
     /// A short text, such as `OK`.
@@ -53,7 +55,7 @@ extension Value {
         case .simpleString(let text), .error(let text), .bigNumber(let text): text
         case .bulk(let bytes), .verbatim(_, let bytes): String(decoding: bytes, as: UTF8.self)
         case .integer(let value): String(value)
-        case .double(let value): ReplyWriter.text(of: value)
+        case .double(let value): DoubleText.text(of: value)
         case .boolean(let value): value ? "true" : "false"
         case .null, .array, .map, .set, .push: nil
         }

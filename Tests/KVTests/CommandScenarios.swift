@@ -15,6 +15,9 @@ enum CommandScenarios {
         SETRANGE str 5 {last}|SETRANGE new 60000 x|GETEX str EX 9|SETBIT str 9 1|GETBIT str 9|BITCOUNT str|BITPOS str 1
         BITOP AND new str {missing}|BITOP OR str str str {missing}|BITOP XOR new {keys}|BITOP NOT new str
         BITFIELD str INCRBY u8 0 1 GET i5 9|BITFIELD_RO str GET u8 0
+        DIGEST str|DELEX str IFDNE 0000000000000000|DELIFEQ num 1|SET str {last} IFNE {last} GET|INCREX num UBOUND 9 EX 9 ENX
+        MSETEX {n} {pairs} EX 9|MSETEX {n} {new-pairs} NX|MSETEX {n} {new-pairs} XX|LCS k1 str IDX +keys|LCS k1 k2 +keys
+        BITOP ONE new {keys}|BITOP DIFF new str {keys}|BITOP DIFF1 new str {missing}|BITOP ANDOR new k1 {keys}
         PFADD hll {names}|PFCOUNT hll hll {missing}|PFMERGE hll hll {missing}
         """
 
@@ -66,12 +69,13 @@ enum CommandScenarios {
         ZREMRANGEBYRANK zset 1 -1|ZREMRANGEBYSCORE zset 1 +inf|ZREMRANGEBYLEX zset - +|ZRANGESTORE zset zset 1 -1
         ZUNIONSTORE zset 2 zset half WEIGHTS 2 3|ZINTERSTORE new 3 zset set zset AGGREGATE MAX|ZDIFFSTORE new {n+1} zset {missing}
         ZDIFFSTORE new {n+1} zset {singles}|ZUNION {n+1} zset {missing} WITHSCORES|ZINTER 2 zset half|ZDIFF 2 zset half
-        ZINTERCARD 2 zset half
+        ZINTERCARD 2 zset half|ZRANK zset {last} WITHSCORE|ZUNION 2 zset half AGGREGATE COUNT|ZSCAN zset 0 NOSCORES
         """
 
     private static let places = """
         GEOADD geo CH {places}|GEOPOS geo {names}|GEOHASH geo {names}|GEODIST geo CH {last}
         GEOSEARCH geo FROMMEMBER CH BYRADIUS 900 KM DESC|GEORADIUS geo 1 1 900 KM ASC COUNT 3|GEORADIUS_RO geo 1 1 1 M
+        GEOSEARCH geo BYPOLYGON 3 0 0 4 0 0 4 ASC
         GEORADIUSBYMEMBER geo CH 1 M|GEORADIUSBYMEMBER_RO geo CH 1 M|GEOSEARCHSTORE geo geo FROMMEMBER CH BYRADIUS 900 KM
         """
 

@@ -37,7 +37,9 @@ import Testing
 
     @Test(arguments: [
         (1.0, "1"), (0.1, "0.1"), (-2.5, "-2.5"), (1e100, "1e+100"), (.infinity, "inf"),
-        (-.infinity, "-inf"), (.nan, "nan"),
+        (-.infinity, "-inf"), (.nan, "nan"), (-0.0, "-0"), (1e-5, "0.00001"), (1.5e-7, "1.5e-7"),
+        (4e18, "4000000000000000000"), (5e18, "5e+18"), (0x1p63, "9223372036854776000"),
+        (12345.678, "12345.678"), (12345.67891234, "1.234567891234e+4"), (1e-300, "1e-300"),
     ])
     func `a double has the fewest digits that read back`(value: Double, text: String) {
         #expect(

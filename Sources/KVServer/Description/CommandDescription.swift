@@ -86,7 +86,14 @@ struct CommandDescription: Sendable {
         switch name {
         case "set":
             let readsValue = options.dropFirst().contains { arguments.matches($0, "GET") }
-            return [(1, readsValue ? ["RW", "access", "update"] : ["OW", "update"])]
+            let compares = options.dropFirst().contains { index in
+                let keywords: [StaticString] = ["IFEQ", "IFNE", "IFDEQ", "IFDNE"]
+                return keywords.contains { arguments.matches(index, $0) }
+            }
+            return [
+                (1, readsValue ? ["RW", "access", "update"] : [compares ? "RW" : "OW", "update"])
+            ]
+        case "delex": return [(1, [options.isEmpty ? "RM" : "RW", "delete"])]
         case "bitfield":
             let writes = options.contains {
                 arguments.matches($0, "SET") || arguments.matches($0, "INCRBY")

@@ -106,7 +106,7 @@ enum CommandTraits {
             "latency|latest latency|history latency|graph latency|histogram latency|doctor"
         ),
         (byKey, "mget"),
-        ("\(byKey) \(allSucceed)", "mset"),
+        ("\(byKey) \(allSucceed)", "mset msetex"),
         ("request_policy:all_nodes \(allSucceed)", "acl|setuser acl|deluser acl|save"),
         ("request_policy:all_nodes \(allSucceed)", "client|setinfo client|setname"),
         ("\(byKey) response_policy:agg_sum", "del unlink exists touch"),

@@ -9,8 +9,8 @@ struct KeySpec: Sendable {
     enum Search: Sendable {
         /// Keys from `first` on. `last` counts from the first key, or from the end if it is negative.
         case range(first: Int, last: Int, step: Int)
-        /// The argument at this index is the number of keys that follow it.
-        case counted(Int)
+        /// The argument at this index is the number of keys that follow it, each at a distance of `step`.
+        case counted(Int, step: Int = 1)
         /// The key after a keyword, which is searched from an index on.
         case after(StaticString, from: Int)
         /// The first half of the arguments after `STREAMS`.
@@ -39,11 +39,11 @@ struct KeySpec: Sendable {
             let last = last < 0 ? end + last : first + last
             return first <= last && last < end
                 ? Array(stride(from: first, through: last, by: step)) : nil
-        case .counted(let index):
+        case .counted(let index, let step):
             guard index < end, let count = arguments.integer(at: index), count > 0,
-                count < end - index
+                count <= (end - index - 1) / step
             else { return nil }
-            return Array(index + 1...index + Int(count))
+            return (0..<Int(count)).map { index + 1 + $0 * step }
         case .after(let word, let start):
             return Self.index(after: word, from: start, in: arguments).map { [$0] } ?? []
         case .streams(let start):
@@ -128,6 +128,9 @@ extension KeySpec {
         ([at(1, "OW insert")], "setnx"),
         ([from(1, step: 2, overwrite)], "mset"),
         ([from(1, step: 2, "OW insert")], "msetnx"),
+        ([KeySpec(.counted(1, step: 2), overwrite)], "msetex"),
+        ([at(1, "RW delete variable_flags")], "delex"),
+        ([at(1, "RM delete")], "delifeq"),
         ([from(1, "RM delete")], "del unlink"),
         ([from(1, "RW access")], "pfcount"),
         ([at(1, "RW access insert"), from(2, read)], "pfmerge"),

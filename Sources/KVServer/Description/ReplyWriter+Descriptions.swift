@@ -52,11 +52,11 @@ extension ReplyWriter {
             switch spec.search {
             case .range(let first, let last, let step):
                 (.index(first), .range(last: last, step: step))
-            case .counted(let index):
+            case .counted(let index, let step):
                 (
                     .index(index),
                     SearchStep(
-                        type: "keynum", numbers: ["keynumidx": 0, "firstkey": 1, "keystep": 1])
+                        type: "keynum", numbers: ["keynumidx": 0, "firstkey": 1, "keystep": step])
                 )
             case .after(let word, let start): (.keyword(word, from: start), .range(last: 0))
             case .streams(let start): (.keyword("STREAMS", from: start), .range(last: -1, limit: 2))

@@ -8,6 +8,8 @@ struct KeyUse: Sendable {
         case range(Int, Int, step: Int)
         /// As many as the argument at this place says, behind it.
         case counted(Int)
+        /// As many pairs of key and value as the first argument says.
+        case countedPairs
         /// Half of those behind `STREAMS`.
         case streams
         /// Behind any of these words.
@@ -57,6 +59,8 @@ struct KeyUse: Sendable {
         ),
         ([from(1, .write)], "del unlink"),
         ([at(1, .write)], "hexpire hpexpire hexpireat hpexpireat hpersist hsetex"),
+        ([at(1, .write)], "delex delifeq"),
+        ([KeyUse(.countedPairs, .write)], "msetex"),
         ([KeyUse(.range(1, -1, step: 2), .write)], "mset msetnx"),
         (
             [at(1, .write)],
@@ -120,6 +124,11 @@ extension KeyUse.Places {
             // Whoever says more than there are is refused for that.
             return count > arguments.count - place
                 ? [] : Array(place + 1...place + Int(count))
+        case .countedPairs:
+            guard let first = arguments.first, let count = IntegerText.parse(first), count > 0,
+                count <= (arguments.count - 1) / 2
+            else { return [] }
+            return (1...Int(count)).map { 2 * $0 }
         case .streams:
             // A group or a consumer may be called so, too.
             var word = 0

@@ -19,8 +19,8 @@ enum UnsupportedCommands {
 
     private static let commands = words(
         """
-        asking clusterscan debug delex delifeq digest dump failover hotkeys increx \
-        lcs migrate msetex pfdebug pfselftest psync replconf replicaof \
+        asking clusterscan debug dump failover hotkeys \
+        migrate pfdebug pfselftest psync replconf replicaof \
         restore restore-asking shutdown slaveof sync trimslots \
         vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \

@@ -43,8 +43,8 @@ extension CommandSpec {
         },
         .longWrite(
             212, "bitop", -4, [.denyoom, .expands], .string, since: "2.6.0",
-            "Combine strings with AND, OR, XOR or NOT and store the result",
-            syntax: "AND|OR|XOR|NOT destination key [key ...]",
+            "Combine the bits of strings and store the result",
+            syntax: "AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE destination key [key ...]",
             keys: .from(2, through: -1),
             complexity: "O(N) where N is the length of the longest value.", from: 5,
             check: { call throws(KVError) in
@@ -52,6 +52,11 @@ extension CommandSpec {
                 _ = call.next()
                 guard operation != .not || call.count == 1 else {
                     throw KVError("ERR BITOP NOT must be called with a single source key.")
+                }
+                guard !operation.setsFirstApart || call.has(2) else {
+                    throw KVError(
+                        "ERR BITOP \(operation.rawValue) must be called with at least two source keys."
+                    )
                 }
                 return .small
             }
@@ -147,8 +152,21 @@ extension ByteView {
 
 /// `BITOP`: takes one value after the other.
 private struct CombinedBits: LongWork {
-    enum Operation {
+    enum Operation: String {
         case and, or, xor, not
+        /// The bits that are set in exactly one source.
+        case one
+        /// The bits that are set in the first source and in no other.
+        case onlyFirst = "DIFF"
+        /// The bits that are set in another source, but not in the first.
+        case onlyOthers = "DIFF1"
+        /// The bits that are set in the first source and in another.
+        case firstAndOthers = "ANDOR"
+
+        /// True if the first source is combined with the union of the others.
+        var setsFirstApart: Bool {
+            self == .onlyFirst || self == .onlyOthers || self == .firstAndOthers
+        }
 
         init(_ call: inout CommandCall) throws(KVError) {
             if call.take("AND") {
@@ -159,6 +177,14 @@ private struct CombinedBits: LongWork {
                 self = .xor
             } else if call.take("NOT") {
                 self = .not
+            } else if call.isRedis8, call.take("ONE") {
+                self = .one
+            } else if call.isRedis8, call.take("DIFF") {
+                self = .onlyFirst
+            } else if call.isRedis8, call.take("DIFF1") {
+                self = .onlyOthers
+            } else if call.isRedis8, call.take("ANDOR") {
+                self = .firstAndOthers
             } else {
                 throw .syntax
             }
@@ -173,11 +199,13 @@ private struct CombinedBits: LongWork {
     private var result: [UInt8] = []
     /// The length of the shortest value so far: behind it, the result of `AND` is zero already.
     private var shortest = 0
+    /// For `ONE`, the bits that were set in more than one value so far.
+    private var repeated: [UInt8] = []
 
     init(_ operation: Operation, _ target: [UInt8], _ sources: [[UInt8]]) {
         self.operation = operation
         self.target = target
-        self.sources = sources
+        self.sources = operation.setsFirstApart ? Array(sources[1...]) + [sources[0]] : sources
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
@@ -220,6 +248,7 @@ private struct CombinedBits: LongWork {
             result += Array(repeating: 0, count: value.count - result.count)
         }
         assert(WorkProbe.note(bytes: value.count))
+        let isLast: Bool = taken == sources.count - 1
         switch operation {
         case .and:
             let shared = min(shortest, value.count)
@@ -228,7 +257,22 @@ private struct CombinedBits: LongWork {
             assert(WorkProbe.note(bytes: cleared.count))
             for place in cleared { result[place] = 0 }
             shortest = shared
-        case .or: for place in 0..<value.count { result[place] |= value[place] }
+        case .onlyFirst where isLast:
+            for place in result.indices {
+                result[place] = ~result[place] & (place < value.count ? value[place] : 0)
+            }
+        case .firstAndOthers where isLast:
+            for place in result.indices { result[place] &= place < value.count ? value[place] : 0 }
+        case .onlyOthers where isLast:
+            for place in 0..<value.count { result[place] &= ~value[place] }
+        case .one:
+            repeated += repeatElement(0, count: result.count - repeated.count)
+            for place in 0..<value.count {
+                repeated[place] |= result[place] & value[place]
+                result[place] = (result[place] | value[place]) & ~repeated[place]
+            }
+        case .or, .onlyFirst, .onlyOthers, .firstAndOthers:
+            for place in 0..<value.count { result[place] |= value[place] }
         case .xor: for place in 0..<value.count { result[place] ^= value[place] }
         case .not: preconditionFailure("BITOP NOT has one source")
         }

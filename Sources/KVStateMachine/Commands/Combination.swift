@@ -9,10 +9,12 @@ struct Combination {
     /// What becomes of the scores that a member has in several inputs.
     enum Aggregate {
         case sum, least, greatest
+        /// The sum of the weights.
+        case count
 
         fileprivate func combine(_ one: Double, _ other: Double) -> Double {
             switch self {
-            case .sum: Self.number(one + other)
+            case .sum, .count: Self.number(one + other)
             case .least: min(one, other)
             case .greatest: max(one, other)
             }
@@ -26,16 +28,20 @@ struct Combination {
     struct Input {
         let elements: Elements
         var weight = 1.0
+        /// False if every member counts as having the score 1.
+        var usesScores = true
 
         fileprivate func score(of element: Element) -> Double {
-            Aggregate.number(weight * (elements.type == .sortedSet ? element.score : 1))
+            Aggregate.number(
+                weight * (elements.type == .sortedSet && usesScores ? element.score : 1))
         }
 
+        /// - Returns: NaN for infinity times 0.
         fileprivate func score(of member: ByteView) -> Double? {
             if elements.type == .set {
                 return elements.find(member) == nil ? nil : Aggregate.number(weight)
             }
-            return elements.score(of: member).map { Aggregate.number(weight * $0) }
+            return elements.score(of: member).map { usesScores ? weight * $0 : weight }
         }
 
         /// About how many steps it takes to look up each of its members once.
@@ -135,7 +141,10 @@ struct Combination {
             steps -= price
             let other = inputs[probe].score(of: name)
             guard (other != nil) == (operation == .intersection) else { return true }
-            if let other { score = aggregate.combine(score, other) }
+            if let other {
+                score = aggregate.combine(
+                    score, semantics.isRedis8 ? other : Aggregate.number(other))
+            }
             probe += 1
         }
         steps -= price * changeWeight
@@ -170,7 +179,9 @@ struct Combination {
         var combination = self
         return .inParts(in: store) { _, steps in
             guard combination.proceed(&steps) else { return nil }
-            return .elements(ElementAnswer(combination.result.elements, part, as: grouping))
+            let elements: Elements = combination.result.elements
+            if grouping == .set { return .members(of: elements, combination.semantics) }
+            return .elements(ElementAnswer(elements, part, as: grouping))
         }
     }
 }

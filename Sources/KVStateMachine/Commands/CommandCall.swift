@@ -94,6 +94,13 @@ package struct CommandCall {
         return number
     }
 
+    /// Takes the next argument, which is an integer whose sign gives a direction.
+    mutating func signedCount() throws(KVError) -> Int64 {
+        let number: Int64 = try integer()
+        guard number != .min || !isRedis8 else { throw .outOfRange(-Int64.max...Int64.max) }
+        return number
+    }
+
     /// Takes two arguments that belong together.
     mutating func pair() throws(KVError) -> (ByteView, ByteView) {
         let first = next()
@@ -196,7 +203,7 @@ package struct CommandCall {
     /// What is copied in the time of a step.
     static let bytesPerStep = 4096
 
-    /// Whether these are arguments that the door lets in: see ``KVCommand/encode(_:count:extent:at:to:argument:)``.
+    /// Whether these are arguments that the door lets in: see ``KVCommand/encode(_:count:extent:at:isRedis8:to:argument:)``.
     func isSound() -> Bool {
         var at = 0
         var count = 0

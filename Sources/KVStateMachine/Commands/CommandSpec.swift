@@ -150,6 +150,7 @@ extension CommandSpec {
     /// Every command, in the order of `COMMAND`.
     package static let all: [CommandSpec] =
         strings + stringParts + bits + bitRanges + bitFields + hyperLogLogs + keys + copies
+        + conditionalStrings + boundedIncrements + commonSubsequences
         + encodings + expiry + databases + hashes + hashExpiry
         + lists + sets + setOperations + sortedSets + sortedSetRanges + sortedSetOperations
         + geo + streams

@@ -62,7 +62,11 @@ extension CommandSpec {
 
 extension CommandCall {
     mutating func target() throws(KVError) -> UInt8 {
-        try database(orElse: "value is not an integer or out of range")
+        var rest: CommandCall = self
+        if isRedis8, Int32(exactly: try rest.integer()) == nil {
+            throw .outOfRange(Int64(Int32.min)...Int64(Int32.max))
+        }
+        return try database(orElse: "value is not an integer or out of range")
     }
 
     fileprivate mutating func swapped() throws(KVError) -> (UInt8, UInt8) {

@@ -4,13 +4,16 @@
 ///
 /// Redis adds such numbers as the processor's longest floating-point type and prints 17 places. That type differs from
 /// one processor to another; decimal digits do not.
-struct DecimalNumber {
+struct DecimalNumber: Comparable {
     private var isNegative = false
     /// The digits of the number times 10¹⁷, the lowest first; no zeros at the end.
     private var digits: [UInt8] = []
 
     private static let places = 17
     private static let mostDigits = 400
+
+    /// Zero.
+    init() {}
 
     /// Reads a number as C does, but in decimal digits only: `-1.5e3`.
     init?(_ text: ByteView) {
@@ -87,6 +90,16 @@ struct DecimalNumber {
         return result
     }
 
+    static func - (a: DecimalNumber, b: DecimalNumber) -> DecimalNumber {
+        var negated: DecimalNumber = b
+        negated.isNegative.toggle()
+        return a + negated
+    }
+
+    static func < (a: DecimalNumber, b: DecimalNumber) -> Bool { (a - b).isNegative }
+
+    static func == (a: DecimalNumber, b: DecimalNumber) -> Bool { (a - b).digits.isEmpty }
+
     private static func isLess(_ a: [UInt8], _ b: [UInt8]) -> Bool {
         a.count != b.count
             ? a.count < b.count : a.reversed().lexicographicallyPrecedes(b.reversed())
@@ -145,7 +158,10 @@ extension CommandCall {
 
     /// Takes the next argument, which is a floating-point number, infinity included.
     mutating func double(orElse error: KVError = .notAFloat) throws(KVError) -> Double {
-        guard let number = next().double else { throw error }
+        let text: ByteView = next()
+        guard let number = text.double else { throw error }
+        // A number that is too small for 64 bits is not zero.
+        if number == 0, isRedis8, text.hasNonzeroMantissa { throw error }
         return number
     }
 }
@@ -159,7 +175,17 @@ extension ByteView {
         return number.isInfinite && !text.lowercased().contains("inf") ? nil : number
     }
 
-    /// The same for most scores: a few digits, perhaps with a minus and a point.
+    /// True for `inf`, `-infinity` and their other spellings.
+    var isInfinity: Bool { double?.isInfinite ?? false }
+
+    fileprivate var hasNonzeroMantissa: Bool {
+        let mantissa = (0..<count).lazy.map { self[$0] }.prefix {
+            $0 | 0x20 != UInt8(ascii: "e") && $0 | 0x20 != UInt8(ascii: "p")
+        }
+        return mantissa.contains { $0 > UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
+    }
+
+    /// ``double`` for most scores: a few digits, perhaps with a minus and a point.
     ///
     /// Digits and power of ten are exact, so their quotient is rounded once, as it has to be (Clinger, "How to read floating
     /// point numbers accurately", 1990).

@@ -59,8 +59,10 @@ extension CommandSpec {
         search(
             224, "geosearch", -7, "6.2.0", .search,
             syntax: """
-                key <FROMMEMBER member | FROMLONLAT longitude latitude> \
-                <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> [ASC | DESC] \
+                key <<FROMMEMBER member | FROMLONLAT longitude latitude> \
+                <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> \
+                | BYPOLYGON vertex-count longitude latitude longitude latitude longitude latitude \
+                [longitude latitude ...]> [ASC | DESC] \
                 [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]
                 """),
         search(
@@ -75,7 +77,7 @@ extension CommandSpec {
                 key member radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] \
                 [ASC | DESC]
                 """),
-        // With STORE they would write, and never be answered beside the log: for that there is GEOSEARCHSTORE.
+        // With STORE or STOREDIST, `RadiusStore` turns these two into GEOSEARCHSTORE.
         search(
             227, "georadius", -6, "3.2.0", .radius,
             syntax: """
@@ -92,8 +94,10 @@ extension CommandSpec {
             229, "geosearchstore", -8, [.denyoom, .expands], .sortedSet, since: "6.2.0",
             "Store the members of a sorted set that are in an area",
             syntax: """
-                destination source <FROMMEMBER member | FROMLONLAT longitude latitude> \
-                <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> [ASC | DESC] \
+                destination source <<FROMMEMBER member | FROMLONLAT longitude latitude> \
+                <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> \
+                | BYPOLYGON vertex-count longitude latitude longitude latitude longitude latitude \
+                [longitude latitude ...]> [ASC | DESC] \
                 [COUNT count [ANY]] [STOREDIST]
                 """, keys: .two, complexity: cost,
             from: 5,
@@ -201,7 +205,9 @@ private struct PlacesFound {
     private let semantics: Semantics
 
     /// What it takes to find out how far one is, in steps.
-    private static let stepsEach = 80
+    private var stepsEach: Int { 80 + search.edgeCount / 8 }
+    /// The steps for finding the centre of a polygon, until they are charged.
+    private var setupSteps: Int = 0
 
     init(
         _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics
@@ -217,6 +223,9 @@ private struct PlacesFound {
         switch search.centre {
         case _ where members.isEmpty: centre = nil
         case .place(let place): centre = place
+        case .middle(let polygon):
+            centre = try polygon.centre()
+            setupSteps = 80 * search.edgeCount
         case .member(let name):
             let score = unsafe name.withUnsafeBytes { unsafe members.score(of: ByteView($0)) }
             guard let score else {
@@ -237,6 +246,7 @@ private struct PlacesFound {
 
     /// - Returns: Whether ``result`` is complete.
     mutating func proceed(_ steps: inout Int) -> Bool {
+        (steps, setupSteps) = (steps - setupSteps, 0)
         guard find(&steps) else { return false }
         guard isOrdered else { return true }
         let (isDescending, semantics) = (search.isDescending ?? false, semantics)
@@ -259,8 +269,8 @@ private struct PlacesFound {
                 left.append(range)
                 return false
             }
-            let end = range.lowerBound + min(range.count, max(1, steps / Self.stepsEach))
-            steps -= Self.stepsEach * (end - range.lowerBound)
+            let end = range.lowerBound + min(range.count, max(1, steps / stepsEach))
+            steps -= stepsEach * (end - range.lowerBound)
             members.visit(range.lowerBound..<end) { member in
                 let place = GeoPoint(score: member.score)
                 if let distance = search.distance(from: centre, to: place) {

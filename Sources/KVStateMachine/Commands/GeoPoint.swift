@@ -61,6 +61,17 @@ struct GeoPoint {
         return 2 * Self.earthRadius * Maths.asin(min(1, squared.squareRoot()))
     }
 
+    /// ``distance(to:)`` rounded as in Redis, which converts to radians before it subtracts. `STOREDIST` shows every digit.
+    func redisDistance(to other: GeoPoint) -> Double {
+        let (from, to) = (Self.radians(latitude), Self.radians(other.latitude))
+        let across: Double = Maths.sin(
+            (Self.radians(other.longitude) - Self.radians(longitude)) / 2)
+        if across == 0 { return Self.earthRadius * abs(to - from) }
+        let up: Double = Maths.sin((to - from) / 2)
+        let squared: Double = up * up + Maths.cos(from) * Maths.cos(to) * across * across
+        return 2 * Self.earthRadius * Maths.asin(min(1, squared.squareRoot()))
+    }
+
     /// The way to a meridian, without leaving the latitude by much, in metres.
     func distance(along other: Double) -> Double {
         let across = Maths.sin(Self.radians(other - longitude) / 2)

@@ -7,12 +7,14 @@ struct GeoSearch {
     enum Centre {
         case member([UInt8])
         case place(GeoPoint)
+        case middle(of: GeoPolygon)
     }
 
     /// In metres.
     enum Area {
         case circle(radius: Double)
         case box(width: Double, height: Double)
+        case polygon(GeoPolygon)
     }
 
     /// What a command takes for granted.
@@ -20,6 +22,7 @@ struct GeoSearch {
 
     let centre: Centre
     private let area: Area
+    private let isRedis8: Bool
     /// How many metres the client's unit has.
     let unit: Double
     private(set) var isDescending: Bool?
@@ -66,6 +69,10 @@ struct GeoSearch {
                 area = try call.geoCircle()
             } else if area == nil, call.take("BYBOX"), call.count >= 3 {
                 area = try call.geoBox()
+            } else if call.isRedis8, centre == nil, area == nil, call.has(2), call.take("BYPOLYGON")
+            {
+                let polygon = try GeoPolygon(&call)
+                (centre, area) = (.middle(of: polygon), (.polygon(polygon), 1))
             } else {
                 throw .syntax
             }
@@ -87,28 +94,38 @@ struct GeoSearch {
             throw KVError("ERR the ANY argument requires COUNT argument")
         }
         self.centre = centre
+        isRedis8 = call.isRedis8
         (self.area, unit) = area
+    }
+
+    /// The number of edges that each member is tested against; 0 unless the area is a polygon.
+    var edgeCount: Int {
+        if case .polygon(let polygon) = area { polygon.vertices.count } else { 0 }
     }
 
     /// How far it is to a place of the area, in metres; nil if that is outside.
     func distance(from centre: GeoPoint, to place: GeoPoint) -> Double? {
-        let distance = centre.distance(to: place)
+        let distance = isRedis8 ? centre.redisDistance(to: place) : centre.distance(to: place)
         switch area {
         case .circle(let radius): return distance <= radius ? distance : nil
         case .box(let width, let height):
             let up = GeoPoint.radians(abs(place.latitude - centre.latitude)) * GeoPoint.earthRadius
             let isInside = up <= height / 2 && place.distance(along: centre.longitude) <= width / 2
             return isInside ? distance : nil
+        case .polygon(let polygon): return polygon.contains(place) ? distance : nil
         }
     }
 
     /// Scores among which are those of all places in the area, in order.
     func scores(around centre: GeoPoint) -> [Range<UInt64>] {
-        let reach: (across: Double, up: Double) =
-            switch area {
-            case .circle(let radius): (radius, radius)
-            case .box(let width, let height): (width / 2, height / 2)
-            }
+        let reach: (across: Double, up: Double)
+        switch area {
+        case .circle(let radius): reach = (radius, radius)
+        case .box(let width, let height): reach = (width / 2, height / 2)
+        case .polygon(let polygon):
+            return Self.cells(
+                polygon.latitudes, polygon.longitudes.lowerBound, polygon.longitudes.upperBound)
+        }
         // A little more than it takes, as what is computed is rounded.
         let up = reach.up / GeoPoint.earthRadius * 180 / .pi * 1.000_001 + 1e-9
         let lowest = max(GeoPoint.latitudes.lowerBound, centre.latitude - up)

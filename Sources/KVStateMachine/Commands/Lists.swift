@@ -73,7 +73,7 @@ extension CommandSpec {
             70, "lrem", 4, [], .list, since: "1.0.0", "Remove elements of a list that have a value",
             syntax: "key count element",
             complexity: "O(N) where N is the number of elements.", from: 3,
-            check: afterKey { call throws(KVError) in _ = try call.integer() }
+            check: afterKey { call throws(KVError) in _ = try call.signedCount() }
         ) { store, call throws(KVError) in
             let (key, count, value) = (call.key(), try call.integer(), call.next())
             return RemovedValues(
@@ -300,7 +300,7 @@ private struct PositionOptions {
     init(_ call: inout CommandCall) throws(KVError) {
         while !call.isEmpty {
             if call.take("RANK"), !call.isEmpty {
-                rank = try call.integer()
+                rank = try call.signedCount()
                 guard rank != 0 else {
                     throw KVError(
                         "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list"

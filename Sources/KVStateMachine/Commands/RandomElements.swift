@@ -20,8 +20,8 @@ struct RandomOptions {
     /// Takes what follows the key.
     init(_ call: inout CommandCall) throws(KVError) {
         guard !call.isEmpty else { return }
-        let number = try call.integer()
-        guard number > Int64.min / 2, number < Int64.max / 2 else {
+        let number = try call.signedCount()
+        guard number > Int64.min / 2, number < Int64.max / 2 || call.isRedis8 && call.isEmpty else {
             throw KVError("ERR value is out of range")
         }
         guard number >= -Int64(Self.mostRepeated) else { throw .replyTooLarge }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import DoubleText
+
 /// What `SCAN` and its sisters are to look for, and how much of it.
 struct ScanOptions {
     /// Where to go on; 0 at the beginning.
@@ -13,6 +15,11 @@ struct ScanOptions {
     private(set) var type: KVType?
     /// False if `HSCAN` is to return only the names of the fields.
     private(set) var hasValues: Bool = true
+
+    /// How `ZSCAN` returns scores: as text also in RESP3, as numbers before machine version 11, or not at all.
+    private(set) var scoreForm: ScoreForm = .number
+
+    enum ScoreForm { case text, number, omitted }
 
     /// However many are asked for: others wait meanwhile.
     private static let mostKeys = 10_000
@@ -57,9 +64,14 @@ struct ScanOptions {
     ) throws(KVError) {
         guard let cursor = UInt64(call.next().text) else { throw .invalidCursor }
         self.cursor = cursor
+        if call.isRedis8 { scoreForm = .text }
         while !call.isEmpty {
             if allowsNoValues, call.take("NOVALUES") {
                 hasValues = false
+                continue
+            }
+            if call.isRedis8, call.command.spec.group == .sortedSet, call.take("NOSCORES") {
+                scoreForm = .omitted
                 continue
             }
             let option = call.next()
@@ -145,7 +157,13 @@ extension KVStore {
             found.append(.value(element.name))
             switch elements.type {
             case .hash: if options.hasValues { found.append(.value(element.value)) }
-            case .sortedSet: found.append(.reply(.double(element.score)))
+            case .sortedSet:
+                switch options.scoreForm {
+                case .text:
+                    found.append(.reply(.bytes(Array(DoubleText.text(of: element.score).utf8))))
+                case .number: found.append(.reply(.double(element.score)))
+                case .omitted: break
+                }
             case .set, .list, .stream, .string, .none: break
             }
         }

@@ -171,7 +171,7 @@ extension KVStore {
 
     mutating func machineForScripts() -> ScriptMachine {
         let machine = scriptMachine ?? ScriptMachine(secret: secret)
-        machine.lua.revision = luaRevision
+        machine.use(luaRevision, isRedis8: semantics.isRedis8)
         scriptMachine = machine
         return machine
     }
@@ -203,6 +203,12 @@ extension KVStore {
 
     /// How many scripts clients may name.
     package var scriptCount: Int { scripts.count }
+
+    /// Whether a script may call a command with so many words in the machine version in force.
+    func accepts(_ command: CommandID, wordCount: Int) -> Bool {
+        command.spec.wordCounts.contains(wordCount)
+            && (semantics.isRedis8 || command.version(ofWords: wordCount) < Self.redis8Version)
+    }
 
     /// Whether all members know a command that a script calls.
     func knows(_ command: CommandID) -> Bool {

@@ -23,14 +23,16 @@ extension SetArguments {
         _ = call.next()
         _ = call.next()
         if call.isEmpty { return .small }
-        return try SetArguments(&call).returnsOldValue ? .values : .small
+        var comparison: ValueCondition?
+        return try SetArguments(&call, comparison: &comparison).returnsOldValue ? .values : .small
     }
 
     /// Takes what follows key and value.
     ///
     /// As Redis: options in any order and case, the same one any number of times, but none together
     /// with one it contradicts; a time is looked at only when all options are known to be right.
-    init(_ call: inout CommandCall) throws(KVError) {
+    /// - Parameter comparison: Gets the condition on the value. It is separate so that a plain `SET` has less to copy.
+    init(_ call: inout CommandCall, comparison: inout ValueCondition?) throws(KVError) {
         self.init()
         var time: (unit: CommandCall.TimeUnit, call: CommandCall)?
         var keepsDeadline = false
@@ -43,11 +45,13 @@ extension SetArguments {
                 returnsOldValue = true
             } else if time == nil, call.take("KEEPTTL") {
                 keepsDeadline = true
-            } else if !keepsDeadline, let unit = call.takeUnit(), time?.unit ?? unit == unit,
-                !call.isEmpty
-            {
+            } else if !keepsDeadline, let unit = call.takeUnit() {
+                guard time?.unit ?? unit == unit, !call.isEmpty else { throw .syntax }
                 time = (unit, call)
                 _ = call.next()
+            } else if call.isRedis8, condition == .always, let kind = call.takeConditionKind() {
+                guard comparison?.kind ?? kind == kind, !call.isEmpty else { throw .syntax }
+                comparison = ValueCondition(kind: kind, operand: call.next())
             } else {
                 throw .syntax
             }
@@ -64,7 +68,13 @@ extension SetArguments.Expiry {
             self = .keep
         } else if call.take("PERSIST") {
             self = .none
+            while call.isRedis8, call.take("PERSIST") {}
         } else if let unit = call.takeUnit(), !call.isEmpty {
+            // The option may be repeated, and the last time counts.
+            while call.isRedis8, call.has(3) {
+                _ = call.next()
+                guard call.takeUnit() == unit else { throw .syntax }
+            }
             self = .at(try call.expiry(unit))
         } else {
             throw .syntax
@@ -74,7 +84,7 @@ extension SetArguments.Expiry {
 }
 
 extension CommandCall {
-    fileprivate mutating func takeUnit() -> TimeUnit? {
+    mutating func takeUnit() -> TimeUnit? {
         if take("EX") { return .seconds }
         if take("PX") { return .milliseconds }
         if take("EXAT") { return .unixSeconds }

@@ -89,13 +89,15 @@ extension CommandCall {
 
     /// Takes `LIMIT count`, if it is there; 0 is none.
     mutating func countLimit() throws(KVError) -> Int {
-        guard !isEmpty else { return 0 }
-        guard take("LIMIT"), !isEmpty else { throw .syntax }
-        guard let limit = IntegerText.parse(next()), limit >= 0 else {
-            throw KVError("ERR LIMIT can't be negative")
+        var last: Int?
+        while !isEmpty {
+            guard last == nil || isRedis8, take("LIMIT"), !isEmpty else { throw .syntax }
+            guard let limit = IntegerText.parse(next()), limit >= 0 else {
+                throw KVError("ERR LIMIT can't be negative")
+            }
+            last = Int(limit)
         }
-        guard isEmpty else { throw .syntax }
-        return Int(limit)
+        return last ?? 0
     }
 }
 

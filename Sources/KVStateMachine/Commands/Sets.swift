@@ -24,7 +24,7 @@ extension CommandSpec {
             82, "smembers", 2, [], .set, since: "1.0.0", "Get all members of a set", syntax: "key",
             complexity: "O(N) where N is the number of members.", from: 3, check: answersValues
         ) { store, call throws(KVError) in
-            .elements(ElementAnswer(try store.elements(of: call.key(), .set), .name, as: .set))
+            .members(of: try store.elements(of: call.key(), .set), store.semantics(of: call))
         },
         .read(
             83, "sismember", 3, .fast, .set, since: "1.0.0", "Check whether a set has a member",
@@ -82,7 +82,12 @@ extension CommandSpec {
         ) { store, call throws(KVError) in
             let elements = try store.elements(of: call.key(), .set)
             let options = try ScanOptions(&call, ofKeys: false)
-            return store.scan(elements, options.charged(by: store.semantics(of: call)))
+                .charged(by: store.semantics(of: call))
+            if call.isRedis8 {
+                store.lookups.pass(min(elements.count, IntegerSet.mostMembers))
+                if let integers = IntegerSet(elements) { return store.scan(integers, options) }
+            }
+            return store.scan(elements, options)
         },
     ]
 }
@@ -101,6 +106,17 @@ extension CommandCall {
 }
 
 extension KVStore {
+    /// `SSCAN` of a small set of integers, which returns all members at once.
+    fileprivate func scan(_ integers: IntegerSet, _ options: ScanOptions) -> KVAnswer {
+        var work: Int = 0
+        let found: [ByteView] = integers.members.filter {
+            options.pattern?.matches($0, &work) ?? true
+        }
+        lookups.pass(bytes: work)
+        guard work <= GlobPattern.mostWork else { return .reply(.error(.patternTooLong)) }
+        return .array([.reply(.bytes(Array("0".utf8))), .array(found.map(KVAnswer.value))])
+    }
+
     /// `SPOP key [count]`
     fileprivate mutating func popRandom(_ call: inout CommandCall) throws(KVError) -> KVReply {
         let key = call.key()

@@ -8,14 +8,14 @@ extension CommandSpec {
             140, "zunionstore", "2.0.0", "Store the union of sorted sets",
             syntax: """
                 destination key-count key [key ...] [WEIGHTS weight [weight ...]] \
-                [AGGREGATE SUM|MIN|MAX]
+                [AGGREGATE SUM|MIN|MAX|COUNT]
                 """, .union
         ),
         store(
             141, "zinterstore", "2.0.0", "Store the intersection of sorted sets",
             syntax: """
                 destination key-count key [key ...] [WEIGHTS weight [weight ...]] \
-                [AGGREGATE SUM|MIN|MAX]
+                [AGGREGATE SUM|MIN|MAX|COUNT]
                 """,
             .intersection),
         store(
@@ -25,13 +25,13 @@ extension CommandSpec {
         combine(
             143, "zunion", "Get the union of sorted sets",
             syntax: """
-                key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] \
+                key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] \
                 [WITHSCORES]
                 """, .union),
         combine(
             144, "zinter", "Get the intersection of sorted sets",
             syntax: """
-                key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] \
+                key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] \
                 [WITHSCORES]
                 """, .intersection),
         combine(
@@ -105,7 +105,7 @@ extension CommandSpec {
     }
 }
 
-/// `numkeys key [key …] [WEIGHTS weight [weight …]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]`
+/// `numkeys key [key …] [WEIGHTS weight [weight …]] [AGGREGATE SUM | MIN | MAX | COUNT] [WITHSCORES]`
 private struct ScoreOptions {
     let keys: [Key]
     private(set) var weights: [Double]
@@ -131,6 +131,8 @@ private struct ScoreOptions {
                     aggregate = .least
                 } else if call.take("MAX") {
                     aggregate = .greatest
+                } else if call.isRedis8, call.take("COUNT") {
+                    aggregate = .count
                 } else {
                     throw .syntax
                 }
@@ -168,7 +170,9 @@ extension KVStore {
         for (key, weight) in zip(keys, weights) {
             let isSet = shards[key.hash].entry(of: key, at: now)?.type == .set
             let elements = try elements(of: key, isSet ? .set : .sortedSet)
-            inputs.append(Combination.Input(elements: elements, weight: weight))
+            inputs.append(
+                Combination.Input(
+                    elements: elements, weight: weight, usesScores: aggregate != .count))
         }
         return try Combination(
             operation, of: inputs, as: .sortedSet, aggregate, for: call, semantics(of: call),

@@ -163,28 +163,34 @@ struct MemberRange {
     ) throws(KVError) {
         self.order = order
         let (first, second) = (call.next(), call.next())
+        // Redis parses these options for all range commands, and refuses wrong combinations afterwards.
+        let isRedis8: Bool = call.isRedis8
+        let options: Options =
+            isRedis8 && call.command.kind == .read ? options.union([.scores, .limit]) : options
         while !call.isEmpty {
+            let takesOrder: Bool = options.contains(.order)
+            let takesKind: Bool = takesOrder && !(isRedis8 && self.order.kind != .place)
             if options.contains(.scores), call.take("WITHSCORES") {
                 hasScores = true
             } else if options.contains(.limit), call.take("LIMIT") {
                 guard call.has(2) else { throw .syntax }
                 limit = (try call.integer(), try call.integer())
-            } else if options.contains(.order), call.take("REV") {
+            } else if takesOrder, !(isRedis8 && self.order.isReversed), call.take("REV") {
                 self.order.isReversed = true
-            } else if options.contains(.order), call.take("BYSCORE") {
+            } else if takesKind, call.take("BYSCORE") {
                 self.order.kind = .score
-            } else if options.contains(.order), call.take("BYLEX") {
+            } else if takesKind, call.take("BYLEX") {
                 self.order.kind = .name
             } else {
                 throw .syntax
             }
         }
-        if self.order.kind == .place, limit != nil {
+        if self.order.kind == .place, let limit, limit.count != -1 || !isRedis8 {
             throw KVError(
                 "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"
             )
         }
-        if options.contains(.order), self.order.kind == .name, hasScores {
+        if options.contains(.order) || isRedis8, self.order.kind == .name, hasScores {
             throw KVError(
                 "ERR syntax error, WITHSCORES not supported in combination with BYLEX")
         }
@@ -197,7 +203,9 @@ struct MemberRange {
                 throw .notAnInteger
             }
         case .score:
-            guard Self.score(lower) != nil, Self.score(upper) != nil else {
+            guard Self.score(lower, isLenient: isRedis8) != nil,
+                Self.score(upper, isLenient: isRedis8) != nil
+            else {
                 throw KVError("ERR min or max is not a float")
             }
         case .name:
@@ -256,9 +264,16 @@ struct MemberRange {
     }
 
     /// `1.5`, `(1.5` for what is beyond it, `-inf`, `+inf`
-    private static func score(_ text: ByteView) -> (value: Double, isExclusive: Bool)? {
+    /// - Parameter isLenient: Whether to accept, as C's `strtod` does, an empty number, leading spaces and overflow.
+    private static func score(_ text: ByteView, isLenient: Bool = true) -> (
+        value: Double, isExclusive: Bool
+    )? {
         let isExclusive = text.count > 0 && text[0] == UInt8(ascii: "(")
-        return (isExclusive ? text[1..<text.count] : text).double.map { ($0, isExclusive) }
+        let digits: ByteView = isExclusive ? text[1..<text.count] : text
+        if let value = digits.double { return (value, isExclusive) }
+        guard isLenient, digits.count <= 400 else { return nil }
+        let value: Double? = digits.count == 0 ? 0 : Double(digits.text.drop { $0 == " " })
+        return value.flatMap { $0.isNaN ? nil : ($0, isExclusive) }
     }
 
     /// The place of the first member that is beyond a bound.

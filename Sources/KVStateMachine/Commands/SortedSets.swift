@@ -67,7 +67,7 @@ extension CommandSpec {
         .read(
             110, "zscan", -3, [], .sortedSet, since: "2.8.0",
             "Iterate over the members of a sorted set with a cursor",
-            syntax: "key cursor [MATCH pattern] [COUNT count]",
+            syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
             complexity: "O(N) where N is the number of members asked for.", from: 3,
             check: ScanOptions.checkElements
         ) { store, call throws(KVError) in
@@ -87,16 +87,22 @@ extension CommandSpec {
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ isReversed: Bool
     ) -> CommandSpec {
         .read(
-            number, name, 3, .fast, .sortedSet, since: "2.0.0", summary, syntax: "key member",
-            complexity: "O(log(N)) where N is the number of members.", from: 3
+            number, name, -3, .fast, .sortedSet, since: "2.0.0", summary,
+            syntax: "key member [WITHSCORE]",
+            complexity: "O(log(N)) where N is the number of members.", from: 3,
+            check: afterKey { call throws(KVError) in _ = try call.rankedMember() }
         ) { store, call throws(KVError) in
-            let elements = try store.elements(of: call.key(), .sortedSet)
-            let member = call.next()
-            guard let score = elements.score(of: member) else { return .reply(.null) }
+            let name: Key = call.key()
+            let (member, hasScore) = try call.rankedMember()
+            let elements = try store.elements(of: name, .sortedSet)
+            guard let score = elements.score(of: member) else {
+                return .reply(hasScore ? .noArray : .null)
+            }
             let key = ElementKey(score: ElementKey.ordered(score), member)
             let place = elements.search(key).place
-            return .reply(.integer(Int64(isReversed ? elements.count - 1 - place : place)))
-        }
+            let rank: KVReply = .integer(Int64(isReversed ? elements.count - 1 - place : place))
+            return .reply(hasScore ? .array([rank, .double(score)]) : rank)
+        }.withOptions(from: KVStore.redis8Version)
     }
 
     private static func pop(
@@ -118,6 +124,17 @@ extension CommandSpec {
                 count == nil ? .array($0 ?? []) : .grouped($0 ?? [], .pairs)
             }
         }
+    }
+}
+
+extension CommandCall {
+    /// Takes `member [WITHSCORE]`.
+    fileprivate mutating func rankedMember() throws(KVError) -> (member: ByteView, hasScore: Bool) {
+        let member: ByteView = next()
+        guard !isEmpty else { return (member, false) }
+        guard !has(2) else { throw .wrongArity(command) }
+        guard take("WITHSCORE") else { throw .syntax }
+        return (member, true)
     }
 }
 

@@ -182,6 +182,10 @@ private struct SortedElements {
         isAlphabetic = options.isAlphabetic || isByBytes
         weight = isByBytes ? nil : options.weight
         sort.items.reserveCapacity(elements.count)
+        if !isSorted, semantics.isRedis8, let integers = IntegerSet(elements) {
+            store.lookups.pass(4 * integers.members.count)
+            sort.items = integers.members.map { Item(element: $0) }
+        }
     }
 
     /// - Returns: Whether all is done.

@@ -46,7 +46,8 @@ extension CommandSpec {
             "Set the values of keys if none of them exists", syntax: "key value [key value ...]",
             keys: .pairsTogether,
             complexity: "O(N) where N is the number of keys.", from: 3
-        ) { NewValues(KeptArguments($1)) }.pausingBetweenArguments,
+        ) { PairWrites(KeptArguments($1), SetArguments(condition: .ifAbsent)) }
+        .pausingBetweenArguments,
         .write(
             165, "incrbyfloat", 3, [.denyoom, .fast, .expands], .string, since: "2.6.0",
             "Add to the decimal number stored at a key", syntax: "key increment", from: 3,
@@ -57,7 +58,10 @@ extension CommandSpec {
             var sum = increment
             if let entry = position?.entry {
                 guard entry.isString else { throw .wrongType }
-                guard let old = DecimalNumber(entry.value) else { throw .notAFloat }
+                guard let old = DecimalNumber(entry.value) else {
+                    guard call.isRedis8, entry.value.isInfinity else { throw .notAFloat }
+                    throw KVError("ERR increment would produce NaN or Infinity")
+                }
                 sum = old + increment
             }
             let text = sum.text
@@ -135,40 +139,5 @@ extension KVStore {
         guard bytes.count > 0, let position = find(key) else { return }
         shards[key.hash].overwrite(
             at: position, key.hash, from: offset, bytes, revision: revision)
-    }
-}
-
-/// `MSETNX`
-private struct NewValues: LongWork {
-    private var pairs: KeptArguments
-    private var areNew = false
-
-    init(_ pairs: KeptArguments) { self.pairs = pairs }
-
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        if !areNew {
-            let isOld = pairs.take { call in
-                while steps > 0, !call.isEmpty {
-                    steps -= 1
-                    if store.find(call.key()) != nil { return true }
-                    _ = call.next()
-                }
-                return false
-            }
-            if isOld { return .integer(0) }
-            guard pairs.isEmpty else { return nil }
-            areNew = true
-            pairs.rewind()
-        }
-        pairs.take { call in
-            while steps > 0, !call.isEmpty {
-                let (key, value) = (call.key(), call.next())
-                steps -= 1 + value.count / CommandCall.bytesPerStep
-                let before = store.mark(of: key, in: 0)
-                store.store(key, at: store.find(key), value, deadline: nil)
-                store.note(key, in: 0, since: before, by: Change.Cause(call.command))
-            }
-        }
-        return pairs.isEmpty ? .integer(1) : nil
     }
 }

@@ -11,8 +11,8 @@ extension CommandSpec {
         .write(
             2, "set", -3, .denyoom, .string, since: "1.0.0", "Set the value of a key",
             syntax: """
-                key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds \
-                | PXAT unix-milliseconds | KEEPTTL]
+                key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] \
+                [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]
                 """,
             check: SetArguments.check
         ) { store, call throws(KVError) in try store.set(&call) },
@@ -124,11 +124,27 @@ extension KVStore {
         return .array(answers)
     }
 
-    /// `SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]`
+    /// `SET key value [option …]`
     fileprivate mutating func set(_ call: inout CommandCall) throws(KVError) -> KVReply {
         let key = call.key()
         let value = call.next()
-        return set(key, value, call.isEmpty ? SetArguments() : try SetArguments(&call))
+        if call.isEmpty { return set(key, value, SetArguments()) }
+        var comparison: ValueCondition?
+        let options = try SetArguments(&call, comparison: &comparison)
+        if let comparison { return try set(key, value, options, if: comparison) }
+        return set(key, value, options)
+    }
+
+    @inline(never)
+    private mutating func set(
+        _ key: Key, _ value: ByteView, _ options: SetArguments, if comparison: ValueCondition
+    ) throws(KVError) -> KVReply {
+        guard let entry = find(key)?.entry else {
+            return comparison.holdsForMissingKey ? set(key, value, options) : .null
+        }
+        guard entry.isString else { throw .wrongType }
+        if try comparison.holds(for: entry.value, in: self) { return set(key, value, options) }
+        return options.returnsOldValue ? Self.reply(entry) : .null
     }
 
     fileprivate mutating func set(
@@ -152,12 +168,20 @@ extension KVStore {
         case .ifAbsent: guard position == nil else { return old ?? .null }
         case .ifPresent: guard position != nil else { return old ?? .null }
         }
-        switch options.expiry {
+        store(key, at: position, value, expiry: options.expiry)
+        return old ?? .ok
+    }
+
+    /// Gives a key a value, and removes, keeps or sets its TTL.
+    @inline(__always)
+    mutating func store(
+        _ key: Key, at position: KeyTable.Position?, _ value: ByteView, expiry: SetArguments.Expiry
+    ) {
+        switch expiry {
         case .none: store(key, at: position, value, deadline: nil)
         case .keep: store(key, at: position, value)
         case .at(let deadline): store(key, at: position, value, deadline: deadline)
         }
-        return old ?? .ok
     }
 
     /// Redis' `incrDecrCommand`: a missing key counts as 0, a deadline stays.

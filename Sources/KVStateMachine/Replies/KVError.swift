@@ -106,6 +106,13 @@ extension KVError {
         KVError("ERR wrong number of arguments for '\(command.name)' command")
     }
 
+    /// An integer argument is outside a range. The grammar is Redis'.
+    static func outOfRange(_ range: ClosedRange<Int64>) -> KVError {
+        KVError(
+            "ERR value is out of range, value must between \(range.lowerBound) and \(range.upperBound)"
+        )
+    }
+
     /// A time to live or a time is out of range.
     package static func invalidExpire(_ command: CommandID) -> KVError {
         KVError("ERR invalid expire time in '\(command.name)' command")

@@ -29,12 +29,14 @@ struct FunctionLibraries {
 
         /// A snapshot does not say which revision accepted a library. The original one accepts more work.
         fileprivate init(restoring text: [UInt8], on machine: ScriptMachine) throws(KVError) {
-            machine.lua.revision = .boundedWork
-            if let library = try? Library(text, on: machine) {
-                self = library
-                return
+            for isRedis8 in [true, false] {
+                machine.use(.boundedWork, isRedis8: isRedis8)
+                if let library = try? Library(text, on: machine) {
+                    self = library
+                    return
+                }
             }
-            machine.lua.revision = .original
+            machine.use(.original, isRedis8: false)
             self = try Library(text, on: machine)
         }
     }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import DoubleText
 internal import Lua
 
 extension LuaReply {
     /// What a script gets of the answer to a command that it has called.
-    init(_ reply: KVReply, isRESP3: Bool) {
+    init(_ reply: KVReply, isRESP3: Bool, _ semantics: Semantics) {
         func list(_ replies: [KVReply]) -> [LuaReply] {
-            replies.map { LuaReply($0, isRESP3: isRESP3) }
+            replies.map { LuaReply($0, isRESP3: isRESP3, semantics) }
         }
         switch reply {
         case .ok: self = .status(Array("OK".utf8))
@@ -16,7 +17,8 @@ extension LuaReply {
         case .array(let replies): self = .array(list(replies))
         case .type(let type): self = .status(Array(type.name.utf8))
         case .error(let error): self = .error(error.text)
-        case .double(let number): self = isRESP3 ? .double(number) : .bulk(number.replyText)
+        case .double(let number):
+            self = isRESP3 ? .double(number) : .bulk(number.replyText(semantics))
         case .boolean(let truth): self = isRESP3 ? .boolean(truth) : .integer(truth ? 1 : 0)
         // How many have got it is known when the entry is applied.
         case .published: self = .integer(0)
@@ -73,7 +75,8 @@ extension KVReply {
 
 extension Double {
     /// The number as clients get it who speak RESP2.
-    fileprivate var replyText: [UInt8] {
+    fileprivate func replyText(_ semantics: Semantics) -> [UInt8] {
+        if semantics.isRedis8 { return Array(DoubleText.text(of: self).utf8) }
         if isInfinite { return Array((self < 0 ? "-inf" : "inf").utf8) }
         if abs(self) < 1e17, let whole = Int64(exactly: self) { return Array("\(whole)".utf8) }
         return Array("\(self)".utf8)

@@ -19,7 +19,8 @@ final class ScriptMachine {
     }
 
     var lua: LuaMachine
-    private let stepLimit: Int
+    private let limits: LuaLimits
+    private let hashSeed: UInt64
     /// The newest entry with a script, and how many others it has had before.
     private var latest = (index: LogIndex.zero, place: UInt64(0))
     /// Microseconds that the next one may take, going by the longest of late; as long as none was seen, by the limit.
@@ -33,9 +34,18 @@ final class ScriptMachine {
 
     /// - Parameter secret: Keys the hashes of Lua's strings and tables, so that a client cannot choose colliding keys.
     init(_ limits: LuaLimits = LuaLimits(), secret: PlaceSecret = .none) {
-        stepLimit = limits.steps
+        self.limits = limits
         var random = SplitMix64(seed: ~secret.rawValue)
-        lua = LuaMachine(limits: limits, seed: random.next())
+        hashSeed = random.next()
+        lua = LuaMachine(limits: limits, seed: hashSeed, isRedis8: true)
+    }
+
+    /// Selects the rules and the libraries for the scripts that start from now on.
+    func use(_ revision: LuaRevision, isRedis8: Bool) {
+        if lua.isRedis8 != isRedis8 {
+            lua = LuaMachine(limits: limits, seed: hashSeed, isRedis8: isRedis8)
+        }
+        lua.revision = revision
     }
 
     /// - Parameter spent: Steps that other scripts of its transaction have taken.
@@ -52,7 +62,7 @@ final class ScriptMachine {
                 function, of: library, keys: keys, arguments: arguments, random: random,
                 spent: spent)
         }
-        return lua.revision == .original ? 0 : max(0, stepLimit - spent) - lua.stepsLeft
+        return lua.revision == .original ? 0 : max(0, limits.steps - spent) - lua.stepsLeft
     }
 
     /// Notes how many steps a script has taken.
@@ -195,16 +205,23 @@ struct ScriptRun: LongWork {
         machine.lua.charge(count * Self.stepsOfItem + reply.valueBytes / 4)
         let tooLarge = KVReply.error(isReading ? .replyTooLarge : .replyGone)
         let given = semantics.worded(count > Self.mostItems ? tooLarge : reply)
-        machine.lua.answer(LuaReply(given, isRESP3: machine.lua.protocolVersion == 3))
+        machine.lua.answer(LuaReply(given, isRESP3: machine.lua.protocolVersion == 3, semantics))
     }
 
     /// What `redis.acl_check_cmd` answers.
     private func permission(for words: [[UInt8]], in store: borrowing KVStore) -> LuaReply {
         guard store.version >= KVStore.functionVersion else { return .boolean(true) }
         charge(for: words)
-        guard let command = CommandID(named: words[0]), store.knows(command),
-            command.spec.wordCounts.contains(words.count)
-        else { return .error(Array("ERR Invalid command passed to redis.acl_check_cmd()".utf8)) }
+        let invalid: String = "Invalid command passed to"
+        func error(_ text: String) -> LuaReply {
+            .error(Array("ERR \(text) redis.acl_check_cmd()".utf8))
+        }
+        guard let command = CommandID(named: words[0]), store.knows(command) else {
+            return error(invalid)
+        }
+        guard store.accepts(command, wordCount: words.count) else {
+            return error(store.semantics.isRedis8 ? "Wrong number of args for" : invalid)
+        }
         let isRedis8 = store.semantics.isRedis8
         return .boolean(caller?.refusal(of: command, words, isRedis8: isRedis8) == nil)
     }
@@ -226,7 +243,7 @@ struct ScriptRun: LongWork {
             throw KVError("ERR Unknown Redis command called from script")
         }
         let spec = command.spec
-        guard spec.wordCounts.contains(words.count) else {
+        guard store.accepts(command, wordCount: words.count) else {
             throw KVError("ERR Wrong number of args calling Redis command from script")
         }
         guard !spec.flags.contains(.noscript) else { throw .notInScript }
@@ -235,6 +252,10 @@ struct ScriptRun: LongWork {
         {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
+        }
+        let isRedis8: Bool = store.semantics.isRedis8
+        if isRedis8, let stored = try RadiusStore.rewritten(command, words) {
+            return try call(stored, on: &store)
         }
         store.news.operations.note(scriptCall: words, in: database)
         switch spec.action {
@@ -260,8 +281,8 @@ struct ScriptRun: LongWork {
         }
         command.database = database
         return carryOut(
-            try KVCommand(command, words, isRedis8: store.semantics.isRedis8),
-            isRead: spec.kind == .read, on: &store)
+            try KVCommand(command, words, isRedis8: isRedis8), isRead: spec.kind == .read,
+            on: &store)
     }
 
     private mutating func carryOut(
@@ -272,6 +293,7 @@ struct ScriptRun: LongWork {
         isReading = isRead
         let reply = command.withCall(at: store.now) { call -> KVReply in
             call.turn = turn
+            call.isRedis8 = store.semantics.isRedis8
             // What takes long is only begun: how much is done of it at once must not differ between members.
             guard isRead else { return store.carryOut(&call, isInTransaction: true, steps: 0) }
             let answer = store.answer(&call)

@@ -15,6 +15,8 @@ struct JSONOptions {
     var precision = 14
     var encodesInvalidNumbers = false
     var decodesInvalidNumbers = true
+    /// True if decoded arrays get a metatable, so that an empty one is encoded as `[]` again.
+    var marksArrays = false
 }
 
 extension LuaMachine {
@@ -96,7 +98,9 @@ extension LuaMachine {
             guard depth < jsonOptions.encodeDepth else {
                 throw fault("Cannot serialise, excessive nesting (\(depth + 1))")
             }
-            guard let count = try arrayLength(value), count > 0 else {
+            let length: Int? = try arrayLength(value)
+            if length == 0, isMarkedAsArray(value) { return output.append("[]") }
+            guard let count = length, count > 0 else {
                 return try encodeObject(value, depth: depth + 1)
             }
             for position in 1...count {
@@ -106,6 +110,11 @@ extension LuaMachine {
             output.append(UInt8(ascii: "]"))
         case .closure, .native, .coroutine, .cell: throw unencodable(value, "type not supported")
         }
+    }
+
+    private func isMarkedAsArray(_ table: Value) -> Bool {
+        let metatable: Value = heap.tables[table.index].metatable
+        return isRedis8 && metatable.isTable && heap.get(metatable, world.arrayMark).isTrue
     }
 
     /// The largest key, if the table is to be an array.
@@ -212,6 +221,9 @@ extension LuaMachine {
                 try decodeObject(into: table, &reader, depth: depth + 1)
             } else {
                 try decodeArray(into: table, &reader, depth: depth + 1)
+                if jsonOptions.marksArrays {
+                    heap.tables[table.index].metatable = world.arrayMetatable
+                }
             }
             return table
         case .closeObject, .closeArray, .colon, .comma, .end, .wrong:

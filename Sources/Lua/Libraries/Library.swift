@@ -33,6 +33,10 @@ enum HiddenFunction: UInt8 {
     /// Finds a pattern for `gsub` and `gmatch`.
     case search
     case missingGlobal
+    /// `os.clock`, which only a machine for Redis 8.8 names.
+    case clock
+    /// `cjson.decode_array_with_array_mt`, likewise.
+    case markArrays
 }
 
 /// What exists before any script, and stays as it is.
@@ -48,6 +52,9 @@ struct World {
     /// The names `KEYS` and `ARGV`.
     var keys = Value.nil
     var arguments = Value.nil
+    /// The metatable that marks a table as a JSON array, and the key that says so. Both are nil before Redis 8.8.
+    var arrayMetatable = Value.nil
+    var arrayMark = Value.nil
     /// By ``Value/Kind``.
     var typeNames: [Value] = []
 
@@ -125,6 +132,22 @@ extension LuaMachine {
             try heap.set(redis, name, Value(number))
         }
         try heap.set(redis, "REDIS_VERSION", heap.string("7.0.15"))
+        if isRedis8 { try addRedis8(to: redis, json: library("cjson")) }
+    }
+
+    private mutating func addRedis8(to redis: Value, json: Value) throws(Fault) {
+        try heap.set(redis, "REDIS_VERSION", heap.string("8.8.0"))
+        try heap.set(redis, "REDIS_VERSION_NUM", Value(0x08_0800))
+        try heap.set(world.globals, "server", redis)
+        let os: Value = try heap.table()
+        try heap.set(os, "clock", Library.hidden.value(HiddenFunction.clock.rawValue))
+        try heap.set(world.globals, "os", os)
+        try heap.set(
+            json, "decode_array_with_array_mt",
+            Library.hidden.value(HiddenFunction.markArrays.rawValue))
+        world.arrayMark = try heap.string("__is_cjson_array")
+        world.arrayMetatable = try heap.table()
+        try heap.set(world.arrayMetatable, world.arrayMark, .true)
     }
 
     /// Makes all tables read-only, and reading a global that does not exist an error.
@@ -211,6 +234,11 @@ extension LuaMachine {
             try push(value)
             return .results(2)
         case .search: return try search(call)
+        // Replicas must read the same time, so the clock counts steps: about 200 million take a second.
+        case .clock: return try one(Value(Double(limits.steps - stepsLeft) / 2e8))
+        case .markArrays:
+            if call.count > 0 { jsonOptions.marksArrays = argument(call, 1).isTrue }
+            return try one(Value(jsonOptions.marksArrays))
         case .missingGlobal:
             let bytes = try chargedText(of: argument(call, 2))
             try surcharge(bytes.count)

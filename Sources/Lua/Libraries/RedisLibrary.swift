@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import DoubleText
 internal import SHA1Digest
 
 enum RedisFunction: UInt8, CaseIterable {
@@ -35,7 +36,9 @@ extension LuaMachine {
             guard let level = try number(argument(call, 1)) else {
                 throw try raised("First argument must be a number (log level).")
             }
-            guard level >= 0, level < 4 else { throw try raised("Invalid debug level.") }
+            guard level >= 0, level < 4 else {
+                throw try raised(isRedis8 ? "Invalid log level." : "Invalid debug level.")
+            }
             var message: [UInt8] = []
             for index in 2...call.count {
                 let value = argument(call, index)
@@ -73,7 +76,8 @@ extension LuaMachine {
             return try one(errorTable((hasCode ? [] : Array("ERR ".utf8)) + message))
         case .setRepl:
             guard call.count == 1 else {
-                throw try raised("redis.set_repl() requires two arguments.")
+                throw try raised(
+                    "redis.set_repl() requires \(isRedis8 ? "one argument" : "two arguments").")
             }
             // All that a script writes is in the log already.
             guard let flags = try number(argument(call, 1)), (0..<4).contains(flags) else {
@@ -113,6 +117,9 @@ extension LuaMachine {
             let value = argument(call, index)
             if value.isString {
                 command.append(heap.bytes(of: value).array)
+            } else if isRedis8, let number = value.number, number.isFinite {
+                try surcharge(value.integer == nil ? 150 : 20)
+                command.append(Array(DoubleText.text(of: number == 0 ? 0 : number).utf8))
             } else if value.isNumber {
                 discardOutput()
                 try write(value.double, precision: 17)

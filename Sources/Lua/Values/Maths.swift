@@ -181,7 +181,7 @@ package enum Maths {
         return x.isInfinite ? angle(1, 0, x) : angle(x, 1, x)
     }
 
-    static func atan2(_ y: Double, _ x: Double) -> Double {
+    package static func atan2(_ y: Double, _ x: Double) -> Double {
         if x.isNaN || y.isNaN { return .nan }
         if y == 0 { return x.sign == .minus ? (y.sign == .minus ? -.pi : .pi) : y }
         if x.isInfinite || y.isInfinite {

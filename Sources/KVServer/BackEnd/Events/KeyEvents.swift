@@ -110,10 +110,11 @@ extension Change {
         let isTarget = cause.isOfLaterKey
         switch command.name {
         case _ where type.isEmpty: return nil
-        case "getset", "mset", "msetnx", "setnx", "setex", "psetex", "bitop": return ("set", type)
+        case "getset", "mset", "msetnx", "msetex", "setnx", "setex", "psetex", "bitop":
+            return ("set", type)
         case "bitfield": return ("setbit", type)
         case "pfmerge": return ("pfadd", type)
-        case "incr", "decr", "decrby": return ("incrby", type)
+        case "incr", "decr", "decrby", "increx": return ("incrby", type)
         case "getex": return (deadline == nil ? "persist" : "expire", .generic)
         case "pexpire", "expireat", "pexpireat": return ("expire", type)
         case "rename", "renamenx": return (isTarget ? "rename_to" : "rename_from", type)

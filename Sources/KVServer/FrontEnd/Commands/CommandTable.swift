@@ -32,6 +32,8 @@ struct CommandTable: Sendable {
         let isContainer: Bool
         /// True if the command is recorded in the audit log.
         let isAudited: Bool
+        /// True for a read that an option turns into a write: see ``RadiusStore``.
+        let mayStore: Bool
         let wordCounts: ClosedRange<Int>
     }
 
@@ -46,7 +48,7 @@ struct CommandTable: Sendable {
                 id: id, kind: spec.kind, isNew: id.version(ofWords: .max) > .first,
                 isBlocking: spec.flags.contains(.blocking),
                 isContainer: ContainerCommands.isContainer(id), isAudited: spec.isAudited,
-                wordCounts: spec.wordCounts)
+                mayStore: RadiusStore.applies(to: id), wordCounts: spec.wordCounts)
             guard spec.name.utf8CodeUnitCount <= CommandName.maximumLength else {
                 longer[id.name] = command
                 continue

@@ -81,6 +81,11 @@ enum Dispatcher {
         _ command: CommandTable.Command, _ arguments: RequestArguments, on connection: Connection,
         as identity: CommandIdentity
     ) -> Step {
+        if command.mayStore,
+            let step = runAsStore(command.id, arguments, on: connection, as: identity)
+        {
+            return step
+        }
         var id = command.id
         id.database = connection.database
         connection.info.lastCommand = id
@@ -104,6 +109,23 @@ enum Dispatcher {
             return DataCommands.send(id, arguments, on: connection, as: identity)
         case .transaction: return TransactionCommands.exec(on: connection, as: identity)
         case .gateway: return runOwn(id, arguments, on: connection)
+        }
+    }
+
+    /// Starts `GEORADIUS … STORE` as the write that it stands for.
+    /// - Returns: nil if the command only reads.
+    @inline(never)
+    private static func runAsStore(
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
+        as identity: CommandIdentity
+    ) -> Step? {
+        do throws(KVError) {
+            guard let words = try RadiusStore.rewritten(id, arguments.all(from: 0)) else {
+                return nil
+            }
+            return RequestArguments.with(words) { execute($0, on: connection, as: identity) }
+        } catch {
+            return TransactionCommands.reject(id, error.text, on: connection)
         }
     }
 
