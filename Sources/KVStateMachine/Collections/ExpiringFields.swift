@@ -43,13 +43,16 @@ struct ExpiringFields {
         }
     }
 
-    /// Visits the names in the order of their hashes, until `body` returns false. Due fields are included.
-    func visitNames(from hash: UInt32, _ body: (_ hash: UInt32, _ name: ByteView) -> Bool) {
+    /// Visits the names and deadlines in the order of the names' hashes, until `body` returns false. Due fields are included.
+    func visitNames(
+        from hash: UInt32, _ body: (_ hash: UInt32, _ name: ByteView, _ deadline: Int64) -> Bool
+    ) {
         let start: Int = elements.search(ElementKey(score: Self.namePrefix(hash), .empty)).place
         elements.visit(start..<Int.max) { element in
             body(
                 UInt32(truncatingIfNeeded: element.name.leadingWord >> 24),
-                element.name[Self.namePrefixBytes..<element.name.count])
+                element.name[Self.namePrefixBytes..<element.name.count],
+                Int64(element.value.leadingWord))
         }
     }
 

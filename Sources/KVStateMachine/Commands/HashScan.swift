@@ -22,7 +22,7 @@ extension KVStore {
         if SmallHash.fits(count: count, bytes: fields.byteCount) {
             lookups.pass(count)
             fields.visit { field in
-                page.add(field)
+                page.add(field.name, field.value)
                 return true
             }
         } else {
@@ -36,7 +36,8 @@ extension KVStore {
 
 /// The reply to one `HSCAN` of a hash that is small or has field TTLs.
 private struct HashScanPage {
-    private typealias Candidate = (hash: UInt32, name: ByteView, field: HashField?)
+    /// The value of a field with a TTL takes another search, which is left until the value is needed.
+    private typealias Candidate = (hash: UInt32, name: ByteView, deadline: Int64, value: ByteView?)
 
     private let options: ScanOptions
     private var found: [KVAnswer] = []
@@ -53,10 +54,10 @@ private struct HashScanPage {
         return .array([.reply(.bytes(Array(String(nextCursor).utf8))), .array(found)])
     }
 
-    mutating func add(_ field: HashField) {
-        guard options.pattern?.matches(field.name, &work) ?? true else { return }
-        found.append(.value(field.name))
-        if options.hasValues { found.append(.value(field.value)) }
+    mutating func add(_ name: ByteView, _ value: @autoclosure () -> ByteView?) {
+        guard options.pattern?.matches(name, &work) ?? true else { return }
+        found.append(.value(name))
+        if options.hasValues, let value = value() { found.append(.value(value)) }
     }
 
     /// Adds the next fields in the order of their hashes. So a cursor stays valid when fields gain or lose a TTL.
@@ -75,9 +76,12 @@ private struct HashScanPage {
             // Finding a field with a TTL hashes and copies its name, so long names shorten the page.
             left -= 1 + candidate.name.count / 256
             nameBytes += candidate.name.count
-            let field: HashField? =
-                candidate.field ?? fields.persistent.expiringFields?.find(candidate.name, at: now)
-            if let field { add(field) }
+            if candidate.deadline > now {
+                add(
+                    candidate.name,
+                    candidate.value
+                        ?? fields.persistent.expiringFields?.find(candidate.name, at: now)?.value)
+            }
             if work >= KVStore.longestComparison { left = 0 }
         }
     }
@@ -92,18 +96,18 @@ private struct HashScanPage {
             left -= 1
             return needsMore
         }
-        elements.expiringFields?.visitNames(from: start) { take(($0, $1, nil)) }
+        elements.expiringFields?.visitNames(from: start) { take(($0, $1, $2, nil)) }
         left = options.count
         if elements.isSmallHash {
             elements.visit { element in
                 if element.hash >= start {
-                    all.append((element.hash, element.name, .init(element)))
+                    all.append((element.hash, element.name, .max, element.value))
                 }
                 return true
             }
         } else {
             let first: Int = elements.search(ElementKey(firstOf: start)).place
-            elements.visit(first..<Int.max) { take(($0.hash, $0.name, HashField($0))) }
+            elements.visit(first..<Int.max) { take(($0.hash, $0.name, .max, $0.value)) }
         }
         return all.sorted { $0.hash != $1.hash ? $0.hash < $1.hash : $0.name < $1.name }
     }
