@@ -73,7 +73,7 @@ let package = Package(
         .systemLibrary(name: "CPages"),
         .target(
             name: "KVStateMachine",
-            dependencies: ["CChecksum", "CPages", "DoubleText", "Lua", "Raft"],
+            dependencies: ["CChecksum", "CPages", "DoubleText", "Lua", "Raft", "RedisRDB"],
             swiftSettings: strict),
         .target(name: "RESP", dependencies: ["DoubleText"], swiftSettings: strict),
         .target(name: "HTTP", swiftSettings: strict),

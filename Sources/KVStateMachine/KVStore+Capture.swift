@@ -10,11 +10,11 @@ extension KVStore {
 
     /// What a capture says of itself: one more with scripts, two more with a secret, four more with users, eight
     /// more with functions, sixteen more with a limit on data. Older programs, which don't know of these, never see such.
-    private static var format: UInt8 { 2 }
-    private static var scriptsInFormat: UInt8 { 1 }
-    private static var secretInFormat: UInt8 { 2 }
-    private static var usersInFormat: UInt8 { 4 }
-    private static var librariesInFormat: UInt8 { 8 }
+    static var format: UInt8 { 2 }
+    static var scriptsInFormat: UInt8 { 1 }
+    static var secretInFormat: UInt8 { 2 }
+    static var usersInFormat: UInt8 { 4 }
+    static var librariesInFormat: UInt8 { 8 }
     private static var limitInFormat: UInt8 { 16 }
     private static var memberLimitsInFormat: UInt8 { 32 }
     /// What a key takes at least: a flag, a revision and two lengths.

@@ -60,6 +60,11 @@ extension Arguments {
             try takeOwn(count, ImportCommand.options, ImportCommand.usage, from: &rest) {
                 .importData(ImportCommand(origin: $0.first, values: $1))
             }
+        case "export" where !isAtPrompt:
+            try takeOwn(1, ExportCommand.options, ExportCommand.usage, from: &rest) {
+                (words, values) throws(Complaint) in
+                .exportData(try ExportCommand(path: words[0], values: values))
+            }
         default: action = .command(Array(words))
         }
     }

@@ -31,6 +31,7 @@ struct Arguments: Equatable {
         case member(MemberCommand)
         case watch(WatchCommand)
         case importData(ImportCommand)
+        case exportData(ExportCommand)
         case bench(BenchCommand)
         case checkPerformance(PerformanceCheck)
         case checkConsistency(ConsistencyCheck)
@@ -45,7 +46,7 @@ struct Arguments: Equatable {
                 .checkHistory:
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .watch,
-                .importData, .bench, .checkPerformance, .checkConsistency, .bundle:
+                .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .bundle:
                 true
             }
         }

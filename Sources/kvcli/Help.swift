@@ -60,6 +60,8 @@ enum Help {
         ("  [--skip-unsupported]", "Skip and list what kvd does not support."),
         ("  [--source-cacert FILE]", "TLS for Redis. Also --source-cert and --source-key."),
         ("import --finish", "Restore the TTLs after an import was killed."),
+        ("export FILE", "Write all data to an RDB file; - is stdout."),
+        ("  [--format redis|valkey]", "Required if hash fields have TTLs."),
         ("completion bash|zsh|fish", "Print a shell completion script."),
         (
             "help [COMMAND]",

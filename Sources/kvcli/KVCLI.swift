@@ -116,6 +116,9 @@ import Raft
         case .importData(let command):
             try await command.run(arguments)
             return .success
+        case .exportData(let command):
+            try await command.run(arguments)
+            return .success
         case .completion(let shell):
             Console.write(shell.script, to: .standardOutput)
             return .success

@@ -3,7 +3,7 @@
 import Platform
 import Raft
 
-/// The file that a backup is saved to. It is written as `NAME.part`, and gets its name once it is durable and verified.
+/// The file that a backup or an export is saved to. It is written as `NAME.part`, and gets its name once it is durable and verified.
 ///
 /// The writer holds a lock on the partial file. That tells a running save, which has to be waited for, from the
 /// leftover of a killed one, which is replaced.
@@ -41,14 +41,19 @@ final class SnapshotDestination {
     }
 
     /// Verifies the backup and gives it its name, durably.
-    func commit() throws(Complaint) -> Backup {
+    func commit() throws(Complaint) -> Backup { try commit(verifying: SnapshotCommand.look) }
+
+    /// Gives the file its name, durably, if `verify` accepts the partial file.
+    func commit<Result>(
+        verifying verify: (FilePlace) throws(Complaint) -> Result
+    ) throws(Complaint) -> Result {
         try writing { () throws(SystemError) in try Files.fdatasync(file) }
-        let backup = try SnapshotCommand.look(at: partial)
+        let result: Result = try verify(partial)
         try writing { () throws(SystemError) in
             try Files.rename(partial.path, to: place.path)
             try Files.syncDirectory(place.fileSystem.location)
         }
-        return backup
+        return result
     }
 
     /// Repeats `claim` until it gives a locked file.
@@ -65,7 +70,7 @@ final class SnapshotDestination {
             try? await Task.sleep(for: .milliseconds(20))
         } while ContinuousClock.now - start < timeout
         throw Complaint(
-            "another process is saving a backup to \(path). Wait for it, or raise --timeout",
+            "another process is writing \(path). Wait for it, or raise --timeout",
             .failure)
     }
 
@@ -99,6 +104,6 @@ final class SnapshotDestination {
     }
 
     private static func unwritable(_ path: String, _ error: SystemError) -> Complaint {
-        Complaint("cannot write the backup to \(path): \(error)", .inputOutput)
+        Complaint("cannot write \(path): \(error)", .inputOutput)
     }
 }

@@ -27,6 +27,8 @@ enum CommandScenarios {
         RENAME zset list|RENAME str new|RENAMENX set new|COPY list list DB 2|COPY list set DB 2 REPLACE|COPY str list REPLACE
         MOVE list 2|SWAPDB 0 1|FLUSHDB +keys|FLUSHALL|PERSIST num|TTL num|PTTL num|EXPIRETIME num|PEXPIRETIME num
         EXPIRE list 9|PEXPIRE list 0|EXPIREAT set 9999999999|PEXPIREAT str 1
+        DUMP str|DUMP list|DUMP zset|DUMP hash|DUMP stream|RESTORE str 9 {dump} REPLACE|RESTORE list 0 {dump} REPLACE
+        RESTORE set 0 {dump} REPLACE|RESTORE zset 0 {dump} REPLACE|RESTORE hash 0 {dump} REPLACE|RESTORE stream 0 {dump} REPLACE
         SORT list ALPHA|SORT list ALPHA DESC STORE list|SORT set BY k* ALPHA GET # GET hash->* STORE new
         SORT zset BY nothing DESC LIMIT 1 {n}|SORT_RO set ALPHA GET # GET *|SORT_RO list ALPHA {limits}
         """

@@ -66,7 +66,15 @@ final class ScenarioBench {
         }
         while bench.store.hasLeftovers { _ = bench.store.proceed(1000) }
         _ = bench.store.lookups.takeHandledSteps()
-        return words(scenario)
+        var words = words(scenario)
+        // `{dump}` is the payload of the command's key.
+        if let index = words.firstIndex(of: "{dump}".bytes),
+            case .bytes(let payload) = bench.store.answer(
+                try KVCommand(["DUMP".bytes, words[1]], database: Self.original))
+        {
+            words[index] = payload
+        }
+        return words
     }
 
     private func furnish(_ key: Substring) throws {

@@ -22,6 +22,7 @@ package final class BackEnd {
     private let tracking: KeyTracking
     private let operations: OperatorRequests
     private let admin: AdminRequests
+    private let exports: Exports
     private let runner: RequestRunner
     /// When the status is next refreshed, in milliseconds; never before the member serves.
     private var nextStatusAt = UInt64.max
@@ -44,6 +45,7 @@ package final class BackEnd {
         evictor = Evictor(member, dataLimit, writes)
         let admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
         watchers = Watchers(member, reads)
+        exports = Exports(member, reads)
         blocked = BlockedClients(member, reads, admission, writes)
         tracking = KeyTracking(member, memory, clients, writes)
         operations = OperatorRequests(member, memory, reads, writes, dataLimit)
@@ -51,7 +53,8 @@ package final class BackEnd {
             member, memory, inFlight, dataLimit, pubSub, blocked, operations.saves)
         admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info, operations)
         runner = RequestRunner(
-            member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking)
+            member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking,
+            exports)
     }
 
     deinit {
@@ -180,6 +183,7 @@ package final class BackEnd {
         operations.observe(status)
         dataLimit.reconcile(status)
         evictor.enforceLimit()
+        exports.observe(status)
     }
 
     // MARK: Figures
@@ -249,11 +253,13 @@ package final class BackEnd {
         case .closing:
             client.stopEvents()
             blocked.cancel(client)
+            exports.cancel(client)
         case .disconnected:
             client.stopEvents()
             blocked.cancel(client)
             tracking.remove(client)
             operations.monitors.remove(client)
+            exports.cancel(client)
             memory.forget(client)
             clients.remove(client)
         case .backlog(let backlog): client.learn(backlog)
@@ -302,6 +308,7 @@ package final class BackEnd {
                 blocked.resume(client)
                 runner.resume(client)
                 watchers.resume(client)
+                exports.resume(client)
                 memory.settle(client)
             }
             memory.grantWaiting()

@@ -19,11 +19,13 @@ final class RequestRunner {
     private let blocked: BlockedClients
     private let admin: AdminRequests
     private let tracking: KeyTracking
+    private let exports: Exports
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
         _ writes: WriteBatcher, _ admission: WriteAdmission, _ pubSub: PubSub, _ watchers: Watchers,
-        _ blocked: BlockedClients, _ admin: AdminRequests, _ tracking: KeyTracking
+        _ blocked: BlockedClients, _ admin: AdminRequests, _ tracking: KeyTracking,
+        _ exports: Exports
     ) {
         self.member = member
         self.inFlight = inFlight
@@ -35,6 +37,7 @@ final class RequestRunner {
         self.blocked = blocked
         self.admin = admin
         self.tracking = tracking
+        self.exports = exports
     }
 
     @inline(__always)
@@ -129,6 +132,7 @@ final class RequestRunner {
                 let reply = question.answer(from: store.users, password: member.view.password)
                 ticket.answer { $0.append(reply, to: &$1) }
             }
+        case .export(let options, let consistency): exports.begin(options, consistency, ticket)
         case .admin(let request): admin.start(request, ticket)
         }
         return .done

@@ -20,6 +20,7 @@ enum CommandTraits {
         ("loading stale fast", "lastsave"),
         ("admin noscript no_async_loading", "bgsave bgrewriteaof"),
         ("admin noscript no_async_loading no_multi", "save"),
+        ("admin noscript no_async_loading no_multi", "sync psync"),
     ])
 
     /// The arity and flags of every subcommand. A row gives flags, then subcommands as `name:arity`.
@@ -37,9 +38,9 @@ enum CommandTraits {
         ("write denyoom", "xgroup|create:-5 xgroup|createconsumer:5"),
         ("write", "xgroup|setid:-5 xgroup|destroy:4 xgroup|delconsumer:5"),
         ("noscript stale", "script|load:3"),
-        ("noscript", "script|exists:-3 script|flush:-2 function|list:-2"),
+        ("noscript", "script|exists:-3 script|flush:-2 function|list:-2 function|dump:2"),
         ("noscript allow_busy", "script|kill:2 function|kill:2 function|stats:2"),
-        ("write denyoom noscript", "function|load:-3"),
+        ("write denyoom noscript", "function|load:-3 function|restore:-3"),
         ("write noscript", "function|delete:3 function|flush:-2"),
         ("pubsub loading stale", "pubsub|channels:-2 pubsub|numsub:-2 pubsub|numpat:2"),
         ("pubsub loading stale", "pubsub|shardchannels:-2 pubsub|shardnumsub:-2"),
@@ -74,7 +75,7 @@ enum CommandTraits {
     /// Hints for cluster clients and proxies: to which nodes to send a command, and how to merge the replies.
     static let tips = byName([
         (varies, "ttl pttl time spop srandmember hrandfield zrandmember hscan sscan zscan"),
-        (varies, "xadd xtrim xclaim xautoclaim xpending xinfo|consumers"),
+        (varies, "dump xadd xtrim xclaim xautoclaim xpending xinfo|consumers"),
         (varies, "object|encoding object|idletime object|refcount client|info client|list"),
         (varies, "cluster|info cluster|nodes cluster|shards cluster|slots"),
         (unordered, "hgetall hkeys hvals smembers sdiff sinter sunion function|list"),
@@ -82,6 +83,7 @@ enum CommandTraits {
         ("request_policy:all_nodes \(allSucceed)", "config|set script|flush script|load"),
         ("\(allShards) \(allSucceed)", "ping flushall flushdb"),
         ("\(allShards) \(allSucceed)", "function|load function|delete function|flush"),
+        ("\(allShards) \(allSucceed)", "function|restore"),
         ("\(allShards) response_policy:one_succeeded", "function|kill script|kill"),
         ("\(allShards) response_policy:agg_logical_and", "script|exists"),
         ("\(allShards) response_policy:agg_sum", "dbsize"),

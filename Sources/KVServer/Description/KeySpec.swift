@@ -124,7 +124,7 @@ extension KeySpec {
         ([at(1, "RW delete")], "zrem zremrangebylex zremrangebyrank zremrangebyscore"),
         ([at(1, take)], "getdel lpop rpop spop zpopmin zpopmax"),
         ([at(1, update + " variable_flags")], "set bitfield"),
-        ([at(1, overwrite)], "setex psetex"),
+        ([at(1, overwrite)], "setex psetex restore"),
         ([at(1, "OW insert")], "setnx"),
         ([from(1, step: 2, overwrite)], "mset"),
         ([from(1, step: 2, "OW insert")], "msetnx"),

@@ -83,6 +83,8 @@ enum ConnectionEvent {
     case message(count: Int, [UInt8], isOnlyForSentinelClients: Bool)
     case change(ChangeEvent)
     case tracking(TrackingEvent)
+    /// Bytes to send as they are: a part of the reply to `SYNC`.
+    case raw([UInt8])
     /// Whether the front end has to stop sending requests, because too many wait in the back end.
     case pause(Bool)
     /// A line of `MONITOR` in RESP.

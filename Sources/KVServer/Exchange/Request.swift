@@ -112,6 +112,7 @@ enum OtherRequest {
     case watchChanges(WatchRequest)
     case track(TrackingSettings)
     case users(UserQuestion)
+    case export(ExportOptions, ReadConsistency)
     case admin(AdminRequest)
 }
 

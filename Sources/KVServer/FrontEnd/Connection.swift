@@ -30,6 +30,7 @@ final class Connection {
     var subscriptions = Subscriptions()
     var tokens = TokenQuota()
     var modes = ConnectionModes()
+    var exportOptions: ExportOptions = ExportOptions()
     /// The reply that has an effect on this connection, if one is owed.
     private(set) var awaited: AwaitedReply?
     /// True if the connection takes no more commands, and closes when its replies are sent.

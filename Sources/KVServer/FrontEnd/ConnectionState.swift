@@ -160,6 +160,8 @@ struct AwaitedReply {
         case watchChanges
         /// `CLIENT TRACKING ON`: the settings apply unless the back end refuses them.
         case track(TrackingSettings)
+        /// `SYNC`: no other reply may come between the parts of the file.
+        case export
         /// A change of the ``MemberLoad`` or of the connections, which later commands have to see.
         case changeLoad
         /// A blocking command, with the approximate size of its keys in the back end.
@@ -174,6 +176,7 @@ struct AwaitedReply {
             case .blocking(let byteCount): byteCount
             case .track(let settings): settings.byteCount
             case .watchKeys(let keys, _): keys.reduce(0) { $0 + $1.count }
+            case .export: 0
             case .insertIntoTransaction, .select, .confirmSubscriptions, .watchChanges, .changeLoad:
                 0
             }

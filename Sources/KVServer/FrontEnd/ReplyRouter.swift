@@ -141,7 +141,7 @@ struct ReplyRouter {
             let isRefused = if case .refused = reply { true } else { false }
             connection.subscriptions.watchConfirmed(!isRefused)
         case .track(let settings): if case .short = reply { connection.startTracking(settings) }
-        case .blocking, .changeLoad: break
+        case .blocking, .changeLoad, .export: break
         }
         unsafe complete(number, with: reply, payload, on: connection)
     }
@@ -163,6 +163,7 @@ struct ReplyRouter {
             guard connection.subscriptions.receivesChanges else { return }
             connection.replies.push { writer.append(change, to: &$0) }
         case .tracking(let event): connection.receive(event)
+        case .raw(let bytes): connection.replies.push { $0 += bytes }
         case .pause(let isPaused): connection.input.isPaused = isPaused
         case .monitorLine(let line):
             if connection.calls.isMonitor { connection.replies.push { $0 += line } }

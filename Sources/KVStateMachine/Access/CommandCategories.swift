@@ -115,8 +115,8 @@ extension CommandSpec {
         "script": [("load exists flush kill help", [.scripting, .slow])],
         "function": [
             ("help", [.scripting, .slow]),
-            ("load delete flush", [.scripting, .write, .slow]),
-            ("list stats kill", [.scripting, .slow]),
+            ("load delete flush restore", [.scripting, .write, .slow]),
+            ("list stats kill dump", [.scripting, .slow]),
         ],
         "pubsub": [
             ("channels numsub numpat shardchannels shardnumsub", [.pubsub, .slow]), ("help", .slow),

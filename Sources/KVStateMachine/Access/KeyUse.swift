@@ -61,6 +61,7 @@ struct KeyUse: Sendable {
         ([at(1, .write)], "hexpire hpexpire hexpireat hpexpireat hpersist hsetex"),
         ([at(1, .write)], "delex delifeq"),
         ([KeyUse(.countedPairs, .write)], "msetex"),
+        ([at(1, .write)], "restore"),
         ([KeyUse(.range(1, -1, step: 2), .write)], "mset msetnx"),
         (
             [at(1, .write)],

@@ -19,9 +19,9 @@ enum UnsupportedCommands {
 
     private static let commands = words(
         """
-        asking clusterscan debug dump failover hotkeys \
-        migrate pfdebug pfselftest psync replconf replicaof \
-        restore restore-asking shutdown slaveof sync trimslots \
+        asking clusterscan debug failover hotkeys \
+        migrate pfdebug pfselftest replicaof \
+        restore-asking shutdown slaveof trimslots \
         vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \
         arlastitems arlen armget armset arnext arop arring arscan arseek arset \
@@ -47,7 +47,7 @@ enum UnsupportedCommands {
             """
         ),
         ("config", "rewrite"),
-        ("function", "dump restore"), ("hotkeys", "get help reset start stop"),
+        ("hotkeys", "get help reset start stop"),
         ("module", "load loadex unload"),
         ("script", "debug show"),
     ]

@@ -132,7 +132,7 @@ struct ElementLoader {
 
 extension ByteView {
     /// Whether the lengths at an offset describe an element that ends within these bytes.
-    fileprivate func hasWholeElement(at offset: Int, _ type: KVType) -> Bool {
+    func hasWholeElement(at offset: Int, _ type: KVType) -> Bool {
         guard let first = soundRun(at: offset) else { return false }
         return !type.hasPairs || soundRun(at: first.upperBound) != nil
     }

@@ -151,7 +151,7 @@ extension CommandSpec {
     package static let all: [CommandSpec] =
         strings + stringParts + bits + bitRanges + bitFields + hyperLogLogs + keys + copies
         + conditionalStrings + boundedIncrements + commonSubsequences
-        + encodings + expiry + databases + hashes + hashExpiry
+        + encodings + expiry + databases + hashes + hashExpiry + dumps
         + lists + sets + setOperations + sortedSets + sortedSetRanges + sortedSetOperations
         + geo + streams
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages

@@ -24,15 +24,22 @@ extension CommandSpec {
                 STATS
                 DELETE library
                 FLUSH [ASYNC | SYNC]
+                DUMP
+                RESTORE payload [FLUSH | APPEND | REPLACE]
                 """,
             keys: .none,
             complexity: "O(N) where N is the length of the text or the number of functions.",
             from: KVStore.functionVersion,
             check: { call throws(KVError) in
-                _ = try FunctionRequest(&call)
+                if try FunctionTransfer.work(for: call) == nil { _ = try FunctionRequest(&call) }
                 return .values
             }
-        ) { _, call throws(KVError) in FunctionWork(request: try FunctionRequest(&call)) }.spanning,
+        ) { store, call throws(KVError) in
+            if store.semantics.isRedis8, let work = try FunctionTransfer.work(for: call) {
+                return work
+            }
+            return FunctionWork(request: try FunctionRequest(&call))
+        }.spanning,
     ]
 
     private static let registered: Find = { store, name throws(KVError) in

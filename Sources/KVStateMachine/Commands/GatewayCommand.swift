@@ -21,6 +21,8 @@ package enum GatewayCommand: Equatable, Sendable {
     case follow
     // The members, for clients that look for whom to talk to.
     case sentinel, cluster, role
+    /// Downloads of an RDB file.
+    case replconf, sync, psync
     /// What a web browser sends when a page makes it talk to this port.
     case browser
 }
@@ -258,6 +260,16 @@ extension CommandSpec {
             .role, "role", 1, [.admin, .noscript, .loading, .stale, .fast], .server,
             since: "2.8.12",
             "Get the replication role", syntax: ""),
+        gateway(
+            .replconf, "replconf", -1, [.admin, .noscript, .loading, .stale, .allowBusy], .server,
+            since: "3.0.0", "Set the options of SYNC", syntax: "[option value ...]"),
+        gateway(
+            .sync, "sync", 1, [.admin, .noscript], .server, since: "1.0.0",
+            "Download all data as an RDB file, after REPLCONF rdb-only 1", syntax: "",
+            complexity: "O(N) where N is the size of the data."),
+        gateway(
+            .psync, "psync", -3, [.admin, .noscript], .server, since: "2.8.0",
+            "Return an error, because kvd cannot have Redis replicas", syntax: "history offset"),
         gateway(
             .browser, "post", -1, [.loading, .stale, .noAuth], .server, since: "", "", syntax: ""),
         gateway(

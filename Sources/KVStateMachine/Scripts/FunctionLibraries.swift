@@ -50,7 +50,7 @@ struct FunctionLibraries {
     private(set) var digest: UInt64 = 0
 
     /// The most bytes of all texts, names and descriptions, with ``overhead`` for each function.
-    private static let mostBytes = 4 << 20
+    static let mostBytes = 4 << 20
     private static let overhead = 1 << 10
 
     init() {}

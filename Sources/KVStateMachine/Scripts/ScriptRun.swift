@@ -331,6 +331,7 @@ struct ScriptRun: LongWork {
             database = number
             return .ok
         case .once, .idem, .session, .multi, .discard, .watch, .unwatch, .revision, .ping, .hello,
+            .replconf, .sync, .psync,
             .auth,
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
             .snapshot, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,

@@ -40,7 +40,7 @@ enum AuditLog {
         // A backup is read in many parts.
         case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")
         case ("slowlog", _), ("commandlog", _), ("latency", _): word == "reset"
-        case ("role", _), ("lastsave", _), ("module", _): false
+        case ("role", _), ("lastsave", _), ("module", _), ("replconf", _): false
         case _: true
         }
     }

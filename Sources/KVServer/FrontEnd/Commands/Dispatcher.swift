@@ -191,6 +191,9 @@ enum Dispatcher {
         case .member: return MemberCommands.member(arguments, on: connection)
         case .sentinel: return DiscoveryCommands.sentinel(arguments, on: connection)
         case .cluster: return DiscoveryCommands.cluster(arguments, on: connection)
+        case .replconf: return ExportCommands.configure(arguments, on: connection)
+        case .sync: return ExportCommands.sync(on: connection)
+        case .psync: return ExportCommands.refuseReplica(connection)
         case .browser:
             // A web page is talking to this port. Nothing that it sends may run.
             connection.beginClosing()

@@ -146,6 +146,7 @@ enum TransactionCommands {
                     return reject(id, error, on: connection)
                 }
             case .session, .hello, .auth, .readonly, .readwrite, .hash, .age, .snapshot,
+                .replconf, .sync, .psync,
                 .moveLeader, .member, .acl, .sentinel, .cluster, .role, .subscribe, .unsubscribe,
                 .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)

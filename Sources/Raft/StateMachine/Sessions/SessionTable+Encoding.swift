@@ -50,6 +50,16 @@ extension SessionTable {
         tokens = try TokenTable(from: &reader, limits)
     }
 
+    /// Skips what ``write(to:)`` writes before the ended sessions.
+    static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) {
+        let offset: Int = reader.position
+        guard try reader.read(UInt8.self) == format else {
+            throw DecodingFailure("sessions in format \(format)", at: offset)
+        }
+        _ = try reader.skip(4 * 8)
+        _ = try MemberStreams(from: &reader)
+    }
+
     /// Makes the beginning of a table's bytes that of another group, which goes on with what this one's clients did.
     ///
     /// Its members are others, even where they have the same ids. Sessions that were opened after these bytes were
@@ -91,7 +101,7 @@ extension SessionTable.Session {
         }
     }
 
-    fileprivate init(from reader: inout ByteReader) throws(DecodingFailure) {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
         let id = SessionID(try reader.read())
         let lifetime = try reader.read(Int64.self)
         self.init(

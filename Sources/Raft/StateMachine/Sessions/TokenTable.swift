@@ -147,6 +147,13 @@ extension TokenTable {
         }
     }
 
+    /// Skips one of the tokens that ``write(to:)`` writes.
+    static func skipToken(in reader: inout ByteReader) throws(DecodingFailure) {
+        _ = try reader.readCountedRange()
+        _ = try reader.skip(4 * 8)
+        _ = try Optional<[UInt8]>(from: &reader)
+    }
+
     init(from reader: inout ByteReader, _ limits: SessionLimits) throws(DecodingFailure) {
         self.init(limits)
         var last = ClusterTime.zero

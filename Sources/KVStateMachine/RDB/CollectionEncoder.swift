@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import RedisRDB
+
+/// Writes one collection in the RDB format. The caller supplies the elements that it asks for, from a tree or from a snapshot file.
+///
+/// RDB puts counts before elements. So an encoder first asks for all elements in order, and then for those that it writes.
+protocol CollectionEncoder: AnyObject {
+    var need: EncoderNeed { get }
+
+    /// Takes the element that ``need`` names.
+    func take(_ element: Element, to output: inout RDBOutput)
+
+    /// Does some of the work that ``EncoderNeed/steps`` stands for.
+    func proceed(_ steps: inout Int, to output: inout RDBOutput)
+}
+
+/// What a ``CollectionEncoder`` needs next.
+enum EncoderNeed: Equatable {
+    case element(ElementPosition)
+    /// Time for work that takes no element.
+    case steps
+    /// The collection has been written.
+    case nothing
+}
+
+/// The type of a collection and the size of its elements, as a snapshot stores them one after the other.
+struct CollectionLayout {
+    let type: KVType
+    let mainBytes: Int
+    /// The bytes of a hash's ``ExpiringFields``, which come last.
+    let expiringBytes: Int
+
+    var byteCount: Int { mainBytes + expiringBytes }
+
+    func isExpiring(_ position: ElementPosition) -> Bool {
+        expiringBytes > 0 && position.offset >= mainBytes
+    }
+
+    /// - Parameter key: nil for a payload.
+    func encoder(of key: RDBKey?, at now: Int64) -> any CollectionEncoder {
+        switch type {
+        case .list: return SequenceEncoder(.list, of: key, byteCount: byteCount)
+        case .set: return SequenceEncoder(.set, of: key, byteCount: byteCount)
+        case .sortedSet: return SequenceEncoder(.sortedSet2, of: key, byteCount: byteCount)
+        case .hash: return HashEncoder(of: key, self, at: now)
+        case .stream: return StreamEncoder(of: key, byteCount: byteCount, at: now)
+        case .none, .string: preconditionFailure("a collection of type '\(type.name)'")
+        }
+    }
+}
+
+/// The position of an element in its collection.
+struct ElementPosition: Equatable {
+    /// The number of elements before it.
+    private(set) var index: Int = 0
+    /// The bytes of those elements.
+    private(set) var offset: Int = 0
+
+    mutating func move(past element: Element) {
+        index += 1
+        offset += element.bytes.count
+    }
+}
+
+/// Consecutive elements of a collection.
+struct ElementRun {
+    var start: ElementPosition = ElementPosition()
+    var count: Int = 0
+
+    /// Extends the run by an element. Only a damaged snapshot has one that does not follow the run, and that one is ignored.
+    mutating func append(at position: ElementPosition) {
+        if count == 0 { start = position }
+        if position.index == start.index + count { count += 1 }
+    }
+
+    func droppingFirst(_ element: Element) -> ElementRun {
+        var rest: ElementRun = ElementRun(start: start, count: count - 1)
+        rest.start.move(past: element)
+        return rest
+    }
+}
+
+/// Encodes a list, a set or a sorted set.
+final class SequenceEncoder: CollectionEncoder {
+    private let type: RDBType
+    private let key: RDBKey?
+    private let byteCount: Int
+    private var position: ElementPosition = ElementPosition()
+    private var isCounted: Bool = false
+
+    /// - Parameter byteCount: The bytes of all elements.
+    init(_ type: RDBType, of key: RDBKey?, byteCount: Int) {
+        self.type = type
+        self.key = key
+        self.byteCount = byteCount
+    }
+
+    var need: EncoderNeed { position.offset < byteCount ? .element(position) : .nothing }
+
+    func take(_ element: Element, to output: inout RDBOutput) {
+        position.move(past: element)
+        if isCounted {
+            output.write(string: element.name)
+            if type == .sortedSet2 { output.write(score: element.score) }
+        } else if position.offset >= byteCount {
+            output.beginValue(type, of: key)
+            output.write(count: position.index)
+            (position, isCounted) = (ElementPosition(), true)
+        }
+    }
+
+    func proceed(_: inout Int, to _: inout RDBOutput) {}
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import RedisRDB
+
+/// Converts a snapshot file into the records of an RDB file, in one pass. ``KVStore/write(_:to:)`` describes the input.
+///
+/// The node verifies the file's checksum only at its end, so any byte before that may be damaged.
+struct SnapshotTranscoder {
+    /// What comes next in the snapshot. A count says how many items of a list remain.
+    private enum Section {
+        case preamble
+        case header
+        case database(UInt8?)
+        case keys(UInt64)
+        case databaseCount
+        case scriptCount, userCount, libraryCount
+        case scripts(UInt32), users(UInt32), libraries(UInt32)
+        case rest
+    }
+
+    /// A collection that is being converted, and the file offset of its first element.
+    private struct OpenCollection {
+        let encoder: any CollectionEncoder
+        let layout: CollectionLayout
+        let start: Int
+    }
+
+    private var window: SnapshotWindow
+    private var preamble: SnapshotPreamble = SnapshotPreamble()
+    private var section: Section = .preamble
+    private var collection: OpenCollection?
+    /// The optional sections that the snapshot has, as in its first byte.
+    private var parts: UInt8 = 0
+    /// The snapshot's cluster time. Keys and fields that are due then are left out.
+    private var now: Int64 = 0
+    /// nil until the keys of database 0 have been read.
+    private var databasesLeft: UInt8?
+
+    private static var damaged: KVError {
+        KVError("ERR the snapshot for the export cannot be read; try another member")
+    }
+
+    init(partBytes: Int) {
+        window = SnapshotWindow(partBytes: partBytes)
+    }
+
+    /// Converts what is in memory.
+    /// - Returns: The range of the file to pass to ``receive(_:)``, or nil once the RDB file has been ended.
+    mutating func proceed(to output: inout RDBOutput) throws(KVError) -> Range<Int>? {
+        var steps: Int = 1 << 14
+        while true {
+            if let collection {
+                switch collection.encoder.need {
+                case .element(let position):
+                    guard try feed(collection, at: position, to: &output) else { return try more() }
+                case .steps:
+                    guard steps > 0 else { return window.pause() }
+                    collection.encoder.proceed(&steps, to: &output)
+                case .nothing:
+                    window.position = collection.start + collection.layout.byteCount
+                    self.collection = nil
+                }
+            } else if case .rest = section {
+                // The RDB file gets its end only after the node has verified the snapshot.
+                window.skipToFurthest()
+                guard window.hasSeenEnd else { return try more() }
+                output.endFile()
+                return nil
+            } else {
+                var reader: ByteReader = window.reader
+                let start: Int = reader.position
+                do throws(DecodingFailure) { try read(from: &reader, to: &output) } catch {
+                    return try more()
+                }
+                window.position += reader.position - start
+            }
+        }
+    }
+
+    mutating func receive(_ bytes: [UInt8]) {
+        window.receive(bytes)
+    }
+
+    private mutating func more() throws(KVError) -> Range<Int> {
+        guard let range = window.nextRead() else { throw Self.damaged }
+        return range
+    }
+
+    /// - Returns: False if the element is not completely in memory.
+    private mutating func feed(
+        _ collection: OpenCollection, at position: ElementPosition, to output: inout RDBOutput
+    ) throws(KVError) -> Bool {
+        window.position = collection.start + position.offset
+        let layout: CollectionLayout = collection.layout
+        let type: KVType = layout.isExpiring(position) ? .stream : layout.type
+        let isValid: Bool? = window.withBytes { bytes in
+            guard bytes.hasWholeElement(at: 0, type) else { return nil }
+            let element: Element = bytes.element(at: 0, type)
+            guard layout.type != .stream || element.isSoundInStream else { return false }
+            collection.encoder.take(element, to: &output)
+            return true
+        }
+        guard isValid != false else { throw Self.damaged }
+        return isValid != nil
+    }
+
+    /// Reads one record. If it throws, nothing has changed and nothing has been written.
+    private mutating func read(from reader: inout ByteReader, to output: inout RDBOutput)
+        throws(DecodingFailure)
+    {
+        switch section {
+        case .preamble:
+            try preamble.skipRecord(in: &reader)
+            if preamble.isComplete { section = .header }
+        case .header: try readHeader(from: &reader, to: &output)
+        case .database(let known):
+            let number: UInt8 = if let known { known } else { try reader.read() }
+            _ = try reader.skip(8)
+            let count: UInt64 = try reader.read()
+            output.write(.selectDatabase)
+            output.write(count: Int(number))
+            output.write(.databaseSize)
+            output.write(number: count)
+            output.write(count: 0)  // A hint: the keys with a TTL.
+            section = .keys(count)
+        case .keys(0): section = .databaseCount
+        case .keys(let count):
+            try readKey(from: &reader, to: &output)
+            section = .keys(count - 1)
+        case .databaseCount:
+            let left: UInt8 = if let databasesLeft { databasesLeft } else { try reader.read() }
+            (section, databasesLeft) = left > 0 ? (.database(nil), left - 1) : (.scriptCount, 0)
+        case .scriptCount: section = .scripts(try count(of: KVStore.scriptsInFormat, in: &reader))
+        case .scripts(0): section = .userCount
+        case .scripts(let count):
+            _ = try reader.skip(8)
+            _ = try reader.readCountedRange()
+            section = .scripts(count - 1)
+        case .userCount: section = .users(try count(of: KVStore.usersInFormat, in: &reader))
+        case .users(0): section = .libraryCount
+        case .users(let count):
+            _ = try reader.readCountedRange()
+            _ = try reader.skip(8)
+            for _ in 0..<(try reader.read(UInt32.self)) { _ = try reader.readCountedRange() }
+            section = .users(count - 1)
+        case .libraryCount:
+            section = .libraries(try count(of: KVStore.librariesInFormat, in: &reader))
+        case .libraries(0), .rest: section = .rest
+        case .libraries(let count):
+            output.write(library: try reader.readCounted())
+            section = .libraries(count - 1)
+        }
+    }
+
+    /// Reads the number of items of an optional section; 0 if the snapshot lacks the section.
+    private func count(of part: UInt8, in reader: inout ByteReader) throws(DecodingFailure)
+        -> UInt32
+    {
+        parts & part == 0 ? 0 : try reader.read()
+    }
+
+    private mutating func readHeader(from reader: inout ByteReader, to output: inout RDBOutput)
+        throws(DecodingFailure)
+    {
+        let parts: UInt8 = try reader.read(UInt8.self) &- KVStore.format
+        let now: Int64 = try reader.read()
+        _ = try reader.skip(parts & KVStore.secretInFormat == 0 ? 8 : 16)
+        (self.parts, self.now, section) = (parts, now, .database(0))
+        output.write(.auxiliary)
+        output.write(string: Array("ctime".utf8))
+        output.write(string: Array(String(now / 1000).utf8))
+    }
+
+    private mutating func readKey(from reader: inout ByteReader, to output: inout RDBOutput)
+        throws(DecodingFailure)
+    {
+        let start: Int = reader.position
+        let flags: UInt8 = try reader.read()
+        let deadline: Int64? = flags & 1 == 0 ? nil : try reader.read()
+        _ = try reader.skip(4)
+        let key: RDBKey = RDBKey(try reader.readCounted(), expiry: deadline)
+        let isDue: Bool = deadline.map { $0 <= now } ?? false
+        guard flags >= 2 else {
+            let value: Range<Int> = try reader.readCountedRange()
+            guard !isDue else { return }
+            output.beginValue(.string, of: key)
+            return unsafe reader.withBytes(in: value) { unsafe output.write(string: $0) }
+        }
+        let mainBytes: UInt64 = try reader.read()
+        let expiringBytes: UInt64 =
+            HashFlags(rawValue: flags).contains(.expiringFields) ? try reader.read() : 0
+        guard let type = KVType(rawValue: (flags & ~HashFlags.all.rawValue) >> 1),
+            type != .none, type != .string, max(mainBytes, expiringBytes) < 1 << 48,
+            type == .hash || expiringBytes == 0
+        else { throw DecodingFailure("a collection", at: start) }
+        let layout: CollectionLayout = CollectionLayout(
+            type: type, mainBytes: Int(mainBytes), expiringBytes: Int(expiringBytes))
+        guard !isDue else { return window.position += layout.byteCount }
+        collection = OpenCollection(
+            encoder: layout.encoder(of: key, at: now), layout: layout,
+            start: window.position + reader.position - start)
+    }
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVClient
+import KVStateMachine
+import Platform
+import RESP
+import RedisRDB
+
+/// `kvcli export`: downloads all data as an RDB file, with the commands that `redis-cli --rdb` uses.
+struct ExportCommand: Equatable {
+    static let options: [String] = ["--format"]
+    static let usage: String = "usage: export FILE|- [--format redis|valkey]"
+
+    /// `-` for standard output.
+    let path: String
+    let format: RDBExport.Format
+
+    /// How often a download to a file may break off before kvcli gives up.
+    private static let maximumBrokenDownloads: Int = 3
+
+    init(path: String, values: [String: String]) throws(Complaint) {
+        self.path = path
+        guard let name = values["--format"] else {
+            format = .portable
+            return
+        }
+        guard let format = RDBExport.Format(rawValue: name.lowercased()), format != .portable else {
+            throw Arguments.usage("invalid --format \"\(name)\": expected redis or valkey")
+        }
+        self.format = format
+    }
+
+    func run(_ arguments: Arguments) async throws(Complaint) {
+        let file: SnapshotDestination? = try await destination(timeout: arguments.timeout)
+        let tls: TLSContext? = try arguments.tlsContext()
+        let start: ContinuousClock.Instant = .now
+        var brokenDownloads: Int = 0
+        var failure: Complaint = Complaint("no endpoint was given", .cannotConnect)
+        repeat {
+            for endpoint in arguments.endpoints {
+                let server: ServerLink.Server = ServerLink.Server(
+                    place: endpoint, tls: tls, user: arguments.user, password: arguments.password)
+                var received: Int = 0
+                do {
+                    let link: ServerLink = try request(from: server, arguments)
+                    let header: String = try download(from: link, to: file, received: &received)
+                    try file?.commit { _ in }
+                    return report(header, byteCount: received)
+                } catch let error as ServerLink.Broken {
+                    // That a member has no leader says more than that another one is down.
+                    if failure.code != .noLeader || received > 0 {
+                        failure = Self.complaint(error.reason, from: endpoint)
+                    }
+                } catch {
+                    throw error as? Complaint ?? Complaint("cannot export: \(error)", .failure)
+                }
+                guard received > 0 else { continue }
+                brokenDownloads += 1
+                guard let file, brokenDownloads < Self.maximumBrokenDownloads else { throw failure }
+                try file.restart()
+            }
+            try? await Task.sleep(for: .milliseconds(100))
+        } while ContinuousClock.now - start < arguments.timeout
+        throw failure
+    }
+
+    /// Creates the partial file; nil for standard output.
+    private func destination(timeout: Duration) async throws(Complaint) -> SnapshotDestination? {
+        guard path != "-" else {
+            guard !FileDescriptor.standardOutput.isTerminal else {
+                throw Arguments.usage("an RDB file is binary; redirect the output, or name a file")
+            }
+            return nil
+        }
+        guard !Files.exists(path) || Files.isRegular(path) else {
+            throw Arguments.usage("\(path) exists and is not a regular file")
+        }
+        return try await SnapshotDestination(FilePlace(path), timeout: timeout)
+    }
+
+    /// Asks a member for the file.
+    private func request(from server: ServerLink.Server, _ arguments: Arguments) throws
+        -> ServerLink
+    {
+        // A member that hangs is passed over quickly. One that works may be silent while it counts a large collection.
+        _ = try ServerLink(server, patience: arguments.timeout).call(["PING".word])
+        let link: ServerLink = try ServerLink(
+            server, patience: max(arguments.timeout, .seconds(120)))
+        var commands: [[String]] = [["REPLCONF", "rdb-only", "1", "rdb-format", format.rawValue]]
+        if arguments.consistency == .stale { commands.append(["READONLY"]) }
+        for command in commands {
+            if let text = try link.call(command.map(\.word)).errorText { throw Self.refusal(text) }
+        }
+        try link.send(["SYNC".word].request)
+        return link
+    }
+
+    /// Writes the file and verifies its checksum.
+    /// - Returns: The file's first nine bytes.
+    private func download(
+        from link: ServerLink, to file: SnapshotDestination?, received: inout Int
+    ) throws -> String {
+        let line: String = try link.line()
+        if line.hasPrefix("-") { throw Self.refusal(String(line.dropFirst())) }
+        guard line.hasPrefix("$"), let length = Int(line.dropFirst()), length >= 18 else {
+            throw Complaint("unexpected reply to SYNC. Is the server kvd?", .failure)
+        }
+        var checksum: CRC64 = CRC64()
+        var header: [UInt8] = []
+        while received < length - 8 {
+            while link.received.isEmpty { try link.receive() }
+            let part: [UInt8] = Array(link.received.prefix(length - 8 - received))
+            link.received.removeFirst(part.count)
+            checksum.update(part[...])
+            header += part.prefix(9 - header.count)
+            try write(part, to: file)
+            received += part.count
+        }
+        while link.received.count < 8 { try link.receive() }
+        let stored: UInt64 = link.received.reversed().reduce(0) { $0 << 8 | UInt64($1) }
+        guard link.received.count == 8, stored == checksum.value else {
+            throw ServerLink.Broken(reason: "the file arrived with a wrong checksum")
+        }
+        try write(link.received, to: file)
+        received += 8
+        return header.text
+    }
+
+    private func write(_ bytes: [UInt8], to file: SnapshotDestination?) throws(Complaint) {
+        if let file { return try file.append(bytes) }
+        guard Console.write(bytes, to: .standardOutput) else {
+            throw Complaint("cannot write to standard output", .inputOutput)
+        }
+    }
+
+    private func report(_ header: String, byteCount: Int) {
+        let version: Int = Int(header.drop { !$0.isNumber }) ?? 0
+        let servers: String =
+            version <= RDBOutput.newestSharedVersion
+            ? "Redis and Valkey" : RDBDialect(version: version) == .valkey ? "Valkey" : "Redis"
+        Console.show(
+            "Exported \(byteCount) bytes in RDB version \(version), for \(servers).\n",
+            to: .standardError)
+    }
+
+    /// The error for an error reply: ``ServerLink/Broken`` if another attempt may succeed.
+    private static func refusal(_ text: String) -> any Error {
+        if Value.error(text).isPassingError || text.hasPrefix("NOSNAPSHOT") {
+            return ServerLink.Broken(reason: text)
+        }
+        if text.hasPrefix("NOFORMAT") {
+            return Complaint(
+                """
+                the data has field TTLs or stream state that Redis and Valkey store
+                       differently. Add --format redis or --format valkey
+                """, .failure)
+        }
+        if text.hasPrefix("ERR unknown command") || text.hasPrefix("ERR Unrecognized") {
+            return Complaint(
+                "the server cannot export. Check that it is kvd, of the same release as kvcli",
+                .failure)
+        }
+        return Complaint(.server(message: text), endpointCount: 1)
+    }
+
+    private static func complaint(_ reason: String, from endpoint: String) -> Complaint {
+        let text: String = "cannot export from \(endpoint): \(reason)"
+        guard reason.hasPrefix("CLUSTERDOWN") else {
+            return Complaint(text, reason.hasPrefix("BUSY") ? .failure : .cannotConnect)
+        }
+        return Complaint(
+            text + "; to export data that may be out of date, add --consistency stale", .noLeader)
+    }
+}
