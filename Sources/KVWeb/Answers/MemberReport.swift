@@ -18,8 +18,8 @@ package struct MemberReport: Sendable {
 
     /// What it holds.
     package var store = KVStore.Statistics()
-    /// How many of the keys are in database 0, the one that the HTTP API reads.
-    package var keysInFirstDatabase = 0
+    /// The number of keys in each database that has any.
+    package var databases: [(database: Int, keys: Int)] = []
     /// What its clients did.
     package var gateway = GatewayStatistics()
     /// The state of client-side caching.

@@ -48,6 +48,13 @@ package struct WebError: Error, Equatable {
         isDoubtful = code == "INDOUBT"
     }
 
+    static let keyNotFound = WebError(.notFound, "NOTFOUND", "key not found")
+    static let elementNotFound = WebError(.notFound, "NOTFOUND", "element not found")
+    static let revisionChanged = WebError(
+        .conflict, "CHANGED", "the key's revision does not match if-revision; read the key again")
+    static let unexpectedBody = WebError(
+        .badRequest, "BADREQUEST", "only a request that stores a value can have a body")
+
     /// The connection to the store ended before an outcome was known.
     static func lost(isWrite: Bool) -> WebError {
         var error = WebError(

@@ -2,6 +2,8 @@
 
 // Shows what becomes of keys as it happens.
 
+import {fromPath, label} from './bytes.js'
+
 /** As many as somebody can look through. */
 const SHOWN = 100
 /** More in a second nobody can read, and they would cost the member something. */
@@ -14,7 +16,7 @@ const pause = milliseconds => new Promise(resolve => setTimeout(resolve, millise
 
 export class Changes extends EventTarget {
   #cluster
-  #prefix = ''
+  #scope = {db: 0, prefix: ''}
   /** What ends the stream that is read, if one is. */
   #abort = null
   /** What to go on from at another member. */
@@ -27,16 +29,16 @@ export class Changes extends EventTarget {
     this.#cluster = cluster
     cluster.addEventListener('change', () => {
       const {writes} = cluster.history.at(-1) ?? {writes: 0}
-      if (this.#isTooMuch && writes < READABLE / 2) this.follow(this.#prefix)
+      if (this.#isTooMuch && writes < READABLE / 2) this.follow(this.#scope)
     })
   }
 
-  /** Shows the changes of keys with a prefix from now on. */
-  async follow(prefix) {
+  /** Shows the changes of the keys with a database and a prefix from now on. */
+  async follow(scope) {
     this.#abort?.abort()
     const abort = this.#abort = new AbortController()
-    if (prefix !== this.#prefix) $('change-list').replaceChildren()
-    this.#prefix = prefix
+    if (scope.db !== this.#scope.db || scope.prefix !== this.#scope.prefix) $('change-list').replaceChildren()
+    this.#scope = scope
     this.#revision = 'NOW'
     this.#isTooMuch = false
     this.#say()
@@ -51,7 +53,7 @@ export class Changes extends EventTarget {
   }
 
   async #read(signal) {
-    const query = new URLSearchParams({prefix: this.#prefix, since: this.#revision})
+    const query = new URLSearchParams({...this.#scope, since: this.#revision})
     const response = await this.#cluster.request('/v1/events?' + query, {signal})
     if (!response.ok) return
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
@@ -76,9 +78,10 @@ export class Changes extends EventTarget {
     const now = Date.now()
     if (now - this.#second.start > 1000) this.#second = {start: now, count: 0}
     if (++this.#second.count > READABLE) return this.#stop()
-    const data = JSON.parse(fields.data)
-    this.#show(fields.event, data)
-    this.dispatchEvent(new CustomEvent('change', {detail: {name: fields.event, ...data}}))
+    const {path, value} = JSON.parse(fields.data)
+    const detail = {db: this.#scope.db, key: fromPath(path), exists: fields.event === 'set'}
+    this.#show(fields.event, detail, value)
+    this.dispatchEvent(new CustomEvent('change', {detail}))
   }
 
   #stop() {
@@ -87,13 +90,14 @@ export class Changes extends EventTarget {
     this.#say()
   }
 
-  #show(name, {key, path, value}) {
+  #show(name, detail, value) {
     const item = document.createElement('li')
     item.className = name
     const time = document.createElement('time')
     time.textContent = new Date().toLocaleTimeString('en-GB')
-    const button = Object.assign(document.createElement('button'), {type: 'button', textContent: key})
-    button.addEventListener('click', () => this.dispatchEvent(new CustomEvent('open', {detail: {key, path}})))
+    const button = Object.assign(document.createElement('button'), {type: 'button'})
+    button.append(label(detail.key))
+    button.addEventListener('click', () => this.dispatchEvent(new CustomEvent('open', {detail})))
     const text = document.createElement('span')
     text.textContent = name !== 'set' ? name
       : value === null ? 'set (value not shown)' : value.slice(0, LONGEST) || 'set to an empty string'
@@ -105,7 +109,7 @@ export class Changes extends EventTarget {
   }
 
   #say() {
-    const keys = this.#prefix ? `keys with the prefix ${this.#prefix}` : 'keys'
+    const keys = this.#scope.prefix ? `keys with the prefix ${this.#scope.prefix}` : 'keys'
     const note = this.#isTooMuch
       ? `Paused at more than ${READABLE} changes per second. The list resumes when the rate drops.`
         + ' Enter a prefix above to follow fewer keys.'

@@ -65,8 +65,9 @@ export class Cluster extends EventTarget {
     return this.leader?.id ?? (named && !(performance.now() - named.reachedAt < PATIENCE) ? named.id : null)
   }
 
-  /** Sends a request to a member that answers. */
-  async request(path, options = {}) {
+  /** Sends a request to the member with the ID `member`, or else to any member that answers. */
+  async request(path, {member, ...options} = {}) {
+    if (member) return this.#fetch(this.members.get(member).base + path, options)
     const bases = [...this.members.values()].filter(m => m.isReached).map(m => m.base)
     bases.sort((a, b) => (b === this.#home) - (a === this.#home))
     let failure

@@ -4,6 +4,8 @@
 
 import {Changes} from './changes.js'
 import {Cluster} from './cluster.js'
+import {Editor} from './editor.js'
+import {Clients, LargestKeys, SlowLog} from './inspect.js'
 import {Keys} from './keys.js'
 import {Members} from './members.js'
 import {drawMember, drawSeries, span} from './score.js'
@@ -12,6 +14,9 @@ import {duration, list, number, rate, write} from './words.js'
 const $ = id => document.getElementById(id)
 const cluster = new Cluster()
 const keys = new Keys(cluster)
+const editor = new Editor(cluster)
+const largest = new LargestKeys(cluster, keys)
+const memberPanels = [new SlowLog(cluster), new Clients(cluster)]
 const members = new Members(cluster)
 const changes = new Changes(cluster)
 
@@ -147,14 +152,12 @@ function show() {
   $('verdict').classList.toggle('trouble', isTrouble)
   document.title = `${isTrouble ? '! ' : ''}${verdict} · kvd`
   $('sign-in').hidden = !cluster.needsPassword
-  for (const id of ['score', 'keys', 'changes', 'details']) $(id).hidden = !cluster.members.size
+  for (const id of ['score', 'keys', 'changes', 'inspect', 'details']) $(id).hidden = !cluster.members.size
   if (!cluster.members.size) return
   const report = cluster.leader ?? [...cluster.members.values()].find(m => m.report)?.report
   write($('origin'), `${report.version} · cluster ${report.clusterId.slice(0, 8)}`)
-  // The list shows database 0. Members of an earlier release count only all databases together.
-  const others = report.keys - report.db0Keys
-  write($('key-count'), report.db0Keys === undefined ? `${number(report.keys)} in all databases`
-    : `${number(report.db0Keys)} in database 0` + (others ? `, ${number(others)} in others` : ''))
+  keys.showCounts(report)
+  for (const panel of memberPanels) panel.showMembers()
   showMembers()
   showTraffic()
   members.show()
@@ -167,12 +170,16 @@ $('sign-in').addEventListener('submit', async event => {
   write($('sign-in').querySelector('.note'), cluster.needsPassword ? 'Wrong user name or password.' : '')
 })
 
-keys.addEventListener('search', ({detail: prefix}) => {
-  write($('changes').querySelector('h2'), `Live changes${prefix ? ' to these keys' : ''}`)
-  changes.follow(prefix)
+keys.addEventListener('search', () => {
+  const {db, prefix} = keys.scope
+  write($('changes').querySelector('h2'), `Live changes${prefix ? ' to these keys' : db ? ` in database ${db}` : ''}`)
+  changes.follow(keys.scope)
 })
-changes.addEventListener('change', event => keys.notice(event.detail))
-changes.addEventListener('open', event => keys.show(event.detail.key, event.detail.path))
+keys.addEventListener('database', () => editor.create(keys.scope.db))
+$('new-key').addEventListener('click', () => editor.create(keys.scope.db, true))
+for (const source of [keys, changes, largest]) source.addEventListener('open', ({detail}) => editor.open(detail.db, detail.key))
+for (const source of [changes, editor]) source.addEventListener('change', event => keys.notice(event.detail))
+editor.addEventListener('select', event => keys.select(event.detail))
 
 cluster.addEventListener('change', show)
 const redraw = () => { if (cluster.history.length) show() }
@@ -182,7 +189,7 @@ matchMedia('(prefers-color-scheme: dark)').addEventListener('change', redraw)
 async function begin() {
   if (!cluster.leaderId || cluster.needsPassword) return
   cluster.removeEventListener('change', begin)
-  changes.follow('')
+  changes.follow(keys.scope)
   if (!await keys.list()) cluster.addEventListener('change', begin)
 }
 cluster.addEventListener('change', begin)

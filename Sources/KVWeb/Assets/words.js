@@ -6,6 +6,8 @@ const format = new Intl.NumberFormat('en')
 
 export const number = value => format.format(Math.round(value))
 
+export const count = (value, noun, plural = noun + 's') => `${number(value)} ${value === 1 ? noun : plural}`
+
 export const rate = value => value > 0 && value < 10 ? value.toFixed(1) : number(value)
 
 export function duration(milliseconds) {

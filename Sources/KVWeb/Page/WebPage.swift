@@ -8,6 +8,13 @@ enum WebPage: String, CaseIterable {
     case cluster = "/cluster.js"
     case score = "/score.js"
     case keys = "/keys.js"
+    case editor = "/editor.js"
+    case form = "/form.js"
+    case types = "/types.js"
+    case byteStrings = "/bytes.js"
+    case api = "/api.js"
+    case table = "/table.js"
+    case inspect = "/inspect.js"
     case members = "/members.js"
     case changes = "/changes.js"
     case words = "/words.js"
@@ -21,7 +28,9 @@ enum WebPage: String, CaseIterable {
         switch self {
         case .index: "text/html; charset=utf-8"
         case .style: "text/css; charset=utf-8"
-        case .script, .cluster, .score, .keys, .members, .changes, .words:
+        case .script, .cluster, .score, .keys, .editor, .form, .types, .byteStrings, .api, .table,
+            .inspect,
+            .members, .changes, .words:
             "text/javascript; charset=utf-8"
         case .icon: "image/svg+xml"
         }
@@ -36,6 +45,13 @@ enum WebPage: String, CaseIterable {
         case .cluster: PackageResources.cluster_js
         case .score: PackageResources.score_js
         case .keys: PackageResources.keys_js
+        case .editor: PackageResources.editor_js
+        case .form: PackageResources.form_js
+        case .types: PackageResources.types_js
+        case .byteStrings: PackageResources.bytes_js
+        case .api: PackageResources.api_js
+        case .table: PackageResources.table_js
+        case .inspect: PackageResources.inspect_js
         case .members: PackageResources.members_js
         case .changes: PackageResources.changes_js
         case .words: PackageResources.words_js

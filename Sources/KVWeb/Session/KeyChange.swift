@@ -3,7 +3,7 @@
 internal import RESP
 
 /// How a key is to be set or deleted: on which conditions, and by which name a repeat is recognised.
-struct KeyChange: Equatable {
+struct KeyChange {
     let key: [UInt8]
     /// The revision that it must have; nil if any will do. With one, its commands have to stand behind `MULTI`.
     var revision: String?
@@ -20,37 +20,36 @@ struct KeyChange: Equatable {
         var options: [String] = []
         if let ttl { options += ["EX", ttl] }
         if isNew { options.append("NX") }
-        var text = condition
-        let writer = ReplyWriter()
-        let name = revision == nil ? self.name : []
-        writer.beginArray(name.count + 3 + options.count, to: &text)
-        for word in name + [Array("SET".utf8), key] { writer.bulk(word, to: &text) }
-        let place = writer.bulk(ofCount: length, to: &text)
-        for option in options { writer.bulk(option, to: &text) }
-        return (text[..<place], text[place...] + end)
+        return encode([Array("SET".utf8), key], valueBytes: length, options: options)
     }
 
     /// The commands that delete it.
-    var deleting: [UInt8] {
-        var text = condition
-        RequestWriter.append((revision == nil ? name : []) + [Array("DEL".utf8), key], to: &text)
-        return text + end
-    }
+    var deleting: ArraySlice<UInt8> { encode([Array("DEL".utf8), key], valueBytes: nil).start }
 
-    /// What makes a repeat of the command behind it known.
-    private var name: [[UInt8]] { token.map { [Array("KV.IDEM".utf8), $0] } ?? [] }
-
-    private var condition: [UInt8] {
+    /// Encodes a write with the condition and the token. With a condition or follow-ups, `MULTI` must be sent first.
+    /// - Parameters:
+    ///   - words: The command, up to its value.
+    ///   - valueBytes: The length of the value, which belongs between the two results. If nil, `tail` is empty.
+    ///   - options: The arguments after the value.
+    ///   - followUps: Further commands of the transaction.
+    func encode(
+        _ words: [[UInt8]], valueBytes: Int?, options: [String] = [], followUps: [StoreCommand] = []
+    ) -> (start: ArraySlice<UInt8>, tail: [UInt8]) {
+        let isTransaction: Bool = revision != nil || !followUps.isEmpty
+        let wrapper: [[UInt8]] = token.map { [Array("KV.IDEM".utf8), $0] } ?? []
+        let opening: [[UInt8]] = isTransaction ? words : wrapper + words
         var text: [UInt8] = []
-        guard let revision else { return text }
-        RequestWriter.append(
-            [Array("KV.REVISION".utf8), key, Array(revision.utf8)], to: &text)
-        return text
-    }
-
-    private var end: [UInt8] {
-        var text: [UInt8] = []
-        if revision != nil { RequestWriter.append(name + [Array("EXEC".utf8)], to: &text) }
-        return text
+        if let revision {
+            RequestWriter.append([Array("KV.REVISION".utf8), key, Array(revision.utf8)], to: &text)
+        }
+        let writer = ReplyWriter()
+        writer.beginArray(opening.count + (valueBytes == nil ? 0 : 1) + options.count, to: &text)
+        for word in opening { writer.bulk(word, to: &text) }
+        let valueOffset: Int? = valueBytes.map { writer.bulk(ofCount: $0, to: &text) }
+        for option in options { writer.bulk(option, to: &text) }
+        for command in followUps { RequestWriter.append(command.words, to: &text) }
+        if isTransaction { RequestWriter.append(wrapper + [Array("EXEC".utf8)], to: &text) }
+        let split: Int = valueOffset ?? text.count
+        return (text[..<split], Array(text[split...]))
     }
 }

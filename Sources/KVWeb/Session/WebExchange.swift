@@ -7,6 +7,8 @@ final class WebExchange {
     let head: HTTPRequestHead
     /// What is asked for; nil if that can't be told or is refused.
     var route: WebRoute?
+    /// The database of a request about keys.
+    var database: Int?
 
     /// What comes behind the value in the command that sets it.
     var tail: [UInt8] = []
@@ -25,6 +27,9 @@ final class WebExchange {
     /// What came of a change, so far.
     var outcome = ChangeOutcome()
 
+    /// The operation that computes the response to an edit or a query.
+    var run: OperationRun?
+
     /// What a reply of the gateway is about.
     enum Awaited {
         /// Whether the client is who it says.
@@ -35,6 +40,10 @@ final class WebExchange {
         case right
         /// Whether one has begun.
         case transaction
+        /// Whether the request's database is selected.
+        case database
+        /// All replies of one round of the operation.
+        case round
         case lifetime
         case revision
         case value
@@ -57,7 +66,7 @@ final class WebExchange {
 
     /// Whether its body is sent to the gateway as it comes.
     var isStreamed: Bool {
-        if case .write = route, case .length = head.body { return true }
+        if case .length = head.body { return route?.takesValue ?? false }
         return false
     }
 }

@@ -5,9 +5,10 @@ internal import Raft
 
 // Requests about keys.
 extension WebRoute {
-    static func list(
+    /// The command that finds a page of keys.
+    static func scan(
         _ query: [(name: String, value: [UInt8])]
-    ) throws(WebError) -> WebRoute {
+    ) throws(WebError) -> StoreCommand {
         var (prefix, limit, after): ([UInt8], Int, String) = ([], 100, "0")
         for (name, value) in query {
             let text = String(decoding: value, as: UTF8.self)
@@ -20,16 +21,16 @@ extension WebRoute {
                 }
                 limit = number
             case "after":
-                guard let cursor = UInt64(text) else {
-                    throw WebError(
-                        .badRequest, "BADREQUEST",
-                        "invalid after '\(text)': expected the 'next' field of the previous page")
-                }
+                guard let cursor = UInt64(text) else { throw QueryParameters.invalidCursor(text) }
                 after = String(cursor)
             default: throw unknown(name)
             }
         }
-        return .list(prefix: prefix, limit: limit, after: after)
+        let pattern: [UInt8] =
+            prefix.flatMap { "*?[\\".utf8.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] }
+            + [UInt8(ascii: "*")]
+        // COUNT bounds the keys that one page examines, because other clients wait meanwhile.
+        return StoreCommand("SCAN", after, "COUNT", 10_000, "LIMIT", limit, "MATCH", pattern)
     }
 
     static func key(
@@ -57,7 +58,7 @@ extension WebRoute {
     }
 
     /// - Parameter options: The parameters that are allowed besides a condition.
-    private static func change(
+    static func change(
         of key: [UInt8], _ head: HTTPRequestHead, _ query: [(name: String, value: [UInt8])],
         options: [String] = []
     ) throws(WebError) -> KeyChange {

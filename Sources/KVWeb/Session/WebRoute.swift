@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import HTTP
+internal import KVStateMachine
 
 /// What the shell is to find out for a session.
 public enum WebQuestion: Sendable, Equatable {
@@ -15,18 +16,23 @@ public enum WebQuestion: Sendable, Equatable {
 }
 
 /// What a request asks for.
-enum WebRoute: Equatable {
+enum WebRoute {
     case page(WebPage)
     /// The process runs.
     case liveness
     case question(WebQuestion)
-    case read(key: [UInt8], isStale: Bool)
+    /// The bytes of a string, or of the element that a command reads.
+    case read(key: [UInt8], isStale: Bool, element: StoreCommand? = nil)
     /// Some of the keys with a prefix.
-    case list(prefix: [UInt8], limit: Int, after: String)
+    case list(scan: StoreCommand)
     /// The changes of keys with a prefix, as `KV.WATCH` takes it.
     case events([[UInt8]], WebSocketHandshake?)
     case write(KeyChange)
     case delete(KeyChange)
+    /// A write to a key of any type.
+    case edit(KeyEdit)
+    /// Any other request whose response is computed from the replies to commands.
+    case query(any WebOperation, isStale: Bool = false)
     /// Another member, or one less, or another leader: the command that says so.
     case change([String])
     /// What may be asked for from other pages of the cluster.
@@ -35,10 +41,11 @@ enum WebRoute: Equatable {
     static let keyPrefix = "/v1/kv/"
 
     /// Understands a request.
+    /// - Parameter database: Is set to the database of a request about keys.
     /// - Throws: What the client is to be told.
-    init(_ head: HTTPRequestHead) throws(WebError) {
+    init(_ head: HTTPRequestHead, database: inout Int?) throws(WebError) {
         let target = head.target
-        guard let query = target.parameters else {
+        guard var query = target.parameters else {
             throw WebError(.badRequest, "BADREQUEST", "invalid percent-encoding in the query")
         }
         if head.method == .options {
@@ -46,6 +53,7 @@ enum WebRoute: Equatable {
             return
         }
         if target.path.starts(with: Self.keyPrefix.utf8) {
+            database = try Self.takeDatabase(from: &query)
             guard let key = target.path(after: Self.keyPrefix), !key.isEmpty else {
                 throw WebError(
                     .badRequest, "BADREQUEST", "the key is empty or has invalid percent-encoding")
@@ -66,8 +74,25 @@ enum WebRoute: Equatable {
             case "/v1/snapshot":
                 self = .question(.snapshot)
                 try Self.allow([.get], head.method)
-            case "/v1/kv": self = try Self.list(query)
+            case "/v1/kv":
+                database = try Self.takeDatabase(from: &query)
+                self = .list(scan: try Self.scan(query))
+            case "/v1/keys":
+                database = try Self.takeDatabase(from: &query)
+                var parameters = QueryParameters(query)
+                let isStale: Bool = try parameters.isStale()
+                let summaries = KeySummaries(scan: try Self.scan(parameters.remaining))
+                self = .query(summaries, isStale: isStale)
+            case _ where path == "/v1/key" || path.hasPrefix("/v1/key/"):
+                database = try Self.takeDatabase(from: &query)
+                self = try KeyRequest.route(String(path.dropFirst(7)), head, QueryParameters(query))
+                return
+            case "/v1/slowlog", "/v1/clients",
+                _ where path.hasPrefix("/v1/clients/"):
+                self = .query(try MemberQuery(path, head.method, QueryParameters(query)))
+                return
             case "/v1/events":
+                database = try Self.takeDatabase(from: &query)
                 self = try Self.events(query, head)
                 try Self.allow([.get], head.method)
             case _ where path.hasPrefix("/v1/cluster/"):
@@ -78,6 +103,16 @@ enum WebRoute: Equatable {
             }
         }
         try Self.allow([.get, .head], head.method)
+    }
+
+    /// Removes the parameter `db`, and returns its value or 0.
+    private static func takeDatabase(
+        from query: inout [(name: String, value: [UInt8])]
+    ) throws(WebError) -> Int {
+        guard !query.isEmpty else { return 0 }
+        var parameters = QueryParameters(query)
+        defer { query = parameters.remaining }
+        return try parameters.integer("db", in: 0...KVStore.databaseCount - 1) ?? 0
     }
 
     /// `POST members?address=H:P[&learner]`, `POST members/ID/promote` and `…/demote`, `DELETE members/ID`, `POST transfer-leadership[?to=ID]`
@@ -140,7 +175,7 @@ enum WebRoute: Equatable {
         WebError(.badRequest, "BADREQUEST", "unknown query parameter '\(name)'")
     }
 
-    private static func allow(_ methods: [HTTPMethod], _ method: HTTPMethod) throws(WebError) {
+    static func allow(_ methods: [HTTPMethod], _ method: HTTPMethod) throws(WebError) {
         guard methods.contains(method) else { throw notAllowed(methods) }
     }
 
@@ -154,8 +189,16 @@ enum WebRoute: Equatable {
     /// Whether it may change something.
     var isWrite: Bool {
         switch self {
-        case .write, .delete, .change: true
+        case .write, .delete, .edit, .change: true
+        case .query(let operation, _): operation.isWrite
         case .page, .liveness, .question, .read, .list, .events, .options: false
         }
+    }
+
+    /// Whether the request's body is a value to store.
+    var takesValue: Bool {
+        if case .edit(let edit) = self { return edit.takesValue }
+        if case .write = self { return true }
+        return false
     }
 }

@@ -2,12 +2,14 @@
 
 internal import HTTP
 internal import RESP
+internal import SwiftRaftJSON
 
 // From requests to commands.
 extension WebSession {
     /// A request begins.
     mutating func begin(_ head: HTTPRequestHead, _ site: WebSite) {
-        exchange = WebExchange(head)
+        let exchange = WebExchange(head)
+        self.exchange = exchange
         progress = WebExchange.Progress(closes: !head.keepsAlive)
         progress.awaited.reserveCapacity(4)
         if let refusal = site.refusal(of: head, knownHost: knownHost) {
@@ -15,19 +17,19 @@ extension WebSession {
             return fail(refusal, closes: true)
         }
         if knownHost == nil { knownHost = head["host"].map { Array($0) } }
-        if head.method != .put, head.body != .length(0) {
-            // It would be answered before its end, which may be none.
-            return fail(
-                WebError(.badRequest, "BADREQUEST", "only PUT requests can have a body"),
-                closes: true)
+        let hasBody: Bool = head.body != .length(0)
+        // It would be answered before its end, which may be none.
+        if hasBody, head.method != .put, !head.target.path.starts(with: "/v1/key/".utf8) {
+            return fail(.unexpectedBody, closes: true)
         }
         let route: WebRoute
         do throws(WebError) {
-            route = try WebRoute(head)
+            route = try WebRoute(head, database: &exchange.database)
         } catch {
             return fail(error)
         }
-        exchange?.route = route
+        exchange.route = route
+        if hasBody, !route.takesValue { return fail(.unexpectedBody, closes: true) }
         switch route {
         case .page, .liveness, .options: break
         case .question(.readiness): break
@@ -37,24 +39,30 @@ extension WebSession {
             RequestWriter.append(["KV.SNAPSHOT", "READ"], to: &commands)
             progress.awaited.append(.right)
         case .question: ask(head)
-        case .read(let key, let isStale):
+        case .read(let key, let isStale, let element):
             ask(head, isStale: isStale)
             // All are answered from the same state.
-            for (opening, awaited) in Self.reading { command(opening, key, awaited) }
-        case .list(let prefix, let limit, let after):
+            for (opening, awaited) in Self.reading where element == nil || awaited != .value {
+                command(opening, key, awaited)
+            }
+            if let element { send([element], awaiting: .value) }
+        case .list(let scan):
             ask(head)
-            // To find few keys it may look at many; not at all of them, for others wait meanwhile.
-            let words = Self.opening(
-                "SCAN", after, "COUNT", "10000", "LIMIT", String(limit), "MATCH")
-            command(words, Self.pattern(prefix), .keys)
+            send([scan], awaiting: .keys)
+        case .query(let operation, let isStale):
+            ask(head, isStale: isStale)
+            exchange.run = OperationRun(operation)
+            proceed()
         case .events(let words, _):
             ask(head)
             RequestWriter.append(words, to: &commands)
             progress.awaited.append(.events)
-        case .write(let change): write(change, head)
+        case .write, .edit:
+            ask(head)
+            if case .length(let length) = head.body { exchange.tail = beginWrite(bytes: length) }
         case .delete(let change):
             ask(head)
-            make(change, by: change.deleting[...], endingWith: .removed)
+            make(change, by: change.deleting, endingWith: .removed)
         case .change(let words):
             ask(head)
             RequestWriter.append(words, to: &commands)
@@ -77,6 +85,10 @@ extension WebSession {
                 gate([Array("AUTH".utf8), credentials.user, credentials.password], .signIn)
             }
             self.credentials = credentials
+            database = 0
+        }
+        if let wanted = exchange?.database, wanted != database {
+            gate(StoreCommand("SELECT", wanted).words, .database)
         }
         hasReadStale = hasReadStale || isStale
         // A read is refused by its own commands as soon, and is linearizable unless something else was said.
@@ -125,23 +137,44 @@ extension WebSession {
         progress.awaited.append(awaited)
     }
 
-    /// What fits all keys with a prefix.
-    private static func pattern(_ prefix: [UInt8]) -> [UInt8] {
-        prefix.flatMap { "*?[\\".utf8.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] }
-            + [UInt8(ascii: "*")]
+    private mutating func send(_ round: [StoreCommand], awaiting awaited: WebExchange.Awaited) {
+        for command in round { RequestWriter.append(command.words, to: &commands) }
+        progress.awaited.append(awaited)
     }
 
-    private mutating func write(_ change: KeyChange, _ head: HTTPRequestHead) {
-        ask(head)
-        guard case .length(let length) = head.body else { return }
-        let (start, tail) = change.setting(bytes: length)
-        make(change, by: start, endingWith: .stored)
-        exchange?.tail = tail
+    /// Sends the next round of the request's operation, or its response.
+    mutating func proceed() {
+        do throws(WebError) {
+            switch try exchange?.run?.proceed() {
+            case .send(let round): send(round, awaiting: .round)
+            case .respond(let json?): respond(.ok, "application/json", json.text() + "\n")
+            case .respond(nil), nil: respond(.noContent)
+            }
+        } catch {
+            fail(error)
+        }
+    }
+
+    /// Adds the commands of a write, up to its value.
+    /// - Returns: The bytes that follow the value.
+    private mutating func beginWrite(bytes length: Int) -> [UInt8] {
+        if case .write(let change) = exchange?.route {
+            let (start, tail) = change.setting(bytes: length)
+            make(change, by: start, endingWith: .stored)
+            return tail
+        }
+        guard case .edit(let edit) = exchange?.route else { return [] }
+        if edit.isTransaction { gate([Array("MULTI".utf8)], .transaction) }
+        let (start, tail) = edit.commands(valueBytes: length)
+        commands += start
+        progress.awaited.append(.round)
+        exchange?.run = OperationRun(edit, expectedReplies: edit.replyCount)
+        return tail
     }
 
     /// A part of the body has come.
     mutating func takeBody(_ bytes: ArraySlice<UInt8>) {
-        guard let exchange, !progress.isAnswered, case .write = exchange.route else { return }
+        guard let exchange, !progress.isAnswered, exchange.route?.takesValue == true else { return }
         if exchange.isStreamed {
             commands += bytes
         } else if exchange.collected.count + bytes.count > WebExchange.maximumCollectedBytes {
@@ -164,15 +197,14 @@ extension WebSession {
         case .liveness: respond(.ok, "text/plain; charset=utf-8", "ok\n")
         case .options: allowPages()
         case .question(.readiness(let verbose)): question = .readiness(verbose: verbose)
-        case .write(let change):
-            if exchange.isStreamed {
-                commands += exchange.tail
-            } else {
-                let (start, tail) = change.setting(bytes: exchange.collected.count)
-                make(change, by: start + exchange.collected + tail, endingWith: .stored)
-                self.exchange?.collected = []
+        case .write, .edit:
+            if case .chunked = exchange.head.body {
+                exchange.tail = beginWrite(bytes: exchange.collected.count)
+                commands += exchange.collected
+                exchange.collected = []
             }
-        case .question, .read, .list, .events, .delete, .change, nil: break
+            commands += exchange.tail
+        case .question, .read, .list, .events, .delete, .change, .query, nil: break
         }
     }
 }

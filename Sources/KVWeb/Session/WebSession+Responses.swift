@@ -12,11 +12,16 @@ extension WebSession {
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }
         switch (part, awaited) {
-        case (.error, .signIn), (.error, .transaction):
+        case (.error, .signIn), (.error, .transaction), (.error, .database):
             (gates, commands) = ([], [])
             if awaited == .signIn { credentials = nil }
             progress.awaited = [awaited]
         case (_, .signIn), (_, .transaction): gates.removeFirst()
+        case (_, .database):
+            gates.removeFirst()
+            database = exchange?.database ?? 0
+        case (_, .round):
+            guard exchange?.run?.take(part) ?? false else { return }
         case (.error, _): if awaited == .condition { progress.awaited.removeLast() }
         case (_, .keys):
             guard takeListing(part) else { return }
@@ -34,9 +39,10 @@ extension WebSession {
         progress.awaited.removeFirst()
         guard !progress.isAnswered else { return concludeExchange() }
         switch (part, awaited) {
+        case (_, .round): proceed()
         case (.error(let text), _) where awaited != .right || !text.hasPrefix("ERR"):
             fail(WebError(reply: text))
-        case (_, .signIn), (_, .transaction): break
+        case (_, .signIn), (_, .transaction), (_, .database): break
         case (_, .permit), (_, .right):
             if progress.awaited.isEmpty,
                 case .question(let question) = exchange?.route
@@ -50,18 +56,16 @@ extension WebSession {
             respond(.ok, "application/json", self.exchange?.listing.text ?? [])
         case (_, .outcome):
             respond(.ok, "application/json", (self.exchange?.outcome.json.text() ?? "") + "\n")
-        case (.null, .value): fail(Self.absent)
+        case (.null, .value):
+            // An existing key has a revision, so only the element is missing.
+            fail(progress.revision ?? 0 == 0 ? .keyNotFound : .elementNotFound)
         case (.status, .stored): respond(.noContent)
         case (.null, .stored):
             fail(
                 WebError(
                     .conflict, "EXISTS", "the key already exists, and ?nx was given"))
-        case (.null, .condition):
-            fail(
-                WebError(
-                    .conflict, "CHANGED",
-                    "the key's revision does not match if-revision; read the key again"))
-        case (.integer(0), .removed): fail(Self.absent)
+        case (.null, .condition): fail(.revisionChanged)
+        case (.integer(0), .removed): fail(.keyNotFound)
         case (.integer, .removed): respond(.noContent)
         case (_, .lifetime), (_, .revision), (_, .value), (_, .condition), (_, .stored),
             (_, .removed), (_, .events),
@@ -70,13 +74,10 @@ extension WebSession {
         }
     }
 
-    private static let absent = WebError(.notFound, "NOTFOUND", "key not found")
-
     /// The header with the TTL of the key that was read, if it has one.
     private var expiryFields: [(name: String, value: String)] {
         guard let lifetime = progress.lifetime else { return [] }
-        let fraction = String(lifetime % 1000 + 1000).dropFirst()
-        return [("X-KV-TTL", "\(lifetime / 1000).\(fraction)")]
+        return [("X-KV-TTL", StoreReply.seconds(fromMilliseconds: lifetime))]
     }
 
     private mutating func beginValue(_ part: ReplyReader.Part) {
@@ -90,7 +91,7 @@ extension WebSession {
     }
 
     /// Sends a response without a body.
-    private mutating func respond(_ status: HTTPStatus) {
+    mutating func respond(_ status: HTTPStatus) {
         beginResponse(status, nil, length: nil, [])
         concludeExchange()
     }

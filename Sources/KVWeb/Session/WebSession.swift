@@ -34,6 +34,8 @@ package struct WebSession: ~Copyable {
     var knownHost: [UInt8]?
     /// Whether it has ever asked for a stale read.
     var hasReadStale = false
+    /// The database that the gateway's connection has selected.
+    var database: Int = 0
 
     var commands: [UInt8] = []
     var question: WebQuestion?
@@ -199,6 +201,9 @@ package struct WebSession: ~Copyable {
                 }
                 if progress.awaited.first == .events {
                     unsafe exchange?.events.take(UnsafeRawBufferPointer(rebasing: rest[range]))
+                }
+                if progress.awaited.first == .round {
+                    unsafe exchange?.run?.take(UnsafeRawBufferPointer(rebasing: rest[range]))
                 }
                 guard progress.isSendingValue else { break }
                 output.append {

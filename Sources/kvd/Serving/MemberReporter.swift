@@ -83,9 +83,7 @@ final class MemberReporter: @unchecked Sendable {
             report.members = addresses
             report.version = KVD.version
             report.store = node.glance { $0.statistics }
-            report.keysInFirstDatabase = node.glance {
-                $0.keyspace.first { $0.database == 0 }?.keys ?? 0
-            }
+            report.databases = node.glance { $0.keyspace.map { ($0.database, $0.keys) } }
             clients.describe(in: &report)
             report.transport = transport.metrics
             report.disk = disk.space
