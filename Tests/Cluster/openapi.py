@@ -9,6 +9,7 @@ and status in the file must be exercised here.
 import http.client
 import json
 import re
+import zlib
 from urllib.parse import parse_qsl, urlsplit
 
 import environment  # isort: skip (it switches to the tests' virtual environment)
@@ -102,7 +103,7 @@ def check_keys(call, member):
     call(member, "PUT /v1/kv/a?nx&ttl=600", 204, "1", token)
     call(member, "PUT /v1/kv/a", 422, "2", token)
     call(member, "DELETE /v1/kv/a", 422, headers=token)
-    call(member, "PUT /v1/kv/a?if-revision=0", 409, "2")
+    call(member, "PUT /v1/kv/a?if-revision=0&db=0", 409, "2")
     call(member, "DELETE /v1/kv/a?if-revision=0", 409)
     call(member, "PUT /v1/kv/a?ttl=0", 400, "2")
     with member.connect() as connection:
@@ -111,16 +112,77 @@ def check_keys(call, member):
     for method in ("GET", "HEAD"):
         headers, _ = call(member, f"{method} /v1/kv/a?consistency=stale", 200)
         expect("X-KV-TTL" in headers, f"{method} of a key with a TTL has no X-KV-TTL")
-        call(member, f"{method} /v1/kv/missing", 404)
-    _, page = call(member, "GET /v1/kv?prefix=a&limit=10&after=0", 200)
+        call(member, f"{method} /v1/kv/missing?db=1", 404)
+    _, page = call(member, "GET /v1/kv?prefix=a&limit=10&after=0&db=0", 200)
     expect(page["keys"], "the page of keys is empty, so its schema was not checked")
     call(member, f"DELETE /v1/kv/a?if-revision={headers['X-KV-Revision']}", 204)
-    call(member, "DELETE /v1/kv/a", 404)
-    call(member, "GET /v1/events?prefix=a&since=NOW", 200)
+    call(member, "DELETE /v1/kv/a?db=1", 404)
+    call(member, "GET /v1/events?prefix=a&since=NOW&db=1", 200)
     call(member, "GET /v1/events", 200, headers={"Last-Event-ID": "NOW"})
     call(member, "GET /v1/events", 101, headers=WEBSOCKET)
     for path in ("/v1/snapshot", "/metrics", "/livez", "/readyz?verbose"):
         call(member, f"GET {path}", 200)
+
+
+def check_types(call, member):
+    def write(request, value=None, status=204):
+        """A stale revision is refused, and a repeat with the same token gets the same status."""
+        call(member, f"{request}&db=2&if-revision=1", 409, value)
+        for _ in range(2):
+            token = {"Idempotency-Key": str(zlib.crc32(request.encode()))}
+            call(member, f"{request}&db=2", status, value, token)
+
+    for kind, create, value in [
+        ("string", "PUT /v1/key/string?key=string", b"\xff"),
+        ("hash", "PUT /v1/key/hash?key=hash&field=f&nx&field-ttl=600", "v"),
+        ("list", "POST /v1/key/list?key=list&end=head", "v"),
+        ("set", "PUT /v1/key/set?key=set&member=m&replace=n", None),
+        ("zset", "PUT /v1/key/zset?key=zset&member=m&score=1&nx", None),
+        ("stream", "POST /v1/key/stream?key=stream&id=1&field=a&value=1&field=b", "2"),
+    ]:
+        status = 200 if kind == "stream" else 204
+        token = {"Idempotency-Key": kind}
+        call(member, f"{create}&db=2&ttl=600&if-revision=0", status, value, token)
+        call(member, f"{create}&db=2&if-revision=0", 409, value)
+        if kind == "stream":
+            write("PUT /v1/key/group?key=stream&group=g&id=0")
+        _, key = call(member, f"GET /v1/key?key={kind}&db=2&limit=5&after=0", 200)
+        expect(key["type"] == kind and key["size"] == 1 and key["ttl"], f"{kind}: {key}")
+        expect(key.get("value") or key["elements"], f"{kind} has no contents: {key}")
+    _, page = call(member, "GET /v1/keys?db=2&prefix=&limit=9&after=0&consistency=stale", 200)
+    expect(len(page["keys"]) == 6, f"the list of keys is {page}")
+    for read in ("?", "/string?", "/hash?field=f&", "/list?index=0&"):
+        kind = read.split("?")[0].strip("/") or "set"
+        call(member, f"GET /v1/key{read}key={kind}&db=2&consistency=stale", 200)
+        call(member, f"GET /v1/key{read}key=missing", 404)
+    for request, value in [
+        ("PUT /v1/key/ttl?key=hash&field=f&ttl=9000", None),
+        ("DELETE /v1/key/ttl?key=hash&field=f", None),
+        ("PUT /v1/key/list?key=list&index=-1", "w"),
+        ("DELETE /v1/key/hash?key=hash&field=f", None),
+        ("DELETE /v1/key/list?key=list&index=0", None),
+        ("DELETE /v1/key/set?key=set&member=m", None),
+        ("DELETE /v1/key/zset?key=zset&member=m", None),
+        ("DELETE /v1/key/stream?key=stream&id=1-0", None),
+        ("DELETE /v1/key/group?key=stream&group=g", None),
+        ("DELETE /v1/key?key=string", None),
+    ]:
+        write(request, value)
+        # Only the stream has to exist for its group to be reported as missing.
+        call(member, f"{request}&db={2 if 'group' in request else 3}", 404, value)
+
+
+def check_clients(call, member):
+    with member.connect() as connection:
+        connection.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
+        connection.call("SET", "slow", b"\xff")
+        _, log = call(member, "GET /v1/slowlog?limit=50", 200)
+        expect(log["entries"], "the slow log is empty, so its schema was not checked")
+        client = connection.call("CLIENT", "ID")
+        _, listed = call(member, "GET /v1/clients", 200)
+        expect(client in [c["id"] for c in listed["clients"]], f"{client} is not in {listed}")
+        call(member, f"DELETE /v1/clients/{client}", 204)
+        call(member, "DELETE /v1/clients/999999999", 404)
 
 
 def check_cluster(call, cluster):
@@ -162,6 +224,8 @@ def body(_):
             member.http_port = port
         cluster.start()
         check_keys(checker.call, cluster.followers()[0])
+        check_types(checker.call, cluster.followers()[0])
+        check_clients(checker.call, cluster.leader())
         check_cluster(checker.call, cluster)
     expect(not checker.untested, f"documented but not exercised: {sorted(checker.untested)}")
     say(f"{len(checker.operations)} operations match, with {total} parameters and statuses")

@@ -18,8 +18,9 @@ paths:
       - name: key
         in: path
         required: true
-        description: A key of database 0, percent-encoded.
+        description: A key, percent-encoded.
         schema: {type: string, minLength: 1}
+      - $ref: "#/components/parameters/db"
     get:
       operationId: getKey
       summary: Read a string value.
@@ -89,14 +90,9 @@ paths:
       summary: List keys, one page at a time and in no particular order.
       parameters:
         - $ref: "#/components/parameters/prefix"
-        - name: limit
-          in: query
-          description: The approximate number of keys per page.
-          schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
-        - name: after
-          in: query
-          description: The value of `next` in the previous page.
-          schema: {type: string}
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/db"
       responses:
         "200":
           description: A page of keys. It can be empty even if more pages follow.
@@ -104,12 +100,416 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/KeyPage"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/keys:
+    get:
+      operationId: describeKeys
+      summary: List keys with their types, sizes and TTLs, one page at a time.
+      parameters:
+        - $ref: "#/components/parameters/db"
+        - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: A page of keys. It can be empty even if more pages follow.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeySummaries"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    get:
+      operationId: describeKey
+      summary: Read the type, size, TTL and revision of a key, and a page of its contents.
+      parameters:
+        - name: limit
+          in: query
+          description: The number of elements per page, approximate for hashes and sets. 0 omits the contents.
+          schema: {type: integer, minimum: 0, maximum: 1000, default: 100}
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: The key.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Key"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteAnyKey
+      summary: Delete a key of any type.
+      parameters:
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/ttl:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    put:
+      operationId: setTTL
+      summary: Set the TTL of a key or a hash field.
+      parameters:
+        - name: ttl
+          in: query
+          required: true
+          description: The TTL in seconds.
+          schema: {type: integer, minimum: 1, maximum: 10000000000}
+        - name: field
+          in: query
+          description: If present, the request is about this field of a hash.
+          schema: {type: string}
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: removeTTL
+      summary: Remove the TTL of a key or a hash field.
+      parameters:
+        - name: field
+          in: query
+          description: If present, the request is about this field of a hash.
+          schema: {type: string}
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/string:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    get:
+      operationId: getString
+      summary: Read a whole string.
+      parameters:
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: putString
+      summary: Write a string.
+      parameters:
+        - name: ttl
+          in: query
+          description: The TTL in seconds, or `keep`. Without it, an existing TTL is removed.
+          schema: {type: string, pattern: "^([0-9]+|keep)$"}
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/hash:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    get:
+      operationId: getField
+      summary: Read the whole value of a hash field.
+      parameters:
+        - $ref: "#/components/parameters/field"
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: putField
+      summary: Write a hash field.
+      parameters:
+        - $ref: "#/components/parameters/field"
+        - name: field-ttl
+          in: query
+          description: The field's TTL in seconds, or `keep`. Without it, the field's TTL is removed.
+          schema: {type: string, pattern: "^([0-9]+|keep)$"}
+        - $ref: "#/components/parameters/nx"
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteField
+      summary: Remove a hash field.
+      parameters:
+        - $ref: "#/components/parameters/field"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/list:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    get:
+      operationId: getListElement
+      summary: Read a whole list element.
+      parameters:
+        - $ref: "#/components/parameters/index"
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: pushListElement
+      summary: Add an element to a list.
+      parameters:
+        - name: end
+          in: query
+          description: The end of the list that gets the element.
+          schema: {type: string, enum: [head, tail], default: tail}
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: putListElement
+      summary: Replace a list element.
+      parameters:
+        - $ref: "#/components/parameters/index"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteListElement
+      summary: Remove a list element.
+      parameters:
+        - $ref: "#/components/parameters/index"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/set:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    put:
+      operationId: putSetMember
+      summary: Add a member to a set.
+      parameters:
+        - $ref: "#/components/parameters/member"
+        - name: replace
+          in: query
+          description: A member to remove in the same transaction.
+          schema: {type: string}
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteSetMember
+      summary: Remove a member from a set.
+      parameters:
+        - $ref: "#/components/parameters/member"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/zset:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    put:
+      operationId: putSortedSetMember
+      summary: Add a member to a sorted set, or change its score.
+      parameters:
+        - $ref: "#/components/parameters/member"
+        - name: score
+          in: query
+          required: true
+          description: A number, `inf` or `-inf`.
+          schema: {type: string}
+        - $ref: "#/components/parameters/nx"
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteSortedSetMember
+      summary: Remove a member from a sorted set.
+      parameters:
+        - $ref: "#/components/parameters/member"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/stream:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    post:
+      operationId: addEntry
+      summary: Add an entry to a stream.
+      parameters:
+        - name: field
+          in: query
+          required: true
+          description: The entry's fields, in order. The body is the value of the last one.
+          schema: {type: array, items: {type: string}}
+        - name: value
+          in: query
+          description: The values of all fields but the last.
+          schema: {type: array, items: {type: string}}
+        - name: id
+          in: query
+          description: The entry's ID. By default kvd generates one.
+          schema: {type: string}
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "200":
+          description: The entry is stored on a majority of members.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/EntryID"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteEntry
+      summary: Remove an entry from a stream.
+      parameters:
+        - name: id
+          in: query
+          required: true
+          description: The entry's ID.
+          schema: {type: string}
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/key/group:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    put:
+      operationId: createGroup
+      summary: Create a consumer group of a stream.
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - name: id
+          in: query
+          description: The group delivers the entries after this ID. `$` is the last entry.
+          schema: {type: string, default: $}
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteGroup
+      summary: Remove a consumer group with its consumers and pending entries.
+      parameters:
+        - $ref: "#/components/parameters/group"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/slowlog:
+    get:
+      operationId: getSlowLog
+      summary: Get this member's slow commands, newest first.
+      parameters:
+        - name: limit
+          in: query
+          description: The maximum number of entries.
+          schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
+      responses:
+        "200":
+          description: The slow log.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/SlowLog"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/clients:
+    get:
+      operationId: getClients
+      summary: List this member's client connections.
+      responses:
+        "200":
+          description: The connections.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Clients"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/clients/{client}:
+    delete:
+      operationId: disconnectClient
+      summary: Close a client connection of this member.
+      parameters:
+        - name: client
+          in: path
+          required: true
+          description: The client's id.
+          schema: {type: integer, minimum: 1}
+      responses:
+        "204": {description: The connection is closed.}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/events:
     get:
       operationId: watchKeys
       summary: Stream the current keys and then their changes.
       parameters:
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/db"
         - name: since
           in: query
           description: Resume after this event revision. `NOW` skips the initial sync.
@@ -260,6 +660,61 @@ components:
       required: true
       description: A member id.
       schema: {type: integer}
+    key:
+      name: key
+      in: query
+      required: true
+      description: The key. It may be empty or have any bytes.
+      schema: {type: string}
+    db:
+      name: db
+      in: query
+      description: The database.
+      schema: {type: integer, minimum: 0, maximum: 15, default: 0}
+    limit:
+      name: limit
+      in: query
+      description: The approximate number of keys per page.
+      schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
+    after:
+      name: after
+      in: query
+      description: The value of `next` in the previous page.
+      schema: {type: string}
+    field:
+      name: field
+      in: query
+      required: true
+      description: A field of a hash.
+      schema: {type: string}
+    member:
+      name: member
+      in: query
+      required: true
+      description: A member of a set or sorted set.
+      schema: {type: string}
+    group:
+      name: group
+      in: query
+      required: true
+      description: The name of a consumer group.
+      schema: {type: string}
+    index:
+      name: index
+      in: query
+      required: true
+      description: An index of a list. 0 is the first element, and -1 is the last.
+      schema: {type: integer}
+    nx:
+      name: nx
+      in: query
+      description: Write only if the field or member does not exist.
+      schema: {type: string, enum: ["", "1", "true"]}
+    new-ttl:
+      name: ttl
+      in: query
+      description: The TTL of a new key, in seconds. It requires `if-revision=0`.
+      schema: {type: integer, minimum: 1, maximum: 10000000000}
     prefix:
       name: prefix
       in: query
@@ -288,19 +743,33 @@ components:
     X-KV-TTL:
       description: The remaining TTL in seconds. Absent if the key has no TTL.
       schema: {type: string, pattern: "^[0-9]+\\.[0-9]{3}$"}
+  requestBodies:
+    Value:
+      description: The value, of any bytes.
+      content:
+        application/octet-stream: {}
   responses:
+    Value:
+      description: The value, with the revision and TTL of its key.
+      headers:
+        X-KV-Revision: {$ref: "#/components/headers/X-KV-Revision"}
+        X-KV-TTL: {$ref: "#/components/headers/X-KV-TTL"}
+      content:
+        application/octet-stream: {}
+    Written:
+      description: The change is stored on a majority of members.
     Error:
       description: >-
         The request failed: 400 invalid, 401 not authenticated, 403 not allowed, 413 too large,
-        503 unavailable or outcome unknown, 507 memory or disks full.
+        422 Idempotency-Key reused, 503 unavailable or outcome unknown, 507 memory or disks full.
       content: &error
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
     NotFound:
-      description: The key does not exist.
+      description: The key, element or client does not exist.
       content: *error
     Conflict:
-      description: The condition failed, or the key is not a string.
+      description: The condition failed, or the key has another type.
       content: *error
     TokenMismatch:
       description: The Idempotency-Key was used for a different request.
@@ -336,6 +805,143 @@ components:
               key: {type: string, description: "The key, decoded as UTF-8."}
               path: {type: string, description: "The key's exact, percent-encoded URL path."}
         next: {type: [string, "null"], description: Pass it as `after`. Null on the last page.}
+    Bytes:
+      description: A string if the bytes are complete UTF-8 text, and otherwise an object.
+      oneOf:
+        - type: string
+        - type: object
+          required: [base64, length]
+          properties:
+            base64: {type: string, description: "The bytes, or only the first bytes of a long string."}
+            length: {type: integer, description: The number of bytes of the whole string.}
+    TTL:
+      description: The remaining TTL in seconds. Null if there is none.
+      type: [number, "null"]
+    Warnings:
+      description: Says which parts of the response are missing, because their commands were refused.
+      type: array
+      items: {type: string}
+    KeySummaries:
+      type: object
+      required: [keys, next, warnings]
+      properties:
+        keys:
+          type: array
+          items:
+            type: object
+            description: Everything but `key` is null if the user may not read the key.
+            required: [key, type, size, memoryBytes, ttl]
+            properties:
+              key: {$ref: "#/components/schemas/Bytes"}
+              type: {enum: [string, hash, list, set, zset, stream, null]}
+              size: {type: [integer, "null"], description: "The number of elements, or a string's bytes."}
+              memoryBytes: {type: [integer, "null"], description: The estimate of MEMORY USAGE.}
+              ttl: {$ref: "#/components/schemas/TTL"}
+        next: {type: [string, "null"], description: Pass it as `after`. Null on the last page.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    Key:
+      type: object
+      required: [key, type, size, memoryBytes, ttl, revision, next, warnings]
+      properties:
+        key: {$ref: "#/components/schemas/Bytes"}
+        type: {enum: [string, hash, list, set, zset, stream]}
+        size: {type: integer, description: "The number of elements, or a string's bytes."}
+        memoryBytes: {type: [integer, "null"], description: The estimate of MEMORY USAGE.}
+        ttl: {$ref: "#/components/schemas/TTL"}
+        revision: {type: string, description: The value for `if-revision`.}
+        value: {$ref: "#/components/schemas/Bytes", description: The value of a string.}
+        elements:
+          description: A page of a collection.
+          type: array
+          items:
+            oneOf:
+              - title: Hash field
+                type: object
+                required: [field, value]
+                properties:
+                  field: {$ref: "#/components/schemas/Bytes"}
+                  value: {$ref: "#/components/schemas/Bytes"}
+                  ttl: {$ref: "#/components/schemas/TTL", description: Absent if it is unknown.}
+              - title: List element
+                type: object
+                required: [index, value]
+                properties:
+                  index: {type: integer}
+                  value: {$ref: "#/components/schemas/Bytes"}
+              - title: Member of a set or sorted set
+                type: object
+                required: [member]
+                properties:
+                  member: {$ref: "#/components/schemas/Bytes"}
+                  score: {type: string, description: "A number, `inf` or `-inf`. Only in a sorted set."}
+              - title: Stream entry
+                type: object
+                required: [id, fields]
+                properties:
+                  id: {type: string}
+                  fields:
+                    type: array
+                    items:
+                      type: object
+                      required: [field, value]
+                      properties:
+                        field: {$ref: "#/components/schemas/Bytes"}
+                        value: {$ref: "#/components/schemas/Bytes"}
+        groups:
+          description: The consumer groups of a stream.
+          type: array
+          items:
+            type: object
+            required: [name, consumers, pending, lastDeliveredId, lag]
+            properties:
+              name: {$ref: "#/components/schemas/Bytes"}
+              consumers: {type: integer}
+              pending: {type: integer, description: The entries that are delivered but not acknowledged.}
+              lastDeliveredId: {type: string}
+              lag: {type: [integer, "null"], description: "The undelivered entries, if that is known."}
+        next: {type: [string, "null"], description: Pass it as `after`. Null on the last page.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    EntryID:
+      type: object
+      required: [id]
+      properties:
+        id: {type: string}
+    SlowLog:
+      type: object
+      required: [entries]
+      properties:
+        entries:
+          type: array
+          items:
+            type: object
+            required: [id, time, microseconds, command, address, name]
+            properties:
+              id: {type: integer}
+              time: {type: integer, description: "When the command ran, in Unix seconds."}
+              microseconds: {type: integer, description: How long the command took.}
+              command: {type: array, items: {$ref: "#/components/schemas/Bytes"}}
+              address: {type: string, description: The client's address.}
+              name: {type: string, description: The client's name.}
+    Clients:
+      type: object
+      required: [clients, truncated]
+      properties:
+        clients:
+          type: array
+          items:
+            type: object
+            required: [id, address, name, user, db, ageSeconds, idleSeconds, command, library]
+            properties:
+              id: {type: integer}
+              address: {type: string}
+              name: {type: string}
+              user: {type: string}
+              db: {type: integer}
+              ageSeconds: {type: integer}
+              idleSeconds: {type: integer}
+              command: {type: string, description: The last command.}
+              library: {type: string, description: The name of the client library.}
+        truncated: {type: boolean, description: Whether the member has more clients than the list.}
     Cluster:
       type: object
       required: [id, role, term, leader, healthy, members]
@@ -358,7 +964,16 @@ components:
         clockAlarm: {type: [string, "null"]}
         startedAt: {type: number, description: The start time of the process.}
         keys: {type: integer, description: The number of keys in all databases.}
-        db0Keys: {type: integer, description: "The number of keys in database 0, which the HTTP API reads."}
+        db0Keys: {type: integer, description: The number of keys in database 0.}
+        databases:
+          description: The databases that have keys.
+          type: array
+          items:
+            type: object
+            required: [db, keys]
+            properties:
+              db: {type: integer}
+              keys: {type: integer}
         datasetBytes: {type: integer, description: "The data size, as --max-memory counts it."}
         datasetLimit: {type: [integer, "null"]}
         memoryBytes: {type: integer, description: The resident memory of the process.}

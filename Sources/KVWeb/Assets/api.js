@@ -7,7 +7,7 @@ import {encode, percentEncode} from './bytes.js'
 /** `randomUUID` is missing on pages without TLS. */
 const token = () => percentEncode(crypto.getRandomValues(new Uint8Array(16)))
 
-export const sentence = text => text[0].toUpperCase() + text.slice(1).replace(/\.?$/, '.')
+export const sentence = text => text[0].toUpperCase() + text.slice(1).trimEnd().replace(/\.?$/, '.')
 
 /**
  * Sends a request such as `GET /v1/keys`, and returns its successful response. A parameter is bytes, text, a number or an

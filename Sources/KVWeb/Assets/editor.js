@@ -296,6 +296,11 @@ export class Editor extends EventTarget {
 
   async #save() {
     if (!$('ttl-form').reportValidity()) return
+    // A failed read, or a change of the key's type, can leave a form that does not belong to the view.
+    if (this.#form.type !== this.#type || this.#type === TYPES.string && !this.#editing) {
+      await this.#refresh()
+      throw new Error('The form was out of date, so nothing was saved. It now shows the current key.')
+    }
     if (!this.#editing) {
       await this.#call(...this.#request())
       return this.#finish(() => this.#refresh(), SAVED)
@@ -344,10 +349,10 @@ export class Editor extends EventTarget {
     }
     await this.#finish(async () => {
       await this.#load()
-      // The form keeps its text. It moves to the new revision only if nobody has changed its element.
-      const element = this.#editing && counterpart(this.#view, this.#editing.element)
-      if (view.type === 'string' && isComplete(view.value) && JSON.stringify(element?.value) === JSON.stringify(this.#editing.element.value)) {
-        this.#editing = {view: this.#view, element}
+      // The form keeps its text. It moves to the new revision only if nobody has changed the string.
+      const old = this.#editing?.element
+      if (view.type === 'string' && typeof old?.value === 'string' && old.value === this.#view.value) {
+        this.#editing = {view: this.#view, element: counterpart(this.#view)}
       }
     }, ttl ? 'Set the TTL.' : 'Removed the TTL.')
   }

@@ -32,6 +32,8 @@ export class ElementForm {
     }
   }
 
+  get type() { return this.#type }
+
   /** The values by name. An input that repeats has an array. */
   get values() {
     const values = {}

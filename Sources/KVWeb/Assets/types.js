@@ -76,7 +76,11 @@ export const TYPES = {
     locate: ({id}) => ({id}),
     write({field, value}) {
       const values = [value].flat()
-      return ['POST /v1/key/stream', {field, value: values.slice(0, -1)}, values.at(-1)]
+      // An additional field that was left blank is ignored.
+      const pairs = [field].flat().map((name, index) => [name, values[index]])
+        .filter((pair, index) => index === 0 || pair.some(bytes => bytes.length))
+      const parameters = {field: pairs.map(pair => pair[0]), value: pairs.slice(0, -1).map(pair => pair[1])}
+      return ['POST /v1/key/stream', parameters, pairs.at(-1)[1]]
     },
   },
 }
