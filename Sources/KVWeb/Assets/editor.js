@@ -6,7 +6,7 @@ import {call, read, sentence} from './api.js'
 import {BytesInput, describe, fromJSON, isComplete, labelJSON} from './bytes.js'
 import {ElementForm} from './form.js'
 import {button, say, showTable} from './table.js'
-import {sizeText, ttlInput, ttlText, TYPES} from './types.js'
+import {counterpart, isNamed, isUnchanged, sizeText, ttlInput, ttlText, TYPES} from './types.js'
 import {number, size, write} from './words.js'
 
 const PAGE = 50
@@ -17,21 +17,6 @@ const ATTEMPTS = 4
 const SAVED = 'Saved to disk on a majority of the members.'
 
 const $ = id => document.getElementById(id)
-const nameOf = element => element.field ?? element.member ?? element.index ?? element.id
-const isNamed = element => element.field || element.member ? isComplete(nameOf(element)) : true
-const expiry = (view, {ttl}) => typeof ttl === 'number' ? view.readAt + ttl * 1000 : 0
-
-/** The element of a page that has the same name as `element`. A string is its own only element. */
-const counterpart = (view, element) => view.type === 'string' ? {value: view.value, ttl: view.ttl}
-  : view.elements?.find(other => JSON.stringify(nameOf(other)) === JSON.stringify(nameOf(element)))
-
-/** Whether an element, or else the key's TTL, is certainly the same in two views of a key. */
-function isUnchanged(before, after, element) {
-  if (before.type !== after.type) return false
-  const [old, now] = element ? [element, counterpart(after, element)] : [{ttl: before.ttl}, {ttl: after.ttl}]
-  return Boolean(now) && isComplete(old.value ?? '') && Math.abs(expiry(before, old) - expiry(after, now)) < 2000
-    && JSON.stringify({...old, ttl: 0}) === JSON.stringify({...now, ttl: 0})
-}
 
 export class Editor extends EventTarget {
   #cluster

@@ -6,7 +6,7 @@
 // edited. `write(values, old)` returns `[request, parameters, body]` for a new element, or for replacing the element `old`.
 // `locate` returns the parameters that name an element at `path`. No request for a new element can overwrite anything.
 
-import {fromJSON, labelJSON} from './bytes.js'
+import {fromJSON, isComplete, labelJSON} from './bytes.js'
 import {count, duration, number} from './words.js'
 
 export const ttlText = ttl => ttl === undefined ? 'unknown' : ttl === null ? 'none' : duration(ttl * 1000)
@@ -87,3 +87,22 @@ export const TYPES = {
 
 /** `3 fields`, `1 entry`. */
 export const sizeText = ({type, size}) => size === null ? '' : count(size, ...TYPES[type].unit)
+
+const nameOf = element => element.field ?? element.member ?? element.index ?? element.id
+
+/** False if the field or member that identifies an element is truncated. */
+export const isNamed = element => element.field || element.member ? isComplete(nameOf(element)) : true
+
+const expiry = (view, {ttl}) => typeof ttl === 'number' ? view.readAt + ttl * 1000 : 0
+
+/** The element of a page that has the same name as `element`. A string is its own only element. */
+export const counterpart = (view, element) => view.type === 'string' ? {value: view.value, ttl: view.ttl}
+  : view.elements?.find(other => JSON.stringify(nameOf(other)) === JSON.stringify(nameOf(element)))
+
+/** Whether an element, or else the key's TTL, is certainly the same in two views of a key. */
+export function isUnchanged(before, after, element) {
+  if (before.type !== after.type) return false
+  const [old, now] = element ? [element, counterpart(after, element)] : [{ttl: before.ttl}, {ttl: after.ttl}]
+  return Boolean(now) && isComplete(old.value ?? '') && Math.abs(expiry(before, old) - expiry(after, now)) < 2000
+    && JSON.stringify({...old, ttl: 0}) === JSON.stringify({...now, ttl: 0})
+}
