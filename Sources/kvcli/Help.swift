@@ -51,13 +51,17 @@ enum Help {
             "  [--exec PROGRAM...]",
             "Run a program for each change. It gets $KVCLI_EVENT, $KVCLI_KEY, $KVCLI_VALUE and $KVCLI_REVISION."
         ),
-        ("import FILE", "Import a Redis RDB file."),
+        (
+            "import FILE|DIRECTORY|-",
+            "Import an RDB or AOF file, a multi-part AOF, or standard input. Files may be compressed."
+        ),
         (
             "import redis[s]://[USER:PASSWORD@]HOST[:PORT]",
-            "Import from a running Redis and follow its writes. Ctrl-C catches up and exits."
+            "Import from a running Redis, Valkey or Redis Cluster and follow its writes. Ctrl-C catches up and exits."
         ),
         ("  [--replace]", "Delete all data in kvd first."),
         ("  [--skip-unsupported]", "Skip and list what kvd does not support."),
+        ("  [--scan]", "Copy by SCAN and DUMP instead of replication, and do not follow."),
         ("  [--source-cacert FILE]", "TLS for Redis. Also --source-cert and --source-key."),
         ("import --finish", "Restore the TTLs after an import was killed."),
         ("export FILE", "Write all data to an RDB file; - is stdout."),

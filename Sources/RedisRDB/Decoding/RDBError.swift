@@ -41,7 +41,7 @@ package struct RDBLimits: Sendable {
 
 extension [UInt8] {
     /// The bytes for a message: short, in quotes, and without control characters.
-    package var quoted: String {
+    var quoted: String {
         let shown: [UInt8] = prefix(32).map { 32..<127 ~= $0 ? $0 : 63 }
         return "\"\(String(decoding: shown, as: UTF8.self))\(count > 32 ? "..." : "")\""
     }

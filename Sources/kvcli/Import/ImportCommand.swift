@@ -3,11 +3,12 @@
 import FoundationEssentials
 import Platform
 
-/// `kvcli import`: takes over the data of an RDB file, or of a running Redis, which it then follows.
+/// `kvcli import`: copies the data of RDB and AOF files, or of a running Redis, which it then follows.
 struct ImportCommand: Equatable {
-    static let flags = ["--replace", "--skip-unsupported", "--finish"]
+    static let flags = ["--replace", "--skip-unsupported", "--scan", "--finish"]
     static let options = flags + ["--source-cacert", "--source-cert", "--source-key"]
-    static let usage = "usage: import FILE|redis://HOST:PORT [--replace] [--skip-unsupported]"
+    static let usage =
+        "usage: import FILE|DIRECTORY|-|redis://HOST:PORT [--replace] [--skip-unsupported] [--scan]"
 
     /// A path or a URL; nil for `--finish`.
     let origin: String?
@@ -17,6 +18,9 @@ struct ImportCommand: Equatable {
     private static let signal = Locked<Bool?>(nil)
 
     static var isToldToSwitch: Bool { signal.withLock { $0 == true } }
+
+    /// Makes the next Ctrl-C ask for the switch, instead of ending the program.
+    static func expectSwitch() { signal.withLock { $0 = false } }
 
     /// Has an import catch up and end; false if none runs that could, or it was told before.
     static func tellToSwitch() -> Bool {
@@ -54,11 +58,21 @@ struct ImportCommand: Equatable {
         }
     }
 
-    private static func complaint(_ error: any Error) -> Complaint {
+    static func complaint(_ error: any Error) -> Complaint {
         if error is ImportLock.Lost {
             return Complaint(
                 "another import is writing to this cluster, so this one has stopped",
                 .conditionFailed)
+        }
+        if let refusal = error as? RedisSource.Refusal {
+            return Complaint(
+                "\(refusal.description). Name a user who may run INFO, REPLCONF and PSYNC", .failure
+            )
+        }
+        if let damage = error as? DataReader.Damage {
+            return Complaint(
+                "the file has changed at byte \(damage.position) since it was checked", .inputOutput
+            )
         }
         guard let broken = error as? ServerLink.Broken else {
             return error as? Complaint ?? Complaint("cannot import: \(error)", .inputOutput)
@@ -73,146 +87,19 @@ struct ImportCommand: Equatable {
         guard let origin else {
             let target = try ImportTarget(arguments, report)
             try ImportLock.release(in: target)
-            try HeldDeadlines.release(in: target, report)
+            try HeldDeadlines(ofEarlierImport: true).release(in: target, report)
             return report.say("Restored the TTLs of all keys.")
         }
-        let source = origin.contains("://") ? RedisSource(try server(at: origin)) : nil
-        let target = try ImportTarget(arguments, report)
-        target.whileWaiting = { source?.acknowledge() }
-        guard try values["--replace"] != nil || target.isEmpty() else {
-            throw Self.notEmpty(isLocked: try ImportLock.isHeld(in: target))
+        let source: ServerLink.Server? = origin.contains("://") ? try server(at: origin) : nil
+        let options: Importer.Options = Importer.Options(
+            replaces: values["--replace"] != nil,
+            skipsUnsupported: values["--skip-unsupported"] != nil, scans: values["--scan"] != nil)
+        if options.scans, source == nil {
+            throw Arguments.usage("--scan needs a running Redis, as in redis://HOST:PORT")
         }
-        let file = try source.map { try download($0, report) } ?? Files.open(origin)
-        let size = try Files.size(file)
-        func input(_ activity: String) -> RDBInput {
-            RDBInput { position in
-                source?.acknowledge()
-                report.progress(
-                    "\(activity): \(position * 100 / max(1, size)) % of \(size.megabytes)")
-                return try Files.pread(file, count: 64 << 10, at: position)
-            }
-        }
-        let checked = try check(
-            input("Checking"), source == nil ? origin : "the data from Redis", report)
-        var reader = RDBReader(input("Copying")) { item in
-            switch item {
-            case .command(let command, let database):
-                target.add(
-                    source == nil ? command : HeldDeadlines.hold(command), database: database)
-                try target.commitIfFull()
-            case .unsupported(let what): try report.leaveOut(what)
-            }
-        }
-        reader.pending = checked.pending
-        var failure: Complaint?
-        if source != nil { Self.signal.withLock { $0 = false } }
-        Interruption.setFarewell("kvd may have only part of the data. Import again with --replace.")
-        try begin(in: target)
-        do {
-            try reader.readFile()
-            try ImportLock.release(in: target)
-            file.close()
-            report.say("Copied \(reader.keyCount.counting("key")).")
-            if let source {
-                report.say("Following Redis. To switch, stop writing to it, then press Ctrl-C.")
-                var follower = RedisFollower(
-                    source: source, target: target, report: report,
-                    database: reader.selectedDatabase)
-                try follower.run()
-            }
-        } catch let error as ImportLock.Lost {
-            // The keys belong to the other import now.
-            throw error
-        } catch {
-            failure = Self.complaint(error)
-            failure?.message += ". kvd may have only part of the data: import again with --replace"
-        }
-        do {
-            if source != nil { try HeldDeadlines.release(in: target, report) }
-        } catch {
-            failure = failure ?? Self.complaint(error)
-            failure?.message += ". Imported keys won't expire until you run: kvcli import --finish"
-        }
-        if let failure { throw failure }
-        let rest =
-            report.omissions == 0 ? "" : ", with \(report.omissions.counting("item")) skipped"
-        report.say("Done\(rest). Applications can use kvd now.")
-    }
-
-    /// Empties the cluster if that is allowed, and takes the lock.
-    private func begin(in target: ImportTarget) throws {
-        if values["--replace"] != nil {
-            // By itself, as a kvd that is full refuses a transaction that adds data.
-            target.add(["FLUSHALL".word], database: 0)
-            target.add(["FUNCTION".word, "FLUSH".word], database: 0)
-            try target.commit()
-        }
-        try ImportLock.acquire(in: target)
-        // Another import may have run from start to end while this one checked its input.
-        guard try target.isEmpty(but: 1) else {
-            try ImportLock.release(in: target)
-            throw Self.notEmpty(isLocked: false)
-        }
-    }
-
-    private static func notEmpty(isLocked: Bool) -> Complaint {
-        let reason =
-            isLocked
-            ? "another import is running, or was interrupted" : "kvd already has keys or functions"
-        return Complaint(
-            "\(reason). To delete all data in kvd and import, add --replace", .conditionFailed)
-    }
-
-    private func check(_ input: RDBInput, _ name: String, _ report: ImportReport) throws
-        -> RDBReader
-    {
-        var count = 0
-        var reader = RDBReader(input) { item in
-            guard case .unsupported(let what) = item, values["--skip-unsupported"] == nil else {
-                return
-            }
-            count += 1
-            if count <= 20 { report.say("Not supported by kvd: \(what)") }
-        }
-        do { try reader.readFile() } catch let damage as RDBInput.Damage {
-            throw Complaint(
-                "cannot read \(name) at byte \(reader.input.position): \(damage.reason). Nothing was"
-                    + " written. Save the data again with Redis 6 or 7", .invalidInput)
-        }
-        guard count == 0 else {
-            throw Complaint(
-                "\(name) has \(count.counting("item")) that kvd does not support. Nothing was written."
-                    + " To import the rest, add --skip-unsupported", .invalidInput)
-        }
-        return reader
-    }
-
-    /// Into a file, so that all is checked before any is written. It has no name, and so is never left behind.
-    private func download(_ source: RedisSource, _ report: ImportReport) throws -> FileDescriptor {
-        let info = try source.info()
-        report.say(
-            "Requesting the data of Redis \(info["redis_version"] ?? "") at \(source.server.place)."
-        )
-        if info["cluster_enabled"] == "1" {
-            try report.leaveOut("the other shards of this Redis Cluster")
-        }
-        let folder = Process.environment["TMPDIR"] ?? "/var/tmp"
-        let path = "\(folder)/kvcli-\(SystemRandom.hexadecimal(byteCount: 8)).rdb"
-        do {
-            let file = try Files.open(path, [.write, .create, .exclusive, .secret])
-            try Files.unlink(path)
-            var size = 0
-            try source.download { bytes in
-                try Files.pwrite(file, bytes, at: size)
-                size += bytes.count
-                report.progress("Receiving: \(size.megabytes)")
-            }
-            return file
-        } catch let error as SystemError {
-            throw Complaint(
-                "cannot store the data from Redis: \(error). Set TMPDIR to another directory",
-                .inputOutput)
-        }
+        let importer: Importer = try Importer(
+            target: try ImportTarget(arguments, report), options: options, report)
+        if let source { try importer.run(server: source) } else { try importer.run(path: origin) }
     }
 
     private func server(at text: String) throws -> ServerLink.Server {

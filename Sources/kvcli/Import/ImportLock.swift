@@ -20,8 +20,22 @@ enum ImportLock {
 
     /// Takes the lock, or throws ``Lost``.
     static func acquire(in target: ImportTarget) throws {
-        let owner = SystemRandom.hexadecimal(byteCount: 16)
         target.lockRevision = 0
+        try setKey(in: target)
+    }
+
+    /// Adds a command while the lock is held. The lock survives a command that deletes or moves a whole database.
+    static func add(_ command: [[UInt8]], database: Int, to target: ImportTarget) throws {
+        guard ["FLUSHALL", "FLUSHDB", "SWAPDB"].contains(command[0].keyword) else {
+            return target.add(command, database: database)
+        }
+        target.add(["DEL".word, key.word], database: 0)
+        target.add(command, database: database)
+        try setKey(in: target)
+    }
+
+    private static func setKey(in target: ImportTarget) throws {
+        let owner = SystemRandom.hexadecimal(byteCount: 16)
         target.add(["SET", key, owner].map(\.word), database: 0)
         try target.commit()
         target.lockRevision = try target.call(["KV.REVISION", key]).integer

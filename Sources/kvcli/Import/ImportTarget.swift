@@ -23,6 +23,11 @@ final class ImportTarget {
     private var heads: [[[UInt8]]] = []
     private var selected: Int?
 
+    /// Each primary of a Redis Cluster sends the deletion of a library, and an AOF may record a producer's deleted entry.
+    private static let harmlessErrors: Set<String> = [
+        "ERR Library not found", "ERR No such message in stream",
+    ]
+
     init(_ arguments: Arguments, _ report: ImportReport) throws {
         let tls = try arguments.tlsContext()
         func member(_ place: String) -> ServerLink.Server {
@@ -40,9 +45,15 @@ final class ImportTarget {
 
     /// - Parameter ownKeys: How many keys of database 0 do not count.
     func isEmpty(but ownKeys: Int64 = 0) throws -> Bool {
-        try RDBReader.databases.allSatisfy {
+        try ImportItem.databases.allSatisfy {
             try call(["DBSIZE"], database: $0).integer == ($0 == 0 ? ownKeys : 0)
         } && call(["FUNCTION", "LIST"]).elements?.isEmpty == true
+    }
+
+    func keyCount() throws -> Int {
+        try ImportItem.databases.reduce(0) {
+            $0 + Int(try call(["DBSIZE"], database: $1).integer ?? 0)
+        }
     }
 
     func add(_ command: [[UInt8]], database: Int) {
@@ -86,7 +97,8 @@ final class ImportTarget {
                 "\(heads.count) commands were applied, but their replies were lost in a failover.")
         }
         for (head, result) in zip(heads, replies.last?.elements ?? []) {
-            if let text = result.errorText { try report.leaveOut("\(head.summary): \(text)") }
+            guard let text = result.errorText, !Self.harmlessErrors.contains(text) else { continue }
+            try report.leaveOut("\(head.summary): \(text)")
         }
     }
 
@@ -96,7 +108,11 @@ final class ImportTarget {
 
     /// Runs a command that may be sent twice.
     func call(_ command: [String], database: Int = 0) throws -> Value {
-        let request = ["SELECT".word, database.word].request + command.map(\.word).request
+        try call(words: command.map(\.word), database: database)
+    }
+
+    func call(words command: [[UInt8]], database: Int) throws -> Value {
+        let request = ["SELECT".word, database.word].request + command.request
         let replies = try exchange(request, 2)
         guard let text = replies.compactMap(\.errorText).first else { return replies[1] }
         throw Complaint(
@@ -129,13 +145,5 @@ final class ImportTarget {
                 ImportCommand.pause()
             }
         }
-    }
-}
-
-extension [[UInt8]] {
-    /// The name of a command and its first argument.
-    var summary: String {
-        (prefix(1).map { $0.text.uppercased() } + dropFirst().prefix(1).map(\.quoted))
-            .joined(separator: " ")
     }
 }

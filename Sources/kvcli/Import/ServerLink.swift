@@ -16,6 +16,8 @@ final class ServerLink {
     struct Broken: Error { let reason: String }
 
     var received: [UInt8] = []
+    /// Called before each attempt to receive.
+    var whileWaiting: () -> Void = {}
     private let socket: Socket
     private let patience: Duration
     private var lastProgress = ContinuousClock.now
@@ -81,7 +83,8 @@ final class ServerLink {
     }
 
     /// Takes what has come, or else waits for a moment.
-    func receive(or other: Interest = []) throws {
+    func receive(or other: Interest = [], waitingMilliseconds wait: Int = 100) throws {
+        whileWaiting()
         do {
             switch try socket.read(appendingTo: &received) {
             case .bytes: lastProgress = .now
@@ -90,7 +93,7 @@ final class ServerLink {
                 guard .now - lastProgress < patience else {
                     throw Broken(reason: "timed out waiting for a reply")
                 }
-                _ = try socket.descriptor.wait(for: other.union(.read), timeoutMilliseconds: 100)
+                _ = try socket.descriptor.wait(for: other.union(.read), timeoutMilliseconds: wait)
             }
         } catch let error as SystemError {
             throw Broken(reason: socket.failure?.description ?? "\(error)")

@@ -5,6 +5,11 @@ import RESP
 
 /// A running Redis, as its replica sees it.
 final class RedisSource {
+    /// The server does not let this user replicate.
+    struct Refusal: Error {
+        let description: String
+    }
+
     let server: ServerLink.Server
     /// How many bytes of Redis' stream of commands were given out, and how many of them kvd has.
     private(set) var offset = 0
@@ -38,11 +43,12 @@ final class RedisSource {
     }
 
     /// Has Redis send all its data as an RDB file.
-    func download(_ write: ([UInt8]) throws -> Void) throws {
-        let (link, words) = try synchronize(from: -1)
+    func download(whileWaiting: @escaping () -> Void, _ write: ([UInt8]) throws -> Void) throws {
+        let (link, words) = try synchronize(from: -1, whileWaiting: whileWaiting)
+        defer { link.whileWaiting = {} }
         let unexpected = ServerLink.Broken(
             reason:
-                "unexpected reply to PSYNC; check that the source is Redis, or import an RDB file")
+                "unexpected reply to PSYNC; check that the source is Redis, or add --scan")
         guard words.count == 3, let start = Int(words[2]), 0..<(1 << 62) ~= start else {
             throw unexpected
         }
@@ -67,10 +73,10 @@ final class RedisSource {
     }
 
     /// Gives out the commands that have come, if any. After a failure the next call goes on where this one ended.
-    func read(_ take: ([[UInt8]]) throws -> Void) throws {
+    func read(waitingMilliseconds wait: Int, _ take: ([[UInt8]]) throws -> Void) throws {
         let link = try link ?? resume()
         self.link = nil
-        try link.receive()
+        try link.receive(waitingMilliseconds: wait)
         self.link = link
         var start = 0
         defer { link.received.removeFirst(start) }
@@ -114,8 +120,13 @@ final class RedisSource {
         return link
     }
 
-    private func synchronize(from start: Int) throws -> (ServerLink, [String]) {
+    private func synchronize(from start: Int, whileWaiting: @escaping () -> Void = {}) throws -> (
+        ServerLink, [String]
+    ) {
         let link = try ServerLink(server, patience: .seconds(60))
+        link.whileWaiting = whileWaiting
+        // Valkey sends field TTLs only to a replica of version 9 or later. Redis refuses the option.
+        _ = try link.call(["REPLCONF", "version", "9.1.0"].map(\.word))
         let reply = try link.call(["REPLCONF", "capa", "eof", "capa", "psync2"].map(\.word))
         if let text = reply.errorText { throw refusal("REPLCONF", text) }
         try link.send(["PSYNC".word, history.word, start.word].request)
@@ -126,9 +137,7 @@ final class RedisSource {
 
     private func refusal(_ command: String, _ text: String) -> any Error {
         if Value.error(text).isPassingError { return ServerLink.Broken(reason: text) }
-        return Complaint(
-            "\(server.place) replied to \(command) with \"\(text)\". Name a user who may run INFO,"
-                + " REPLCONF and PSYNC, as in redis://USER:PASSWORD@HOST, or import an RDB file",
-            .failure)
+        let shown: String = text.word.printable(atMost: 120)
+        return Refusal(description: "\(server.place) replied to \(command) with \"\(shown)\"")
     }
 }
