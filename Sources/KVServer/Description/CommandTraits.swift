@@ -91,7 +91,7 @@ enum CommandTraits {
         ("\(allShards) response_policy:special \(varies)", "randomkey"),
         ("\(varies) \(allShards) response_policy:special", "info function|stats"),
         ("\(varies) request_policy:special response_policy:special", "scan"),
-        (varies, "lastsave object|freq"),
+        (varies, "lastsave object|freq httl hpttl"),
         (unordered, "module|list"),
         ("\(allShards) response_policy:agg_min", "wait waitaof"),
         ("\(allShards) \(allSucceed)", "memory|purge"),

@@ -142,6 +142,8 @@ extension KVStore {
         guard let entry = find(key)?.entry else {
             return comparison.holdsForMissingKey ? set(key, value, options) : .null
         }
+        // Redis accepts `NX` after a comparison, and checks it first.
+        if options.condition == .ifAbsent { return set(key, value, options) }
         guard entry.isString else { throw .wrongType }
         if try comparison.holds(for: entry.value, in: self) { return set(key, value, options) }
         return options.returnsOldValue ? Self.reply(entry) : .null
