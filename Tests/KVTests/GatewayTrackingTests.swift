@@ -263,6 +263,30 @@ extension GatewayHarness {
         #expect(listener.answer == invalidate("k"))
     }
 
+    @Test(arguments: [0, 3])
+    func `that waits long for a script's reply is preceded by a flush`(ioThreads: Int) throws {
+        let harness = GatewayHarness(ioThreads: ioThreads)
+        let reader = harness.tracker()
+        _ = reader.call("GET cached")
+        reader.ask("EVAL \"return 1\" 0")
+        harness.turn()
+        try harness.write("SET cached 1")
+        harness.pass(milliseconds: 250, inContact: true)
+        #expect(reader.answer == "")
+        harness.pass(milliseconds: 250, inContact: true)
+        #expect(reader.answer == flush)
+        #expect(reader.call() == ":1|" + invalidate("cached"))
+    }
+
+    @Test func `that fills the output buffer does not block the script that it waits for`() throws {
+        let harness = GatewayHarness { $0.maximumOutputBytes = 100 }
+        let (reader, key) = (harness.tracker(), String(repeating: "k", count: 100))
+        reader.ask("GET \(key)", "EVAL \"return 1\" 0")
+        harness.turn()
+        try harness.write("SET \(key) 1")
+        #expect(reader.call() == "$1|1|:1|" + invalidate(key))
+    }
+
     @Test func `does not wait for a blocking command`() throws {
         let reader = harness.tracker()
         #expect(reader.call("GET k", "BLPOP queue 0") == "_")

@@ -120,6 +120,7 @@ package final class FrontEnd {
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
+            context.heldInvalidations.nextCheck ?? .max,
             context.load.isShortOfMemory ? slowClients.nextCheck : .max,
             context.view.observation.idleSeconds > 0 ? idleTimeout.nextCheck : .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
@@ -166,12 +167,21 @@ package final class FrontEnd {
             slowClients.evictStalled(connections, context)
         }
         if context.view.observation.idleSeconds > 0 { idleTimeout.closeIdle(connections, context) }
+        if let due = context.heldInvalidations.nextCheck, due <= context.now {
+            flushOverdueCaches()
+        }
         let writer = ConnectionWriter(connections: connections, parser: parser, sink: sink)
         while let slot = context.flushQueue.next() {
             if let connection = connections[slot: slot] { writer.serve(connection) }
         }
         if !context.redirecting.isEmpty { forwardRedirects() }
         context.outbox.acknowledge()
+    }
+
+    private func flushOverdueCaches() {
+        for connection in context.heldInvalidations.check(at: context.now, connections) {
+            connection.modes.tracking?.flushAhead(on: connection)
+        }
     }
 
     /// Releases redirected invalidations, after the replies that precede them have been written.

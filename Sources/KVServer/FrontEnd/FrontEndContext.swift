@@ -14,6 +14,7 @@ final class FrontEndContext {
     var flushQueue = FlushQueue()
     /// The connections whose redirected invalidations wait for a reply.
     var redirecting: [ConnectionID] = []
+    var heldInvalidations: HeldInvalidations = HeldInvalidations()
     var view: MemberView
     private(set) var load = MemberLoad()
     /// Milliseconds on the monotonic clock.

@@ -109,7 +109,9 @@ final class WriteAdmission {
     private func mayReply(with bytes: Int, to command: LogCommand, of client: Client) -> Bool {
         let options = member.options
         guard client.writes.valueReplies < options.maximumLogReads else { return false }
-        guard max(client.outputBytes, client.backlog.replyBytes) < options.maximumOutputBytes else {
+        // Without an earlier write, the queued replies and invalidations may be waiting for this very command.
+        let waitingBytes: Int = client.writes.count > 0 ? client.backlog.replyBytes : 0
+        guard max(client.outputBytes, waitingBytes) < options.maximumOutputBytes else {
             client.awaitOutput()
             return false
         }

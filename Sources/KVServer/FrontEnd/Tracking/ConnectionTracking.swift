@@ -89,7 +89,7 @@ final class ConnectionTracking {
         guard case .keys(let keys) = invalidation, !connection.isBlocked else {
             send(invalidation, after: nil, on: connection)
             if isOwed(invalidation, on: connection) {
-                send(invalidation, after: reply, on: connection)
+                hold(invalidation, after: reply, on: connection)
             }
             return
         }
@@ -102,7 +102,22 @@ final class ConnectionTracking {
             }
         }
         if !ready.isEmpty { send(.keys(ready), after: nil, on: connection) }
-        if !held.isEmpty { send(.keys(held), after: reply, on: connection) }
+        if !held.isEmpty { hold(.keys(held), after: reply, on: connection) }
+    }
+
+    /// Empties the client's cache, because an invalidation has waited long for a reply.
+    func flushAhead(on connection: Connection) {
+        // Flushes would pile up for a client that does not read.
+        guard settings.redirect != nil || !connection.socket.isFull else { return }
+        send(.all, after: nil, on: connection)
+    }
+
+    private func hold(_ invalidation: Invalidation, after reply: UInt32, on connection: Connection)
+    {
+        send(invalidation, after: reply, on: connection)
+        guard !connection.isBlocked else { return }
+        let context: FrontEndContext = connection.context
+        context.heldInvalidations.add(connection.id, waitingFor: reply, at: context.now)
     }
 
     /// Hands the redirected invalidations to the back end whose replies have left the queue.
