@@ -110,7 +110,8 @@ let package = Package(
                 "RESP", "Raft",
             ],
             swiftSettings: common + unchecked),
-        .executableTarget(name: "raftsim", dependencies: ["KVSimulation"], swiftSettings: common),
+        .executableTarget(
+            name: "raftsim", dependencies: ["KVSimulation", "Platform"], swiftSettings: common),
 
         // Tests read as specifications; see CONTRIBUTING.md.
         .testTarget(

@@ -28,6 +28,9 @@ final class KVFront: SimulatedFront<VersionedStore> {
     /// What the operator has been told.
     var admin = AdminChecker()
     private let workloads: Workloads
+    /// nil unless the run has the caching workloads. The users are made before the servers.
+    private var caching: CachingWorkloads?
+    private let reportCoverage: RaftSim.CoverageHandler
     /// How many keys are in use at a time: few enough that users meet.
     let keyCount: Int
     /// How many keys were used so far.
@@ -36,7 +39,8 @@ final class KVFront: SimulatedFront<VersionedStore> {
     private var random: SplitMix64
     private let memoryLimits: SplitMix64
 
-    init(random: SplitMix64) {
+    init(random: SplitMix64, coverage: @escaping RaftSim.CoverageHandler) {
+        reportCoverage = coverage
         memoryLimits = random.split("memory limits")
         workloads = Workloads(random: random.split("workloads"))
         self.random = random
@@ -79,15 +83,23 @@ final class KVFront: SimulatedFront<VersionedStore> {
     ) -> SimulatedServer<VersionedStore> {
         // Members record their limits in the log. A limit survives restarts, so that a restart causes no write.
         var limits = memoryLimits.split("member", UInt64(member.rawValue))
-        let limit = limits.next(below: 8) == 0 ? 1 << 30 + Int(limits.next(below: 1000)) : nil
+        var dataset: DatasetOptions = GatewayOptions().dataset
+        dataset.maximumBytes =
+            limits.next(below: 8) == 0 ? 1 << 30 + Int(limits.next(below: 1000)) : nil
+        let observer: ServerObserver? = caching?.makeObserver(of: member, &dataset, &random)
         return KVServerOfMember(
-            front: self, monitor: workloads.makeMonitor(of: member), memoryLimit: limit,
-            random: SplitMix64(seed: random.next()), now: now)
+            front: self, monitor: workloads.makeMonitor(of: member), observer: observer,
+            dataset: dataset, random: SplitMix64(seed: random.next()), now: now)
     }
 
     override func makeUser(_ number: Int, _ profile: ClientProfile) -> any SimulatedUser {
+        // A pipeline of no calls turns the profile's own clients off. The number of clients then selects the workloads.
+        if profile.pipeline == 0, profile.count <= CachingWorkloads.userCount {
+            let caching = caching ?? CachingWorkloads(random: random.split("caching"))
+            self.caching = caching
+            return caching.makeUser(number)
+        }
         guard profile.count > Workloads.userCount else { return makeProfileUser(number, profile) }
-        // A pipeline of no calls turns the profile's own clients off.
         workloads.runsOnlyTransactions = profile.pipeline == 0
         var own = profile
         own.count -= Workloads.userCount
@@ -128,6 +140,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
             history.return(read, answer, at: now.nanoseconds)
         }
         workloads.inspect(called: called, now: now) { machine.store.query($0, $1) }
+        caching?.inspect(called: called, now: now) { machine.store.query($0, $1) }
         for teller in transfers.keys.sorted() {
             let database = Self.database(of: teller)
             var numbers: [Int64] = []
@@ -157,6 +170,11 @@ final class KVFront: SimulatedFront<VersionedStore> {
         }
         if let wrongAnswer { return wrongAnswer }
         if let violation = workloads.verdict() { return violation }
+        if let caching {
+            reportCoverage(caching.coverage.counts)
+            isUndecided = !caching.check(timeBounds)
+            if let violation = caching.violations.first { return violation }
+        }
         for twin in repeats {
             if timeBounds.early >= .seconds(3) {
                 history.returnUnknown(twin)

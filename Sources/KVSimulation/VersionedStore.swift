@@ -71,14 +71,16 @@ struct VersionedStore: StateMachine, ~Copyable {
 
     mutating func advance(to now: ClusterTime) {
         let deadline = store.nextDeadline
-        let expired = store.expiredCount
+        let expired = expiredCount
         store.advance(to: now)
-        if deadline.map({ now < $0 }) ?? true, store.expiredCount != expired {
+        if deadline.map({ now < $0 }) ?? true, expiredCount != expired {
             keepsDeadlines = false
         }
         // Counting anew takes as long as there are keys: now and then is enough.
         if now.milliseconds % 64 == 0 { store._checkInvariants() }
     }
+
+    private var expiredCount: Int { store.expiredCount + store.expiredFieldCount }
 
     var nextDeadline: ClusterTime? { store.nextDeadline }
 

@@ -1,5 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVSimulation
+import Platform
 
+let arguments: [String] = Array(CommandLine.arguments.dropFirst())
+if arguments.first == "coverage" {
+    LastWords.enable()
+    let table: CachingCoverageTable = CachingCoverageTable()
+    let code: Int32 = RaftSim.run(arguments) { table.add($0) }
+    Console.write(table.text, to: .standardOutput)
+    let isComplete: Bool = table.missing.isEmpty || arguments.contains("--allow-missing")
+    Process.exit(isComplete ? code : max(code, 1))
+}
 RaftSim.main()

@@ -19,23 +19,25 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
     private var threads: [SimulatedIOThread] = []
     private let front: KVFront
     private let monitor: WaitMonitor
+    private let observer: ServerObserver?
     private var random: SplitMix64
     private var now: MonotonicTime
     private var leader: MemberID?
     /// True if the back end has begun an iteration and has not flushed yet.
     private var isAwake = false
 
-    /// - Parameter memoryLimit: The member's `--max-memory`.
+    /// - Parameter dataset: The member's `--max-memory` and its policy.
     init(
-        front: KVFront, monitor: WaitMonitor, memoryLimit: Int?, random: SplitMix64,
-        now: MonotonicTime
+        front: KVFront, monitor: WaitMonitor, observer: ServerObserver?, dataset: DatasetOptions,
+        random: SplitMix64, now: MonotonicTime
     ) {
         self.front = front
         self.monitor = monitor
+        self.observer = observer
         self.random = random
         self.now = now
         var options = GatewayOptions.draw(&self.random)
-        options.dataset.maximumBytes = memoryLimit
+        options.dataset = dataset
         monitor.isShortOfMemory = options.clientMemory < GatewayOptions().clientMemory
         let threadCount = Int(self.random.next(below: 4))
         let node = SimulatedNode<VersionedStore>()
@@ -104,6 +106,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
             gateway.flush()
         }
         observeBlockedClients()
+        observer?.endIteration(now)
         isAwake = false
         for thread in threads { thread.runIfDue(at: now) }
         var outputs: [ServerOutput] = []
@@ -166,6 +169,7 @@ final class KVServerOfMember: SimulatedServer<VersionedStore>, EventLoopServer {
     override func applied(_ machine: borrowing VersionedStore, at index: LogIndex) {
         wake()
         monitor.observe(machine.store, at: index)
+        observer?.applied(machine.store, index)
         gateway.backEnd.applied(machine.store, at: index)
     }
 

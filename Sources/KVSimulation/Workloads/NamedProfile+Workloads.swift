@@ -4,10 +4,12 @@ import Raft
 import RaftSimulation
 
 extension NamedProfile {
-    /// The profiles of `raftsim`. All but `calm` and `steady` add the users of ``Workloads`` to most seeds.
+    /// The profiles of `raftsim`. All but `calm` and `steady` add the users of ``Workloads`` to most seeds, and run
+    /// ``CachingWorkloads`` in some.
     static var withWorkloads: [NamedProfile] {
         let unchanged = [calm.name, steady.name]
-        return all.map { unchanged.contains($0.name) ? $0 : $0.addingWorkloads } + [transactions]
+        return all.map { unchanged.contains($0.name) ? $0 : $0.addingWorkloads }
+            + [transactions, caching]
     }
 
     private var addingWorkloads: NamedProfile {
@@ -16,7 +18,10 @@ extension NamedProfile {
             // Runs with hardly any writes show whether timers fire and repairs finish without them.
             let isQuiet = profile.clients.pause.longest >= .milliseconds(300)
             var random = SplitMix64(seed: seed).split("workloads")
-            if isQuiet || random.isOne(in: 5) { return profile }
+            if isQuiet { return profile }
+            var caching: SplitMix64 = SplitMix64(seed: seed).split("caching")
+            if caching.isOne(in: 6) { return profile.withCachingWorkloads(&caching) }
+            if random.isOne(in: 5) { return profile }
             profile.clients.count += Workloads.userCount
             // The profile's own clients make a third fewer calls, so that the run takes about as long.
             let longest = profile.clients.pause.longest.nanoseconds
@@ -38,9 +43,34 @@ extension NamedProfile {
             return profile
         }
     }
+
+    private static var caching: NamedProfile {
+        NamedProfile("caching", summary: "like swarm, with field expiry, eviction and tracking") {
+            var random: SplitMix64 = SplitMix64(seed: $0).split("caching")
+            return SimulationProfile.swarm(seed: $0).withCachingWorkloads(&random)
+        }
+    }
 }
 
 extension SimulationProfile {
+    /// Replaces all clients by the users of ``CachingWorkloads``.
+    fileprivate func withCachingWorkloads(_ random: inout SplitMix64) -> SimulationProfile {
+        var profile: SimulationProfile = self
+        profile.clients.count = CachingWorkloads.userCount
+        profile.clients.pipeline = 0
+        profile.clients.callLimit = .max
+        // The keys of sessions would fill the memory.
+        profile.sessions.count = 0
+        guard random.isOne(in: 2) else { return profile }
+        profile.leaveMembersBehind()
+        guard random.isOne(in: 2) else { return profile }
+        // A member must miss a compaction and get its snapshot before it counts as cut off.
+        profile.options.snapshotLogBytes = 500
+        profile.options.snapshotPartBytes = 16 << 10
+        profile.faults.lasting = Delay(.milliseconds(600), .milliseconds(1600))
+        return profile
+    }
+
     /// Adds partitions and shortens the log segments, so that running members often need a snapshot to catch up.
     fileprivate mutating func leaveMembersBehind() {
         member.segmentBytes = 2048

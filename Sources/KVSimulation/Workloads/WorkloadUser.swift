@@ -4,7 +4,7 @@ import RESP
 import Raft
 import RaftSimulation
 
-/// A user that owns one connection, and makes the calls of ``Workloads`` on it one after the other.
+/// A user that owns one connection, and makes the calls of a ``CallSource`` on it one after the other.
 final class WorkloadUser: SimulatedUser {
     private enum State {
         case resting
@@ -15,7 +15,7 @@ final class WorkloadUser: SimulatedUser {
     }
 
     private let number: Int
-    private let workloads: Workloads
+    private let workloads: any CallSource
     private var random: SplitMix64
     private var state = State.resting
     private var member: Int
@@ -28,7 +28,7 @@ final class WorkloadUser: SimulatedUser {
     private var isSelecting = false
     private var replies: [Value] = []
 
-    init(number: Int, workloads: Workloads, random: SplitMix64) {
+    init(number: Int, workloads: any CallSource, random: SplitMix64) {
         self.number = number
         self.workloads = workloads
         self.random = random

@@ -7,7 +7,7 @@ import RaftSimulation
 ///
 /// Three users are *active*. They start their calls together, once in each period, so that the calls overlap although
 /// there are few of them. The other users wait in blocking commands.
-final class Workloads {
+final class Workloads: CallSource {
     /// The number of users. A profile has them if it has more clients than this, which no profile of `RaftSimulation` has.
     static let userCount = 8
     private static let activeCount = 3
@@ -58,7 +58,6 @@ final class Workloads {
 
     // MARK: Scheduling
 
-    /// The time until a user's next call.
     func pause(for user: Int, at now: MonotonicTime, _ random: inout SplitMix64) -> Interval {
         // Half of the waits begin just as elements are added.
         guard user < Self.activeCount || random.isOne(in: 2) else {
@@ -69,7 +68,6 @@ final class Workloads {
         return Interval(nanoseconds: period - now.nanoseconds % period + jitter)
     }
 
-    /// The member for a user's next call, modulo the number of members.
     func member(
         for user: Int, after current: Int, at now: MonotonicTime, _ random: inout SplitMix64
     ) -> Int {
