@@ -120,10 +120,11 @@ import Testing
         #expect(harness.connect().call("INFO server").contains("|redis_version:7.0.15|"))
     }
 
-    @Test func `scripts do not know the new commands under an earlier machine version`() {
+    @Test(arguments: ["lastsave", "replconf", "sync", "psync"])
+    func `scripts do not know the new commands under an earlier machine version`(name: String) {
         // The log of the harness has no entry that raises the version.
         #expect(
-            harness.connect().call(#"EVAL "return redis.call('lastsave')" 0"#)
+            harness.connect().call(#"EVAL "return redis.call('\#(name)')" 0"#)
                 .hasPrefix("-ERR Unknown Redis command"))
     }
 }

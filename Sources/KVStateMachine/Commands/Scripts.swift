@@ -213,7 +213,11 @@ extension KVStore {
     /// Whether all members know a command that a script calls.
     func knows(_ command: CommandID) -> Bool {
         // Clients can use these commands under any version, but older members' scripts do not know them.
-        if case .gateway(.operations) = command.spec.action { return version >= Self.redis8Version }
-        return command.spec.version <= max(version, Self.scriptVersion)
+        switch command.spec.action {
+        case .gateway(.operations), .gateway(.replconf), .gateway(.sync), .gateway(.psync):
+            return version >= Self.redis8Version
+        case .gateway, .read, .write, .longWrite, .transaction:
+            return command.spec.version <= max(version, Self.scriptVersion)
+        }
     }
 }
