@@ -136,6 +136,24 @@ import Testing
         #expect(late.answer == "+PONG")
     }
 
+    @Test func `suspends GEORADIUS only if it stores`() {
+        let harness = GatewayHarness()
+        #expect(harness.connect().call("CLIENT PAUSE 60000 WRITE") == "+OK")
+        let search = "GEORADIUS g 1 1 5 km"
+        #expect(harness.connect().call(search, search + " STORE d") == "*0")
+    }
+
+    @Test func `drops the suspended command of a client that has gone`() {
+        let harness = GatewayHarness()
+        let (admin, gone) = (harness.connect(), harness.connect())
+        #expect(admin.call("CLIENT PAUSE 60000 WRITE") == "+OK")
+        #expect(gone.call("INCR n") == "")
+        gone.endInput()
+        harness.run()
+        #expect(gone.isClosed)
+        #expect(admin.call("CLIENT UNPAUSE", "GET n") == "+OK|$-1")
+    }
+
     @Test(arguments: ["x", "-1", "1 READ", "9223372036854775807"])
     func `refuses invalid arguments`(arguments: String) {
         let harness = GatewayHarness()

@@ -19,6 +19,16 @@ import Testing
         #expect(client.call("LASTSAVE") == "+OK|:1005")
     }
 
+    @Test func `SAVE by many clients at once shares one snapshot`() {
+        let clients = (0..<10).map { _ in harness.connect() }
+        _ = clients[0].call("SET a 1")
+        for client in clients { client.ask("SAVE") }
+        harness.run()
+        #expect(harness.node.snapshotCount == 1)
+        harness.changeStatus { $0.snapshotIndex = $0.appliedIndex }
+        for client in clients { #expect(client.call() == "+OK") }
+    }
+
     @Test func `SAVE fails if the snapshots do`() {
         let client = harness.connect()
         _ = client.call("SET a 1", "SAVE")
@@ -98,6 +108,12 @@ import Testing
         _ = admin.call("ACL SETUSER app on nopass")
         _ = other.call("AUTH app x", "CLIENT NOSUCH", "CLIENT ID")
         #expect(admin.call("ACL LOG").hasPrefix("*1|"))
+    }
+
+    @Test func `the slow log does not decode bytes that belong to other requests`() throws {
+        let get = try #require(CommandID(named: Array("get".utf8)))
+        let words = CommandMeter.words(of: get, ArraySlice("the middle of a value".utf8), .read)
+        #expect(words == ["GET", "... (arguments not kept)"].map { Array($0.utf8) })
     }
 
     @Test func `every container command has HELP`() {

@@ -234,6 +234,13 @@ private let library = "#!lua name=l\nredis.register_function('f', function() end
         #expect(reading.answer.hasPrefix("-NOSNAPSHOT"))
     }
 
+    @Test(arguments: ["MONITOR", "CLIENT TRACKING ON"])
+    func `refuses a connection whose messages would end up in the file`(command: String) {
+        let client = harness.connect()
+        _ = client.call(command, "REPLCONF rdb-only 1")
+        #expect(client.call("SYNC").hasPrefix("-ERR SYNC is not allowed with MONITOR"))
+    }
+
     @Test(arguments: ["SYNC", "PSYNC ? -1"])
     func `refuses a replica`(command: String) {
         #expect(harness.connect().call(command).hasPrefix("-ERR kvd cannot have Redis replicas"))

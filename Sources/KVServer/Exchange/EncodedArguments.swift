@@ -4,6 +4,16 @@ internal import KVStateMachine
 
 /// Reads a command's arguments in their log format, in which each follows its length. It owns nothing.
 enum EncodedArguments {
+    /// True if the bytes consist of whole arguments, as ``forEach(in:_:)`` requires.
+    static func isWellFormed(_ arguments: UnsafeRawBufferPointer) -> Bool {
+        var offset: Int = 0
+        while offset + 4 <= arguments.count {
+            let length = unsafe arguments.loadUnaligned(fromByteOffset: offset, as: UInt32.self)
+            offset += 4 + Int(UInt32(littleEndian: length))
+        }
+        return offset == arguments.count
+    }
+
     /// Calls `body` with each argument and its index, which starts at 1.
     static func forEach(
         in arguments: UnsafeRawBufferPointer, _ body: (Int, UnsafeRawBufferPointer) -> Void

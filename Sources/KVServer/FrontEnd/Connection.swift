@@ -227,9 +227,9 @@ final class Connection {
 
     /// Begins to close if the client has ended its input and no complete command is left.
     ///
-    /// A blocking command does not wait for such a client, which has probably gone.
+    /// A blocking or paused command does not wait for such a client, which has probably gone.
     func closeIfInputIsExhausted() {
-        if input.hasEnded, !input.isStalled || isBlocked { beginClosing() }
+        if input.hasEnded, !input.isStalled || isBlocked || input.isSuspended { beginClosing() }
     }
 
     /// Closes the connection in the next flush, and drops its replies.

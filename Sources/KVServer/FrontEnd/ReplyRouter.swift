@@ -191,6 +191,7 @@ struct ReplyRouter {
             AccessControl.review(connections, from: old, to: view)
             guard view.pause != old.pause else { return }
             for connection in connections.all where connection.input.isStalled {
+                connection.input.isSuspended = false
                 connection.scheduleFlush()
             }
         case .messagesLost:

@@ -12,6 +12,8 @@ final class SaveRequests {
         let ticket: Ticket?
         /// The number of snapshots that have been started for the request.
         var attempts = 0
+        /// The earliest time for the next attempt, in milliseconds on the monotonic clock.
+        var nextAttempt: UInt64 = 0
     }
 
     /// Seconds of cluster time. As in Redis, it is the start of the process until the first snapshot.
@@ -24,6 +26,8 @@ final class SaveRequests {
 
     /// A member gives up a snapshot if its disk is full, or if the data changes faster than it is written.
     private static var maximumAttempts: Int { 5 }
+    /// A status from just before an attempt does not show its snapshot yet, and is no sign of a failure.
+    private static var retryMilliseconds: UInt64 { 250 }
 
     init(_ member: MemberState) { self.member = member }
 
@@ -56,8 +60,13 @@ final class SaveRequests {
         guard !requests.isEmpty else { return }
         let waiting: [Request] = requests
         requests = []
+        var needsSnapshot: Bool = false
         for var request in waiting {
-            if !status.isTakingSnapshot { request.attempts += 1 }
+            let isDue: Bool = !status.isTakingSnapshot && member.now >= request.nextAttempt
+            if isDue {
+                request.attempts += 1
+                request.nextAttempt = member.now + Self.retryMilliseconds
+            }
             if request.index <= status.snapshotIndex {
                 noteSave()
                 request.ticket?.send(.output(.ok))
@@ -68,9 +77,10 @@ final class SaveRequests {
                 )
             } else {
                 requests.append(request)
+                if isDue { needsSnapshot = true }
             }
         }
-        if !requests.isEmpty, !status.isTakingSnapshot { member.node.takeSnapshot() }
+        if needsSnapshot { member.node.takeSnapshot() }
     }
 
     private func noteSave() {

@@ -51,6 +51,10 @@ enum ExportCommands {
         guard !connection.subscriptions.isActive else {
             return connection.refuse("ERR SYNC is not allowed while the connection is subscribed")
         }
+        guard !connection.calls.isMonitor, connection.modes.tracking == nil else {
+            return connection.refuse(
+                "ERR SYNC is not allowed with MONITOR or CLIENT TRACKING; use another connection")
+        }
         // The file is sent outside the order of replies, so no reply may be owed.
         guard connection.replies.isSettled else { return .wait }
         return connection.send(

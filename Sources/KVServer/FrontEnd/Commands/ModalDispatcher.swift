@@ -12,6 +12,7 @@ enum ModalDispatcher {
         let context = connection.context
         let command = unsafe context.commands.find(arguments[0])?.id
         if let pause = context.view.pause, isSuspended(command, arguments, by: pause, connection) {
+            connection.input.isSuspended = true
             return .wait
         }
         if connection.modes.replies == .skipNext { connection.modes.replies = .skipCurrent }
@@ -53,6 +54,9 @@ enum ModalDispatcher {
             return !isUnpause && !arguments.matches(0, "AUTH") && !arguments.matches(0, "HELLO")
         case .write:
             if command.kind == .transaction { return !connection.transaction.commands.onlyReads }
+            if RadiusStore.applies(to: command), command.spec.wordCounts.contains(arguments.count) {
+                return (try? RadiusStore.rewritten(command, arguments.all(from: 0))) != nil
+            }
             return command.isScript ? command.isWritingScript : command.spec.flags.contains(.write)
         }
     }

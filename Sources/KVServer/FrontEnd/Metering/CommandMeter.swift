@@ -106,10 +106,12 @@ final class CommandMeter {
         }
         guard let bytes = history.bytes(at: slot.requestPosition, count: slot.requestBytes),
             !bytes.isEmpty || command.spec.wordCounts.contains(1) && slot.kind == .read
-        else {
-            return [command.name.uppercased(), "... (arguments not kept)"].map { Array($0.utf8) }
-        }
+        else { return Self.wordsWithoutArguments(of: command) }
         return Self.words(of: command, bytes, slot.kind)
+    }
+
+    private static func wordsWithoutArguments(of command: CommandID) -> [[UInt8]] {
+        [command.name.uppercased(), "... (arguments not kept)"].map { Array($0.utf8) }
     }
 
     /// Summarizes the request of a data command for the slow log.
@@ -118,13 +120,17 @@ final class CommandMeter {
     {
         let header: Int = kind == .read ? 0 : LogCommand.headerBytes
         return unsafe bytes.withUnsafeBytes { bytes in
+            let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[header...])
+            // Positions wrap around after 4 GiB, so the history can return bytes of other requests.
+            guard unsafe EncodedArguments.isWellFormed(arguments) else {
+                return wordsWithoutArguments(of: command)
+            }
             let logged: CommandID? =
                 header == 0
                 ? nil
                 : unsafe CommandID(logged: bytes.loadUnaligned(as: UInt16.self).littleEndian)
             return unsafe CommandSummary.slowLog.words(
-                of: command.name, encoded: UnsafeRawBufferPointer(rebasing: bytes[header...]),
-                endsWithCaller: logged?.hasCaller ?? false)
+                of: command.name, encoded: arguments, endsWithCaller: logged?.hasCaller ?? false)
         }
     }
 

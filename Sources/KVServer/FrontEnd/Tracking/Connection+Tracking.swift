@@ -23,6 +23,8 @@ extension Connection {
         case .invalidate(let invalidation): modes.tracking?.receive(invalidation, on: self)
         case .redirected(let invalidation, let isBroadcast):
             guard version == .resp3 || subscriptions.receivesMessages else { return }
+            // The message would become a part of the RDB file.
+            if case .export = awaited?.effect { return }
             replies.push { writer.append(invalidation, asOne: isBroadcast, to: &$0) }
         case .redirectBroken:
             guard let tracking = modes.tracking, let target = tracking.settings.redirect else {
