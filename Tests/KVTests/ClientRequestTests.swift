@@ -40,7 +40,9 @@ extension ClientScene {
             let blocks = ["1 1 1", "BLOCK 1 STREAMS s 0"].contains {
                 BlockingCommand(command("\(entry.name) \($0)")) != nil
             }
-            #expect(blocks == entry.spec.flags.contains(.blocking), "\(entry.name)")
+            // WAIT and WAITAOF block too, but not for data, so the client does not resend them.
+            let waitsForData = entry.spec.flags.contains(.blocking) && entry.spec.kind != .gateway
+            #expect(blocks == waitsForData, "\(entry.name)")
         }
     }
 

@@ -62,7 +62,7 @@ import Testing
         ("expire", "key seconds (NX|XX|GT|LT)?"),
         ("scan", "cursor MATCH:pattern? COUNT:count? TYPE:type?"),
         ("xread", "COUNT:count? BLOCK:milliseconds? STREAMS:key* id*"),
-        ("zunion", "key-count key* WEIGHTS:weight*? AGGREGATE:(SUM|MIN|MAX)? WITHSCORES?"),
+        ("zunion", "key-count key* WEIGHTS:weight*? AGGREGATE:(SUM|MIN|MAX|COUNT)? WITHSCORES?"),
         ("sort_ro", "key BY:pattern? (LIMIT:offset count)? GET:pattern?** (ASC|DESC)? ALPHA?"),
     ]) func `gives COMMAND DOCS its arguments`(name: String, expected: String) throws {
         let spec = try #require(CommandID(named: Array(name.utf8))).spec

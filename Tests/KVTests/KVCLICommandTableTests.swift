@@ -14,11 +14,16 @@ import Testing
         ("getex k ex ", "seconds"), ("scan 0 count 5 ", "[MATCH pattern] [TYPE type]"),
         (
             "xadd s maxlen ~ ",
-            "threshold [LIMIT count] [NOMKSTREAM] *|id field value [field value ...]"
+            "threshold [LIMIT count] [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer | IDMP producer idempotent-id]"
+                + " *|id field value [field value ...]"
         ),
         ("xadd s * ", "field value [field value ...]"), ("lmpop 1 k left", " [COUNT count]"),
         ("geodist k a b", " [M|KM|FT|MI]"), ("xinfo ", "STREAM|GROUPS|CONSUMERS"),
-        ("xinfo groups", " key"), ("set k \"a b\" ex", " seconds [NX | XX] [GET]"),
+        ("xinfo groups", " key"),
+        (
+            "set k \"a b\" ex",
+            " seconds [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET]"
+        ),
         ("set k \"a ", ""),
         ("nothing", ""), ("", ""), ("get a\nstrlen ", "key"), ("snapshot save ", "FILE"),
     ]) func `what may follow is hinted at`(text: String, hint: String) {
@@ -47,7 +52,7 @@ import Testing
 
     @Test func `help tells how a command is written and what it does, in 80 columns`() throws {
         let set = try #require(CommandTable.all.help(for: ["set"]))
-        #expect(set.hasPrefix("  SET key value [NX | XX]"))
+        #expect(set.hasPrefix("  SET key value [NX | XX | IFEQ value"))
         #expect(set.contains("Set the value of a key"))
         #expect(
             try #require(CommandTable.all.help(for: ["xgroup", "create"])).contains("MKSTREAM"))

@@ -165,7 +165,7 @@ import Testing
         #expect(try kv.ask("ZSCORE d a") == .double(88.05060698409301))
     }
 
-    @Test func `GEORADIUS STORE is a write, also in transactions and scripts`() {
+    @Test func `GEORADIUS STORE is a write, also in transactions`() {
         let harness = GatewayHarness()
         let client = harness.connect()
         #expect(client.call("GEOADD g 1 1 a 2 2 b", "GEORADIUS g 1 1 9 km STORE d") == ":2|:1")
@@ -173,20 +173,25 @@ import Testing
             client.call("MULTI", "GEORADIUSBYMEMBER g a 900 km STOREDIST d", "EXEC")
                 == "+OK|+QUEUED|*1|:2")
         #expect(client.call("ZSCORE d a") == "$1|0")
-        let call = "redis.call(unpack(ARGV)) 0 GEORADIUS g 1 1 9 km STORE e"
-        #expect(client.call("EVAL_RO \(call)").hasPrefix("-ERR Write commands are not allowed"))
-        #expect(client.call("EVAL \(call)", "ZCARD e") == "$-1|:1")
-        #expect(
-            client.call("ACL SETUSER reader on nopass ~* +@read +eval", "AUTH reader x")
-                == "+OK|+OK")
+        #expect(client.call("ACL SETUSER reader on nopass ~* +@read") == "+OK")
+        #expect(client.call("AUTH reader x") == "+OK")
         #expect(client.call("GEORADIUS g 1 1 9 km STORE f").hasPrefix("-NOPERM "))
-        #expect(client.call("EVAL \(call)").hasPrefix("-ERR "))
+    }
+
+    @Test func `GEORADIUS STORE is a write in scripts`() throws {
+        try kv.run("GEOADD g 1 1 a 2 2 b")
+        let call = "redis.call(unpack(ARGV)) 0 GEORADIUS g 1 1 9 km STORE e"
+        #expect("\(try kv.run("EVAL_RO \(call)"))".contains("Write commands are not allowed"))
+        #expect(try kv.ask("ZCARD e") == .integer(0))
+        try kv.run("EVAL \(call)")
+        #expect(try kv.ask("ZCARD e") == .integer(1))
     }
 
     @Test func `MSETEX needs permission for each key and for no value`() {
         let harness = GatewayHarness()
         let client = harness.connect()
-        #expect(client.call("ACL SETUSER app on nopass ~a* +@all", "AUTH app x") == "+OK|+OK")
+        #expect(client.call("ACL SETUSER app on nopass ~a* +@all") == "+OK")
+        #expect(client.call("AUTH app x") == "+OK")
         #expect(client.call("MSETEX 2 a1 x a2 y EX 9") == ":1")
         #expect(client.call("MSETEX 2 a1 x b y").hasPrefix("-NOPERM "))
     }

@@ -98,7 +98,7 @@ struct AdminChecker {
             return require(
                 replies[2].text?.hasPrefix("ERR ") == true
                     && replies[3].text?.hasPrefix("EXECABORT ") == true,
-                "INFO is refused, and the transaction is discarded")
+                "KV.HASH is refused, and the transaction is discarded")
         }
     }
 

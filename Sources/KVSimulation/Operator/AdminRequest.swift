@@ -47,7 +47,7 @@ struct AdminRequest {
         // Nobody pushes to the list, so only a timer can end the wait.
         case .blockingPop: commands = [["BLPOP", "empty", "0.0\(1 + random.next(below: 9))"]]
         case .transaction: commands = [clients[0], ["MULTI"], clients[1], config, ["EXEC"]]
-        case .refusedTransaction: commands = [["MULTI"], config, ["INFO"], ["EXEC"]]
+        case .refusedTransaction: commands = [["MULTI"], config, ["KV.HASH"], ["EXEC"]]
         }
     }
 }

@@ -69,7 +69,10 @@ struct GeoPoint {
         if across == 0 { return Self.earthRadius * abs(to - from) }
         let up: Double = Maths.sin((to - from) / 2)
         let squared: Double = up * up + Maths.cos(from) * Maths.cos(to) * across * across
-        return 2 * Self.earthRadius * Maths.asin(min(1, squared.squareRoot()))
+        let sine: Double = min(1, squared.squareRoot())
+        guard sine < 1.0 / 1024 else { return 2 * Self.earthRadius * Maths.asin(sine) }
+        // For short distances the series is exact to the last bit, which `Maths.asin` is not.
+        return 2 * Self.earthRadius * (sine + sine * squared * (1.0 / 6 + squared * 3 / 40))
     }
 
     /// The way to a meridian, without leaving the latitude by much, in metres.
