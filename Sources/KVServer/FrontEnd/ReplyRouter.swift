@@ -20,11 +20,12 @@ struct ReplyRouter {
         }
         meter.finish(number, on: connection)
         connection.scheduleFlush()
-        connection.replies.complete(number) { unsafe write(reply, payload, to: &$0) }
+        connection.replies.complete(number) { unsafe Self.write(reply, payload, to: &$0) }
     }
 
+    /// Static, so that a closure that calls it need not retain the router's references for every reply.
     @inline(__always)
-    private func write(
+    private static func write(
         _ reply: ShortReply, _ payload: UnsafeRawBufferPointer, to out: inout [UInt8]
     ) {
         switch reply {
@@ -79,7 +80,7 @@ struct ReplyRouter {
     ) {
         let writer = ReplyWriter(version: slot.version)
         switch reply {
-        case .short(let reply): unsafe write(reply, payload, to: &out)
+        case .short(let reply): unsafe Self.write(reply, payload, to: &out)
         case .buffer(let bytes): out += bytes
         case .lent: preconditionFailure("a lent value cannot be part of another reply")
         case .output(let output):
