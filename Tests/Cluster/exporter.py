@@ -31,7 +31,7 @@ def scrape(port):
 def make_traffic(member):
     # Successive connections go to different I/O threads.
     with member.connect() as first, member.connect() as second:
-        first.call("CONFIG", "SET", "slowlog-log-slower-than", 1, "latency-monitor-threshold", 1)
+        first.call("CONFIG", "SET", "slowlog-log-slower-than", 0, "latency-monitor-threshold", 1)
         for number in range(WRITES):
             (first, second)[number % 2].call("SET", f"key:{number}", "value")
         for connection in (first, second):

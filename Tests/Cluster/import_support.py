@@ -193,11 +193,21 @@ def pairs(items):
     return dict(zip(items[::2], items[1::2], strict=True))
 
 
+class DeliveryTime(int):
+    """kvd, like Redis, replaces a time that is ahead of its own clock with the present."""
+
+    def __eq__(self, other):
+        return abs(self - other) <= 20
+
+    __hash__ = None
+
+
 def stream_state(connection, key, server):
     info = pairs(connection.call("XINFO", "STREAM", key, "FULL", "COUNT", 0))
     names = STREAM_STATE + (PRODUCER_STATE if server.kind == "redis" else [])
     groups = [
-        [group[name] for name in (b"name", b"last-delivered-id", b"pending")]
+        [group[b"name"], group[b"last-delivered-id"]]
+        + [[[*entry[:2], DeliveryTime(entry[2]), *entry[3:]] for entry in group[b"pending"]]]
         + [group[b"entries-read"] if server.kind != "system" else None]
         + [consumer[1] for consumer in group[b"consumers"]]
         for group in map(pairs, info[b"groups"])

@@ -49,7 +49,7 @@ import Testing
         let names = rows.flatMap { (row: Substring) -> [Substring] in
             row.dropFirst(2).prefix { $0 != "|" }.split { "`, ".contains($0) }
         }
-        #expect(names.count > 10)
+        #expect(names.contains("MIGRATE") && names.contains("DEBUG"))
         for name in names { #expect(CommandID(named: Array(name.utf8)) == nil, "\(name)") }
     }
 

@@ -181,7 +181,8 @@ import Testing
     @Test func `GEORADIUS STORE is a write in scripts`() throws {
         try kv.run("GEOADD g 1 1 a 2 2 b")
         let call = "redis.call(unpack(ARGV)) 0 GEORADIUS g 1 1 9 km STORE e"
-        #expect("\(try kv.run("EVAL_RO \(call)"))".contains("Write commands are not allowed"))
+        let refusal = try kv.run("EVAL_RO \(call)").text
+        #expect(refusal?.hasPrefix("ERR Write commands are not allowed") == true)
         #expect(try kv.ask("ZCARD e") == .integer(0))
         try kv.run("EVAL \(call)")
         #expect(try kv.ask("ZCARD e") == .integer(1))

@@ -79,21 +79,25 @@ struct CommandDescription: Sendable {
     func keys(in arguments: RequestArguments) -> [Key] {
         var keys: [Key] = []
         for spec in keySpecs where spec.isKey {
-            guard let indexes = spec.indexes(in: arguments) else { return [] }
+            // PFMERGE needs no source key.
+            guard let indexes = spec.indexes(in: arguments) else {
+                return name == "pfmerge" ? keys : []
+            }
             keys += indexes.map { ($0, spec.flags) }
         }
         let options = min(2, arguments.count)..<arguments.count
+        func isComparison(_ index: Int) -> Bool {
+            let keywords: [StaticString] = ["IFEQ", "IFNE", "IFDEQ", "IFDNE"]
+            return keywords.contains { arguments.matches(index, $0) }
+        }
         switch name {
         case "set":
             let readsValue = options.dropFirst().contains { arguments.matches($0, "GET") }
-            let compares = options.dropFirst().contains { index in
-                let keywords: [StaticString] = ["IFEQ", "IFNE", "IFDEQ", "IFDNE"]
-                return keywords.contains { arguments.matches(index, $0) }
-            }
+            let compares = options.dropFirst().contains(where: isComparison)
             return [
                 (1, readsValue ? ["RW", "access", "update"] : [compares ? "RW" : "OW", "update"])
             ]
-        case "delex": return [(1, [options.isEmpty ? "RM" : "RW", "delete"])]
+        case "delex": return [(1, [options.contains(where: isComparison) ? "RW" : "RM", "delete"])]
         case "bitfield":
             let writes = options.contains {
                 arguments.matches($0, "SET") || arguments.matches($0, "INCRBY")

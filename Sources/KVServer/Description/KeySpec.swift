@@ -41,7 +41,7 @@ struct KeySpec: Sendable {
                 ? Array(stride(from: first, through: last, by: step)) : nil
         case .counted(let index, let step):
             guard index < end, let count = arguments.integer(at: index), count > 0,
-                count <= (end - index - 1) / step
+                count <= (end - index + step - 2) / step
             else { return nil }
             return (0..<Int(count)).map { index + 1 + $0 * step }
         case .after(let word, let start):
