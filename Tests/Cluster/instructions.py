@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Counts the instructions per SET and GET on all three members, with callgrind.
+"""Counts the instructions per SET, GET and HSET on all three members, with callgrind.
 
 One connection sends a batch of commands to the leader and waits for the replies, so the count
 hardly depends on timing. With --baseline, another kvd binary is measured too and compared.
@@ -19,15 +19,23 @@ from script import run, say, target
 
 environment.require_packages(["valgrind"])
 
-#: Command, pipeline depth and number of batches.
-WORK = [("SET", 1, 1500), ("SET", 50, 400), ("GET", 1, 1500), ("GET", 50, 400)]
+#: Command, pipeline depth and number of batches. A number after HSET is the fields per hash.
+WORK = [("SET", 1, 500), ("SET", 50, 140), ("GET", 1, 500), ("GET", 50, 140)]
+WORK += [(f"HSET {fields}", 50, 60) for fields in (10, 500, 1000)]
+
+
+def words(command: str, number: int, batch: int) -> list[str]:
+    name, _, fields = command.partition(" ")
+    if name == "HSET":
+        key, field = divmod(number, int(fields))
+        return [name, f"hash:{fields}:{key}", f"field:{field:06}", f"{batch:020}"]
+    return [name, f"key:{number:012}"] + (["v" * 100] if name == "SET" else [])
 
 
 def send(connection: wire.Wire, command: str, depth: int, batches: int) -> None:
-    value = ["v" * 100] if command == "SET" else []
     for batch in range(batches):
-        keys = (f"key:{(batch * depth + index) % 1000:012}" for index in range(depth))
-        connection.send_bytes(b"".join(wire.encode(command, key, *value) for key in keys))
+        numbers = ((batch * depth + index) % 1000 for index in range(depth))
+        connection.send_bytes(b"".join(wire.encode(*words(command, n, batch)) for n in numbers))
         for _ in range(depth):
             expect(connection.receive() is not None, "a key is missing")
 
@@ -47,8 +55,11 @@ def measure(program: str) -> list[float]:
             member.environment = {"KVD_ELECTION_TIMEOUT": "3000"}
         cluster.start(timeout=120)
         with wire.Wire(cluster.leader(timeout=30).client_port, timeout=30) as connection:
-            send(connection, "SET", 50, 20)
+            # Under callgrind every command would be slow. Older binaries refuse the setting.
+            connection.send("CONFIG", "SET", "slowlog-log-slower-than", -1)
+            connection.receive()
             for dump, (command, depth, batches) in enumerate(WORK, 1):
+                send(connection, command, 50, 20)
                 control(cluster, "--zero")
                 send(connection, command, depth, batches)
                 control(cluster, "--dump")

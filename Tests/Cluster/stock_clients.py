@@ -119,7 +119,8 @@ def check_all_commands(client):
     with wire.Wire(node.connection_pool.connection_kwargs["port"]) as connection:
         commands = connection.call("COMMAND")
     for name, arity, _, _, _, _, _, _, specs, _ in (c for top in commands for c in [top, *top[9]]):
-        if not specs:
+        # redis-py routes shard subscriptions in its PubSub class, not from COMMAND.
+        if not specs or name in (b"ssubscribe", b"sunsubscribe"):
             continue
         words = name.decode().upper().split("|")
         # "1" serves as a key, a key count and a value.
