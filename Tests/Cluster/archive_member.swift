@@ -14,6 +14,11 @@ import RaftTransport
             fileSystem: POSIXFileSystem(directory: directory)
         ) { node in
             for number in first..<last {
+                // Documents stay in memory until a snapshot has them, so the writer must not outrun the snapshots.
+                while try await node.read(.linearizable, { $0.wantsSnapshot }) {
+                    // The node checks `wantsSnapshot` only after it has applied an entry.
+                    _ = try await node.propose(.remove("absent"))
+                }
                 _ = try await node.propose(.put(document(number), as: "\(number)"))
             }
             for number in 0..<last {
