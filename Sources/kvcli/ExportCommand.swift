@@ -83,9 +83,9 @@ struct ExportCommand: Equatable {
         -> ServerLink
     {
         // A member that hangs is passed over quickly. One that works may be silent while it counts a large collection.
-        _ = try ServerLink(server, patience: arguments.timeout).call(["PING".word])
+        _ = try ServerLink(server, timeout: arguments.timeout).call(["PING".word])
         let link: ServerLink = try ServerLink(
-            server, patience: max(arguments.timeout, .seconds(120)))
+            server, timeout: max(arguments.timeout, .seconds(120)))
         var commands: [[String]] = [["REPLCONF", "rdb-only", "1", "rdb-format", format.rawValue]]
         if arguments.consistency == .stale { commands.append(["READONLY"]) }
         for command in commands {

@@ -126,7 +126,7 @@ final class ImportTarget {
         let end = ContinuousClock.now + (limit ?? max(timeout, .seconds(120)))
         while true {
             do {
-                let link = try link ?? ServerLink(members[0], patience: timeout)
+                let link = try link ?? ServerLink(members[0], timeout: timeout)
                 self.link = link
                 try link.send(request)
                 let replies = try link.replies(count)

@@ -19,12 +19,12 @@ final class ServerLink {
     /// Called before each attempt to receive.
     var whileWaiting: () -> Void = {}
     private let socket: Socket
-    private let patience: Duration
+    private let timeout: Duration
     private var lastProgress = ContinuousClock.now
 
-    /// - Parameter patience: For how long the server may be silent.
-    init(_ server: Server, patience: Duration) throws {
-        self.patience = patience
+    /// - Parameter timeout: How long the server may be silent.
+    init(_ server: Server, timeout: Duration) throws {
+        self.timeout = timeout
         socket = try Self.connect(server)
         guard let password = server.password else { return }
         let reply = try call(["AUTH".word, server.user.word, password])
@@ -90,7 +90,7 @@ final class ServerLink {
             case .bytes: lastProgress = .now
             case .endOfFile, .bufferFull: throw Broken(reason: "the server closed the connection")
             case .wouldBlock:
-                guard .now - lastProgress < patience else {
+                guard .now - lastProgress < timeout else {
                     throw Broken(reason: "timed out waiting for a reply")
                 }
                 _ = try socket.descriptor.wait(for: other.union(.read), timeoutMilliseconds: wait)

@@ -26,7 +26,7 @@ struct RedisCluster {
 
     /// Asks one node for all primaries. Returns nil if the node refuses `CLUSTER SLOTS`.
     init?(askingNode node: ServerLink.Server) throws {
-        let reply: Value = try ServerLink(node, patience: .seconds(10)).call(
+        let reply: Value = try ServerLink(node, timeout: .seconds(10)).call(
             ["CLUSTER".word, "SLOTS".word])
         if reply.isPassingError { throw ServerLink.Broken(reason: reply.text ?? "") }
         guard let rows = reply.elements else { return nil }
@@ -58,7 +58,7 @@ struct RedisCluster {
         else { throw Self.resharding }
         for shard in shards {
             // A node lists only its own migrations, as `[slot->-node]` or `[slot-<-node]`.
-            let link: ServerLink = try ServerLink(shard.server, patience: .seconds(10))
+            let link: ServerLink = try ServerLink(shard.server, timeout: .seconds(10))
             let reply: Value = try link.call(["CLUSTER".word, "NODES".word])
             if let text = reply.errorText {
                 throw Complaint(

@@ -46,7 +46,7 @@ final class RedisOrigin {
 
     /// Finds out whether the server is part of a cluster. Returns its product name and version.
     private func discover() throws -> String {
-        let reply: Value = try ServerLink(server, patience: .seconds(10)).call(["INFO".word])
+        let reply: Value = try ServerLink(server, timeout: .seconds(10)).call(["INFO".word])
         if reply.isPassingError { throw ServerLink.Broken(reason: reply.text ?? "") }
         if let text = reply.errorText, text.hasPrefix("NOAUTH") || text.hasPrefix("DENIED") {
             throw Complaint(

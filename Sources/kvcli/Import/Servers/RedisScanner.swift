@@ -15,7 +15,7 @@ struct RedisScanner {
 
     /// - Parameter file: Receives the commands.
     init(_ server: ServerLink.Server, into file: ImportFile, _ report: ImportReport) throws {
-        link = try ServerLink(server, patience: .seconds(60))
+        link = try ServerLink(server, timeout: .seconds(60))
         (place, self.file, self.report) = (server.place, file, report)
         let text: String = try link.call(["PEXPIRETIME".word, "key".word]).errorText ?? "MOVED"
         hasExpiryTimes = text.hasPrefix("MOVED")

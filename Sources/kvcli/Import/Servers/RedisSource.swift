@@ -22,7 +22,7 @@ final class RedisSource {
     init(_ server: ServerLink.Server) { self.server = server }
 
     func info() throws -> [String: String] {
-        let reply = try ServerLink(server, patience: .seconds(10)).call(["INFO".word])
+        let reply = try ServerLink(server, timeout: .seconds(10)).call(["INFO".word])
         if let text = reply.errorText { throw refusal("INFO", text) }
         let fields = EndpointReport.fields(of: reply)
         guard fields["role"] != "slave" else {
@@ -123,7 +123,7 @@ final class RedisSource {
     private func synchronize(from start: Int, whileWaiting: @escaping () -> Void = {}) throws -> (
         ServerLink, [String]
     ) {
-        let link = try ServerLink(server, patience: .seconds(60))
+        let link = try ServerLink(server, timeout: .seconds(60))
         link.whileWaiting = whileWaiting
         // Valkey sends field TTLs only to a replica of version 9 or later. Redis refuses the option.
         _ = try link.call(["REPLCONF", "version", "9.1.0"].map(\.word))
