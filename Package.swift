@@ -38,69 +38,81 @@ let package = Package(
         .executable(name: "kvcli", targets: ["kvcli"]),
         .executable(name: "raftsim", targets: ["raftsim"]),
     ],
+    // Module names are global to a user's build, so internal modules have a prefix that their folders lack.
     targets: [
         // The operating system. Not a product: nothing outside the package builds on it.
-        .systemLibrary(name: "CLinux", path: "Sources/Platform/CLinux"),
+        .systemLibrary(name: "CSwiftRaftLinux", path: "Sources/Platform/CLinux"),
         .target(
-            name: "Platform", dependencies: ["CLinux"], exclude: ["CLinux"], swiftSettings: common),
+            name: "SwiftRaftPlatform", dependencies: ["CSwiftRaftLinux"], path: "Sources/Platform",
+            exclude: ["CLinux"], swiftSettings: common),
 
-        // JSON values and their text. Prefixed, because module names are global to a user's build.
+        // JSON values and their text.
         .target(name: "SwiftRaftJSON", swiftSettings: strict),
 
         // The framework.
-        .systemLibrary(name: "CChecksum"),
+        .systemLibrary(name: "CSwiftRaftChecksum", path: "Sources/CChecksum"),
         .target(
-            name: "Raft", dependencies: ["CChecksum", "Platform", "SwiftRaftJSON"],
+            name: "Raft",
+            dependencies: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftJSON"],
             swiftSettings: strict),
         .target(
-            name: "RaftTransport", dependencies: ["CChecksum", "Raft", "Platform"],
+            name: "RaftTransport",
+            dependencies: ["CSwiftRaftChecksum", "Raft", "SwiftRaftPlatform"],
             swiftSettings: strict),
         .target(
             name: "RaftSimulation",
-            dependencies: ["Raft", "RaftTransport", "Platform", "SwiftRaftJSON"],
+            dependencies: ["Raft", "RaftTransport", "SwiftRaftPlatform", "SwiftRaftJSON"],
             swiftSettings: strict + unchecked),
         .target(name: "Linearizability", dependencies: ["SwiftRaftJSON"], swiftSettings: strict),
 
         // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.
-        .target(name: "Lua", dependencies: ["DoubleText", "SHA1Digest"], swiftSettings: strict),
-        .target(name: "SHA1Digest", swiftSettings: strict),
-        .target(name: "DoubleText", swiftSettings: strict),
+        .target(
+            name: "SwiftRaftLua", dependencies: ["SwiftRaftDoubleText", "SwiftRaftSHA1"],
+            path: "Sources/Lua", swiftSettings: strict),
+        .target(name: "SwiftRaftSHA1", path: "Sources/SHA1Digest", swiftSettings: strict),
+        .target(name: "SwiftRaftDoubleText", path: "Sources/DoubleText", swiftSettings: strict),
 
         // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
-        .target(name: "RedisRDB", swiftSettings: strict),
+        .target(name: "SwiftRaftRDB", path: "Sources/RedisRDB", swiftSettings: strict),
 
         // The key-value store. It uses the framework's public API, and some `package` API too.
-        .systemLibrary(name: "CPages"),
+        .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
         .target(
             name: "KVStateMachine",
-            dependencies: ["CChecksum", "CPages", "DoubleText", "Lua", "Raft", "RedisRDB"],
+            dependencies: [
+                "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftDoubleText", "SwiftRaftLua",
+                "Raft", "SwiftRaftRDB",
+            ],
             swiftSettings: strict),
-        .target(name: "RESP", dependencies: ["DoubleText"], swiftSettings: strict),
-        .target(name: "HTTP", swiftSettings: strict),
+        .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
+        .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
         .target(
             name: "KVServer", dependencies: ["Raft", "RESP", "KVStateMachine"],
             swiftSettings: strict + unchecked),
         .target(
             name: "KVWeb",
             dependencies: [
-                "HTTP", "KVServer", "KVStateMachine", "RESP", "Raft", "RaftTransport", "SHA1Digest",
+                "SwiftRaftHTTP", "KVServer", "KVStateMachine", "RESP", "Raft", "RaftTransport",
+                "SwiftRaftSHA1",
                 "SwiftRaftJSON",
             ],
             resources: [.embedInCode("Assets")], swiftSettings: strict),
         .target(
-            name: "KVClient", dependencies: ["RESP", "Platform"],
+            name: "KVClient", dependencies: ["RESP", "SwiftRaftPlatform"],
             swiftSettings: strict),
         .executableTarget(
             name: "kvd",
             dependencies: [
-                "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport", "Platform",
+                "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
+                "SwiftRaftPlatform",
             ],
             swiftSettings: common),
         .executableTarget(
             name: "kvcli",
             dependencies: [
-                "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft", "Platform",
-                "RedisRDB", "SwiftRaftJSON",
+                "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
+                "SwiftRaftPlatform",
+                "SwiftRaftRDB", "SwiftRaftJSON",
             ],
             swiftSettings: common),
         .target(
@@ -111,42 +123,47 @@ let package = Package(
             ],
             swiftSettings: common + unchecked),
         .executableTarget(
-            name: "raftsim", dependencies: ["KVSimulation", "Platform"], swiftSettings: common),
+            name: "raftsim", dependencies: ["KVSimulation", "SwiftRaftPlatform"],
+            swiftSettings: common),
 
         // Tests read as specifications; see CONTRIBUTING.md.
         .testTarget(
-            name: "Certificates", dependencies: ["Platform"], path: "Tests/Certificates",
+            name: "Certificates", dependencies: ["SwiftRaftPlatform"], path: "Tests/Certificates",
             swiftSettings: common),
         .testTarget(
-            name: "Fuzzing", dependencies: ["Platform"], path: "Tests/Fuzzing",
+            name: "Fuzzing", dependencies: ["SwiftRaftPlatform"], path: "Tests/Fuzzing",
             swiftSettings: common),
         .testTarget(
-            name: "PlatformTests", dependencies: ["Certificates", "Platform"],
+            name: "PlatformTests", dependencies: ["Certificates", "SwiftRaftPlatform"],
             swiftSettings: common),
         .testTarget(
             name: "RaftTests",
-            dependencies: ["Raft", "RaftSimulation", "RaftTransport", "Platform", "Fuzzing"],
+            dependencies: [
+                "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "Fuzzing",
+            ],
             swiftSettings: common),
         .testTarget(
             name: "RaftSimulationTests",
             dependencies: [
-                "Raft", "RaftSimulation", "RaftTransport", "Platform", "KVSimulation",
+                "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "KVSimulation",
                 "Linearizability", "KVStateMachine", "KVServer", "RESP", "Certificates", "Fuzzing",
                 "SwiftRaftJSON",
             ],
             exclude: ["Cases"],
             swiftSettings: common),
         .testTarget(
-            name: "LuaTests", dependencies: ["Fuzzing", "Lua", "Platform"], swiftSettings: common),
+            name: "LuaTests", dependencies: ["Fuzzing", "SwiftRaftLua", "SwiftRaftPlatform"],
+            swiftSettings: common),
         .testTarget(
             name: "LinearizabilityTests", dependencies: ["Linearizability"], swiftSettings: common),
         .testTarget(
             name: "KVTests",
             dependencies: [
-                "KVStateMachine", "KVServer", "KVClient", "RESP", "HTTP", "KVWeb", "Lua", "Raft",
+                "KVStateMachine", "KVServer", "KVClient", "RESP", "SwiftRaftHTTP", "KVWeb",
+                "SwiftRaftLua", "Raft",
                 "RaftSimulation",
-                "RaftTransport", "Platform", "kvcli", "kvd", "Certificates", "Fuzzing",
-                "RedisRDB", "SwiftRaftJSON",
+                "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
+                "SwiftRaftRDB", "SwiftRaftJSON",
             ],
             exclude: ["Logs"],
             swiftSettings: common),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// Endpoints as people write them: `host`, `host:port`, `[::1]:port`, or a `redis://` or
 /// `rediss://` URL, separated by commas, semicolons or white space.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 extension KVClient.Options {
     /// The PEM files for TLS. The client reads them when it is created, and needs OpenSSL 3 on the

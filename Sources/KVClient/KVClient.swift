@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 public import RESP
+internal import SwiftRaftPlatform
 
 /// A client for a kvd cluster. Give it the endpoints of the members, and use it from any task.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 
 /// Who may speak to a member by HTTP: what a page in a browser can be made to send does nothing unless the page is ours.
 ///

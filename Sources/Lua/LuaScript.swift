@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SHA1Digest
+internal import SwiftRaftSHA1
 
 /// A script, compiled once to be run any number of times, on any machine.
 public struct LuaScript: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import DoubleText
+internal import SwiftRaftDoubleText
 
 extension ReplyWriter {
     /// Appends a bulk string.

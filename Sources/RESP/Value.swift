@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import DoubleText
+internal import SwiftRaftDoubleText
 
 /// A reply as a client sees it, of RESP2 or RESP3.
 public enum Value: Sendable, Hashable {

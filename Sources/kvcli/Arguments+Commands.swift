@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
+import SwiftRaftPlatform
 
 extension Arguments {
     /// Reads a command and what belongs to it.

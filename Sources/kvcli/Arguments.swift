@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
+import SwiftRaftPlatform
 
 /// What the command line asks for.
 struct Arguments: Equatable {

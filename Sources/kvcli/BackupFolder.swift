@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Where backups go that are taken again and again: each is called by its time, so that names sort as times do.
 struct BackupFolder {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
 import Raft
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli bench`: how many commands the servers carry out, and how long each takes.
 struct BenchCommand: Equatable {

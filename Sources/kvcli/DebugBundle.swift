@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// `kvcli debug bundle`: one text with all that helps somebody else to understand a cluster, and no data of its users.
 struct DebugBundle: Equatable {

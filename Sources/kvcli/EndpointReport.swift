@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// What one member said about itself; nil is what it did not say.
 struct EndpointReport {

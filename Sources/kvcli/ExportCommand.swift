@@ -2,9 +2,9 @@
 
 import KVClient
 import KVStateMachine
-import Platform
 import RESP
-import RedisRDB
+import SwiftRaftPlatform
+import SwiftRaftRDB
 
 /// `kvcli export`: downloads all data as an RDB file, with the commands that `redis-cli --rdb` uses.
 struct ExportCommand: Equatable {

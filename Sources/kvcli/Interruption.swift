@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// What Ctrl-C ends: at a prompt the command that runs, else the program.
 enum Interruption {

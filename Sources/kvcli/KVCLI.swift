@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// The command line client.
 @main struct KVCLI {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// A person at a terminal who types commands, with what was typed on earlier days.
 struct Keyboard {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// Takes the messages that members send by themselves, and goes on with another member when one dies.
 struct Listener {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// Runs commands and prints what comes of them.
 struct Runner {

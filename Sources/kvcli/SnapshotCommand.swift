@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli snapshot …`: backups.
 enum SnapshotCommand: Equatable {

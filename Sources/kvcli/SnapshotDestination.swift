@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// The file that a backup or an export is saved to. It is written as `NAME.part`, and gets its name once it is durable and verified.
 ///

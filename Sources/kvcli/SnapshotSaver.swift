@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
 import Raft
+import SwiftRaftPlatform
 
 /// `kvcli snapshot save`: has one member write its data down, and takes the file away part by part.
 struct SnapshotSaver {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 extension String {
     /// The text with every control character but line feed and tab written as `\xNN`, so that it

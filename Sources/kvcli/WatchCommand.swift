@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli watch`: what becomes of keys, as it happens, each change once and in order.
 struct WatchCommand: Equatable {

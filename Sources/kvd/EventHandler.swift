@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// Calls a closure when a descriptor is ready.
 final class EventHandler: IOHandler {

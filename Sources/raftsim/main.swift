@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVSimulation
-import Platform
+import SwiftRaftPlatform
 
 let arguments: [String] = Array(CommandLine.arguments.dropFirst())
 if arguments.first == "coverage" {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Platform
+public import SwiftRaftPlatform
 
 /// Authorities and certificates in a directory, made by the commands that docs/operating/tls.md names.
 public struct Certificates: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// The seeds of a test that tries random input: a moment's worth, and always the same.
 ///

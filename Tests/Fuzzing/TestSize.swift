@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 package import Testing
 
 /// Chooses the size of a randomized test: quick for `swift test`, full when `KVD_LONG_TESTS` is 1.

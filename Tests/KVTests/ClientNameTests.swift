@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct `Names of a client's endpoints` {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 import Testing
 
 /// Runs `body` with the endpoint of a real one-member cluster.

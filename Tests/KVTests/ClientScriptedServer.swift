@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// A server on loopback that answers as a test says, one connection at a time, on a thread of its
 /// own.

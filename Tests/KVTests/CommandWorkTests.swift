@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Lua
 import Raft
+import SwiftRaftLua
 import Testing
 
 @testable import KVStateMachine

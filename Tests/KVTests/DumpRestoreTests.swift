@@ -2,7 +2,7 @@
 
 import Fuzzing
 import Raft
-import RedisRDB
+import SwiftRaftRDB
 import Testing
 
 @testable import KVStateMachine

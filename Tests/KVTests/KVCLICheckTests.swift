@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Linearizability
-import Platform
 import RESP
 import Raft
+import SwiftRaftPlatform
 import Testing
 
 @testable import kvcli

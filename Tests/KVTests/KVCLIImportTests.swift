@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisRDB
+import SwiftRaftRDB
 import Testing
 
 @testable import kvcli

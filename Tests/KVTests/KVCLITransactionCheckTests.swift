@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Linearizability
-import Platform
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct `kvcli's transaction checks` {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Certificates
-import Platform
+import SwiftRaftPlatform
 import Testing
 
 /// Members and clients that encrypt, as their users start them.

@@ -2,9 +2,9 @@
 
 import FoundationEssentials
 import KVWeb
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 import Testing
 
 @testable import kvd

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 import Testing
 
 /// A process of kvd that is a cluster by itself and ready; only where blocking is allowed.

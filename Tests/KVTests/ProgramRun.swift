@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// What a run of one of the package's programs left behind.
 struct ProgramRun: Sendable {

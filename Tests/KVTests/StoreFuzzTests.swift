@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import Lua
 import RESP
 import Raft
+import SwiftRaftLua
 import Testing
 
 @testable import KVStateMachine

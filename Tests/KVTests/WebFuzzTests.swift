@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import HTTP
 import KVServer
 import KVWeb
 import Raft
+import SwiftRaftHTTP
 import Testing
 
 @Suite struct `Whatever is sent by HTTP` {

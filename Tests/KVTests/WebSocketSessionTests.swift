@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTP
 import KVServer
 import KVWeb
 import Raft
+import SwiftRaftHTTP
 import Testing
 
 @Suite struct `Changes over a WebSocket` {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import HTTP
 import Raft
+import SwiftRaftHTTP
 import Testing
 
 /// What a parser makes of a client's bytes.

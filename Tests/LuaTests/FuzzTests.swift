@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import Lua
+import SwiftRaftLua
 import Testing
 
 @Suite struct `Programs that nobody would write` {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Lua
+import SwiftRaftLua
 import Testing
 
 @Suite struct `Scripts that want too much` {

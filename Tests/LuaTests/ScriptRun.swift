@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Lua
+import SwiftRaftLua
 
 /// A script that is run to its end, with a host that knows a few commands.
 struct ScriptRun {

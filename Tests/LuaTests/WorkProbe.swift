@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Lua
+import SwiftRaftLua
 
 #if DEBUG
     /// What a piece of a script cost.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct `An event loop` {

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import Platform
+@testable import SwiftRaftPlatform
 
 @Suite(.timeLimit(.minutes(1))) struct `A large file that is removed` {
     private static let step = Files.releasedBytes

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 import Testing
 
 /// Runs a blocking body on a thread of its own: tests must not block the cooperative pool.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
-import Platform
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct `TCP sockets` {

@@ -3,7 +3,7 @@
 import Certificates
 import Testing
 
-@testable import Platform
+@testable import SwiftRaftPlatform
 
 @Suite(.timeLimit(.minutes(2))) struct `TLS` {
     /// Sends back what it gets.

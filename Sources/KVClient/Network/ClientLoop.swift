@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 internal import RESP
+internal import SwiftRaftPlatform
 
 /// A client's thread: does the I/O that its ``ClientCore`` asks for.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 internal import RESP
+internal import SwiftRaftPlatform
 
 /// Sends single commands through a loop, each in the form that makes its reply unambiguous.
 final class CommandSender: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// A client's connections for calls that cannot share one: those that block, or change its state.
 final class DedicatedConnections: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CChecksum
+internal import CSwiftRaftChecksum
 
 /// The SHA-256 of a password, which is all that is kept of it.
 package struct PasswordHash: Equatable, Sendable {

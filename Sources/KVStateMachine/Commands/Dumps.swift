@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 extension CommandSpec {
     static let dumps: [CommandSpec] = [

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Lua
 package import Raft
+internal import SwiftRaftLua
 
 extension CommandSpec {
     static let scripts: [CommandSpec] = [

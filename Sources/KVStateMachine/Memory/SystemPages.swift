@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CPages
+internal import CSwiftRaftPages
 
 /// Memory that comes directly from the kernel, so that freeing it lowers the process's resident size.
 enum SystemPages {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Writes one collection in the RDB format. The caller supplies the elements that it asks for, from a tree or from a snapshot file.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Lua
-internal import RedisRDB
+internal import SwiftRaftLua
+internal import SwiftRaftRDB
 
 /// Runs `FUNCTION DUMP` and `FUNCTION RESTORE`.
 enum FunctionTransfer {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Encodes a hash. Its elements are the fields without a TTL, followed by the elements of its ``ExpiringFields``.
 final class HashEncoder: CollectionEncoder {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Builds the reply of `DUMP` in slices, while the store stays as it is.
 final class PayloadEncoder {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Produces an RDB file from a snapshot file, in bounded memory and without I/O.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 extension RDBOutput {
     mutating func write(string: ByteView) {

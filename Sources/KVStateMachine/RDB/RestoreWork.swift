@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Runs `RESTORE`: builds the value beside the store, element by element, and replaces the key only when all of it is valid.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Converts a snapshot file into the records of an RDB file, in one pass. ``KVStore/write(_:to:)`` describes the input.
 ///

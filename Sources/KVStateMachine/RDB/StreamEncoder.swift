@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Encodes a stream: its entries, its counters, its consumer groups and its idempotent producers.
 final class StreamEncoder: CollectionEncoder {

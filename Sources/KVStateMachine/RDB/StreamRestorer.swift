@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// Builds a stream from the parts of a payload, and checks what the decoder cannot: duplicates, and the owners of pending entries.
 final class StreamRestorer {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import RedisRDB
+internal import SwiftRaftRDB
 
 /// What one pass over a stream's elements finds out: where each part of the stream is, and which RDB encoding it needs.
 struct StreamSurvey {

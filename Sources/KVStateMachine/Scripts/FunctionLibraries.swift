@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Lua
 internal import Raft
+internal import SwiftRaftLua
 
 /// What `FUNCTION LOAD` has brought: a part of the state. Unlike scripts, libraries stay until they are deleted.
 struct FunctionLibraries {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Lua
 internal import Raft
+internal import SwiftRaftLua
 
 /// The scripts that clients have sent, for those who name them later: a part of the state.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Lua
+internal import SwiftRaftLua
 
 // An error that is produced while an entry is applied is replicated behaviour: its text depends on the revision.
 extension KVError {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import DoubleText
-internal import Lua
+internal import SwiftRaftDoubleText
+internal import SwiftRaftLua
 
 extension LuaReply {
     /// What a script gets of the answer to a command that it has called.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Lua
 internal import Raft
+internal import SwiftRaftLua
 
 /// What scripts run on, one after the other; no part of the state.
 final class ScriptMachine {

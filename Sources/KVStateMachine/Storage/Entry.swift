@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CChecksum
+internal import CSwiftRaftChecksum
 
 /// A key and its value in one block: a header of 20 bytes, the key, the value, and some free space.
 ///

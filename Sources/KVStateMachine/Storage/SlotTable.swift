@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CChecksum
+internal import CSwiftRaftChecksum
 
 /// Open addressing in the order of the places.
 ///

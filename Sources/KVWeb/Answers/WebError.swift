@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import HTTP
+package import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
 /// Why a request was not fulfilled, for people and programs.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import Raft
+internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
 extension WebSession {

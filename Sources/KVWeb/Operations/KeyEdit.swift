@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
 /// A write under `/v1/key`: its commands, and the meaning of their replies.

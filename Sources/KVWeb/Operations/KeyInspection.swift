@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
 /// `GET /v1/key`: the type, size, TTL and revision of a key, and a page of its contents.

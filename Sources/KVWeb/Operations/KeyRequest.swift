@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 
 /// Translates a request for a path below `/v1/key` into the commands for that part of a key.
 struct KeyRequest {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
 /// A request about this member's slow log or clients, which takes one command.

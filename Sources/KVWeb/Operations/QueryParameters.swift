@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 
 /// The parameters of a request that its route has not used yet.
 struct QueryParameters {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import RESP
+internal import SwiftRaftHTTP
 
 /// Builds the replies for one HTTP request from their parts, in bounded memory.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 
 /// Who a request says that it is from.
 struct Credentials: Equatable {

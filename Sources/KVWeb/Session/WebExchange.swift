@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
+internal import SwiftRaftHTTP
 
 /// A request and what was gathered for it so far. A class, as it is large.
 final class WebExchange {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import KVStateMachine
+internal import SwiftRaftHTTP
 
 /// What the shell is to find out for a session.
 public enum WebQuestion: Sendable, Equatable {

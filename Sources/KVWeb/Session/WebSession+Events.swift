@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import RESP
+internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
 
 // Changes of keys as they happen: as Server-Sent Events, or as messages of a WebSocket.

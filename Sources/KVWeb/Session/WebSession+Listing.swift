@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import RESP
+internal import SwiftRaftHTTP
 
 extension WebSession {
     /// Takes a part of what `SCAN` answers. A long listing leaves in chunks, as fast as the client takes them: with its

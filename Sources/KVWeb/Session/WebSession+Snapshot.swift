@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import RESP
 internal import Raft
+internal import SwiftRaftHTTP
 
 /// How much of a snapshot has been sent.
 struct BackupProgress {

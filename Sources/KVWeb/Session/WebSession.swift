@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
 internal import RESP
+internal import SwiftRaftHTTP
 
 /// One client's connection by HTTP: turns requests into commands for the gateway, and its replies into responses.
 ///

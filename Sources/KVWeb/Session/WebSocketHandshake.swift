@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import HTTP
-internal import SHA1Digest
+internal import SwiftRaftHTTP
+internal import SwiftRaftSHA1
 
 /// What makes a connection a WebSocket (RFC 6455 §4.2).
 struct WebSocketHandshake: Equatable {

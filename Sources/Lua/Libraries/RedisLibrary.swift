@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import DoubleText
-internal import SHA1Digest
+internal import SwiftRaftDoubleText
+internal import SwiftRaftSHA1
 
 enum RedisFunction: UInt8, CaseIterable {
     case call, pcall, log, setresp, sha1hex, errorReply, statusReply, setRepl, aclCheckCmd,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CLinux
+internal import CSwiftRaftLinux
 internal import Glibc
 
 /// TCP sockets, all of them non-blocking and closed on exec.

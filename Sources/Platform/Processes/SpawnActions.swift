@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CLinux
+internal import CSwiftRaftLinux
 internal import Glibc
 
 /// What `posix_spawn` does in the child before the program runs.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CLinux
+internal import CSwiftRaftLinux
 internal import Glibc
 
 /// The memory that this process has from the system.

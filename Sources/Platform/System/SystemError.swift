@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CLinux
+internal import CSwiftRaftLinux
 internal import Glibc
 
 /// A system call that failed: which one, on what, and why.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CLinux
+internal import CSwiftRaftLinux
 internal import Glibc
 
 /// A terminal that hands over each key as it is pressed, Ctrl-C too, and shows none by itself.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import CLinux
+internal import CSwiftRaftLinux
 internal import Glibc
 
 /// The blocks of a PEM file, whatever its encoding, indentation and line breaks.

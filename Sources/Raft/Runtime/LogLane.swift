@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// The thread that writes and syncs: recovery, identity, log and vote, in the order asked for.
 ///

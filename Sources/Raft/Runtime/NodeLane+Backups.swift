@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// A part of a snapshot's file that somebody wants who takes a backup.
 struct SnapshotRead: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 // What other threads hand in.
 extension NodeLane where Machine: ~Copyable {

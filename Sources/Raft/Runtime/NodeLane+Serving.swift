@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 // What the member wants done, and how it gets done.
 extension NodeLane where Machine: ~Copyable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 // What a node says of itself.
 extension NodeLane where Machine: ~Copyable {

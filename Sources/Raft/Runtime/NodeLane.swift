@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// What a node's other lanes tell it.
 enum LaneReport: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// What a node tells whoever waits for it: that it serves, who leads, and how it ended.
 final class NodeNews: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// What a node's loop knows of a call that its caller may take back.
 protocol RevocableCall: AnyObject, Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Platform
+public import SwiftRaftPlatform
 
 /// A running member of a Raft group that replicates a ``StateMachine``.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// The thread that reads old entries back, makes spare segments and handles snapshots, beside everything that is urgent.
 final class ReaderLane: Sendable {

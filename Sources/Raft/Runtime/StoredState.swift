@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// The state stored in a snapshot file, which a ``DiskStateMachine`` reads on demand.
 public struct StoredState: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CChecksum
+internal import CSwiftRaftChecksum
 
 /// The CRC-32C (Castagnoli) checksum, as specified in RFC 3720 §B.4.
 ///

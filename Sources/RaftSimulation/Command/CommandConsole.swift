@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// Where a command line writes; tests collect it instead.
 struct CommandConsole: Sendable {

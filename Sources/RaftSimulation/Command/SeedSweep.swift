@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 /// Runs many simulations on several threads and hands their results over in order.
 ///

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 internal import Raft
 internal import SwiftRaftJSON
+internal import SwiftRaftPlatform
 
 /// A run that the command line names, by seed or by file.
 struct NamedCase<Machine: StateMachine & ~Copyable> {

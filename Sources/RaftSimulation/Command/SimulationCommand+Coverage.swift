@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
+internal import SwiftRaftPlatform
 
 // `coverage`: what many seeds reached.
 extension SimulationCommand where Machine: ~Copyable {

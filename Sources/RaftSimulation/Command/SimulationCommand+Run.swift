@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 internal import Raft
+internal import SwiftRaftPlatform
 
 // `run`: many seeds, and what they came to.
 extension SimulationCommand where Machine: ~Copyable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 internal import Raft
+internal import SwiftRaftPlatform
 
 // `shrink`: the smallest case that still fails.
 extension SimulationCommand where Machine: ~Copyable {

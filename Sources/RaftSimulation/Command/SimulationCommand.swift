@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 public import Raft
+internal import SwiftRaftPlatform
 
 /// A command-line simulator for your state machine.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// What waits for a member of an ``InMemoryNetwork``, and the thread that delivers it.
 final class InMemoryInbox: Sendable {

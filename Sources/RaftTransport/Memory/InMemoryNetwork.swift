@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 public import Raft
+internal import SwiftRaftPlatform
 
 /// A network that connects members within one process, for tests and examples.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 public import Raft
+internal import SwiftRaftPlatform
 
 /// One member's endpoint on an ``InMemoryNetwork``.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// A contact string as it travels in a handshake: the application's text, followed by the member's start.
 struct Contact: Equatable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// The socket of an ``InboundLink``; belongs to the event loop's thread.
 final class InboundConnection: IOHandler {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// Bytes that wait for a socket to take them: short frames gathered for one write, long entries as they are.
 ///

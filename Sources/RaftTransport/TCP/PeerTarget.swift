@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// A peer and where to find it.
 struct PeerTarget: Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// The part of a ``TCPTransport`` that lives on the event loop: its connections, in both directions.
 ///

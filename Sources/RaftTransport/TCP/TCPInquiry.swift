@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Platform
 public import Raft
+public import SwiftRaftPlatform
 
 /// A query for the member at an address, for joining a cluster when only an address is known.
 public enum TCPInquiry {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// A listening socket; belongs to the thread of an event loop as soon as that watches it.
 final class TCPListener: IOHandler, @unchecked Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// What the threads that use a ``TCPTransport`` and its event loop have in common.
 final class TCPSharedState: Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-public import Platform
 public import Raft
+public import SwiftRaftPlatform
 
 /// A transport that carries frames over TCP, on an event loop that can be shared.
 ///

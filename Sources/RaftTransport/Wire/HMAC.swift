@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CChecksum
+internal import CSwiftRaftChecksum
 
 /// Codes that only those can make, and check, who know a key: HMAC-SHA-256 (RFC 2104).
 package struct HMAC: Sendable {

@@ -2,10 +2,10 @@
 
 import KVClient
 import Linearizability
-import Platform
 import RESP
 import Raft
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli check consistency`: runs single-key commands and transactions through all members at once. It checks the
 /// commands for linearizability and the transactions for strict serializability.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Linearizability
-import Platform
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli check history`: checks a recorded history of transactions for strict serializability.
 struct HistoryCheck: Equatable {

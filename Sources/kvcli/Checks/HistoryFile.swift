@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Linearizability
-import Platform
+import SwiftRaftPlatform
 
 /// A new file for a history. It never replaces an existing file.
 struct HistoryFile {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
-import Platform
+import SwiftRaftPlatform
 
 /// What a member tells at its HTTP port.
 enum MemberWeb {

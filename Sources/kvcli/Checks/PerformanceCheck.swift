@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
 import SwiftRaftJSON
+import SwiftRaftPlatform
 
 /// `kvcli check perf`: writes as fast as the cluster takes it, and finds out what it waits for.
 struct PerformanceCheck: Equatable {

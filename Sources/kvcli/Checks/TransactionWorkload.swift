@@ -2,7 +2,7 @@
 
 import KVClient
 import Linearizability
-import Platform
+import SwiftRaftPlatform
 
 /// The transactions of `kvcli check consistency`: runs them through the members and records their history.
 final class TransactionWorkload: Sendable {

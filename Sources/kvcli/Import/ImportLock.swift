@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// Keeps two imports from writing at once, which would add the elements of each list twice.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// Tells how an import is getting on, and what it leaves out.
 final class ImportReport {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// Writes commands to kvd in order, and each once.
 ///

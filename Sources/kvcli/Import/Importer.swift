@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
-import RedisRDB
+import SwiftRaftRDB
 
 /// The steps of one import: fetch the data, check all of it, copy it, and follow the servers that it came from.
 final class Importer {

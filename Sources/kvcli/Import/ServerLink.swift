@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// A connection that blocks, and lets its user see the bytes: not all that Redis sends a replica is a reply.
 final class ServerLink {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// `kvcli --pipe`: runs the commands on standard input in order, many in each round trip.
 struct BulkLoad {

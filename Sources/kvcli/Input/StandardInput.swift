@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// Standard input, read as a whole, line by line, or command by command.
 struct StandardInput {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
 import Raft
+import SwiftRaftPlatform
 
 /// Sends commands as fast as they are answered, over connections that each have some under way.
 ///

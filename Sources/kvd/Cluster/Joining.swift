@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVWeb
-import Platform
 import RESP
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// `kvd --join`: has a cluster take a process in as a member, unless its directory is one's already.
 enum Joining {

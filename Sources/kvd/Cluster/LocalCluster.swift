@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// A whole cluster on this machine: starts one process for each member, and ends them.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// Asks a member as a client. Blocks, for a few seconds at most.
 enum MemberQuery {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// `kvd recover`: turns one member's data into a backup for a new cluster, after the majority is lost for good.
 enum Recovery {

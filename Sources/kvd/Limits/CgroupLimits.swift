@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// The memory and CPU limits that cgroups (v1 or v2) put on this process.
 ///

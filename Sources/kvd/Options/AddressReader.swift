@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Reads the addresses in settings: `HOST:PORT`, or a URL that says no more than that.
 struct AddressReader {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// The syntax of a config file: one `name = value`, `name: value` or `name value` on each line.
 enum ConfigFile {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// How to run a cluster of several processes on this machine.
 struct LocalClusterOptions: Equatable {

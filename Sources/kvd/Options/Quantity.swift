@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// A number with an optional unit, such as `300`, `10_000`, `1.5 GB` or `2s`.
 struct Quantity {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// The cluster secret and the password, read from the files that the settings name.
 struct Secrets {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// The settings of the Sentinel port: a second client port, on which a follower reports the replica role.
 struct SentinelOptions: Equatable {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// How to run one member.
 struct ServerOptions: Equatable {

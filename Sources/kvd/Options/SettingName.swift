@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// Matches what was written to the name of a setting, and suggests one when nothing matches.
 enum SettingName {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// The settings by name. A flag takes precedence over the environment, and the environment over the config file.
 struct Settings {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Settings that were read again while a member runs.
 struct SettingsChange {

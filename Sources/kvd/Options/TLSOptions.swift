@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// How everything that a member says and hears is encrypted.
 struct TLSOptions: Equatable {

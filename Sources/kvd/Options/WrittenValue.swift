@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// A value without the quotes, comment and white space that were written around it.
 struct WrittenValue {

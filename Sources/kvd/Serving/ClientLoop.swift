@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Connects one front end to its sockets, on an I/O thread or on the node's own event loop.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
-import Platform
+import SwiftRaftPlatform
 
 /// The listening sockets for Redis, Sentinel and HTTP clients.
 struct ClientPorts {

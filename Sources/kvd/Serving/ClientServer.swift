@@ -3,8 +3,8 @@
 import KVServer
 import KVStateMachine
 import KVWeb
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Runs the gateway on the node's event loop, and ends client service in stages at shutdown.
 ///

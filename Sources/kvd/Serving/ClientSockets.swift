@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
-import Platform
+import SwiftRaftPlatform
 
 /// The clients of one front end, by their connection ids.
 ///

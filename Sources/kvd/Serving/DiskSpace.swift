@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Knows how much room the data directory has. Asks on a thread of its own: a file system that hangs must hold up nobody.
 final class DiskSpace: Sendable {

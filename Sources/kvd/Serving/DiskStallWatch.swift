@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Decides when a member with a stalled disk has to send its clients to other members.
 ///

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// A member's side of TLS: certificates that follow their files, and what is told of those who are refused.
 ///

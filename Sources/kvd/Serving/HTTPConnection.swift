@@ -3,7 +3,7 @@
 import KVServer
 import KVStateMachine
 import KVWeb
-import Platform
+import SwiftRaftPlatform
 
 /// Owns the socket of one HTTP client, and the ``WebSession`` that translates between the client and the gateway.
 ///

@@ -2,7 +2,7 @@
 
 import KVServer
 import KVWeb
-import Platform
+import SwiftRaftPlatform
 
 /// Serves the HTTP connections of one ``ClientLoop``. Each sends its requests as commands over a connection of the front end.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Lines on standard error about what happens.
 final class Log: Sendable {

@@ -3,9 +3,9 @@
 import KVServer
 import KVStateMachine
 import KVWeb
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// Finds out how the member is and where the others are, for those who ask by HTTP.
 ///

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 extension ProcessServices {
     /// The services of the real process.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
-import Platform
+import SwiftRaftPlatform
 
 /// The second client port. It serves every command, but there only the leader reports the master role.
 struct SentinelPort {

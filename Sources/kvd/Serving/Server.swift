@@ -3,9 +3,9 @@
 import KVServer
 import KVStateMachine
 import KVWeb
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// One member as a process: the loop with everything on it, from start to exit.
 final class Server: @unchecked Sendable {

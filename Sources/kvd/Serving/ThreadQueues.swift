@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVServer
-import Platform
+import SwiftRaftPlatform
 
 /// The queues between the apply thread and the I/O threads. A batch causes at most one wake-up.
 final class ThreadQueues: BatchQueues, Sendable {

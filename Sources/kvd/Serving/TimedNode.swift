@@ -2,8 +2,8 @@
 
 import KVServer
 import KVStateMachine
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// Presents a `RaftNode` to the back end, and measures the latency of the clients' reads and writes.
 ///

@@ -2,8 +2,8 @@
 
 import FoundationEssentials
 import Fuzzing
-import Platform
 import Raft
+import SwiftRaftPlatform
 import Testing
 
 @testable import RaftSimulation

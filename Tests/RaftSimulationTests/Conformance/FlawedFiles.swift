@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftSimulation
+import SwiftRaftPlatform
 
 /// A file system on a simulated disk, with one mistake.
 final class FlawedFiles: FileSystem {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// A transport in memory with one mistake, on the way from member 1 to member 2 if it is one of sending.
 final class FlawedTransport: Transport {
@@ -51,7 +51,7 @@ final class FlawedTransport: Transport {
             }
             guard mistake == .deliversTwiceAtOnce else { return deliver(events) }
             let (begun, done) = (Gate(), Gate())
-            Platform.Thread.spawn(name: "test") {
+            SwiftRaftPlatform.Thread.spawn(name: "test") {
                 begun.open()
                 while !done.isOpen { deliver([]) }
             }

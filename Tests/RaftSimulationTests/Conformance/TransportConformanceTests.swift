@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftSimulation
 import RaftTransport
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct `Conformance of transports` {

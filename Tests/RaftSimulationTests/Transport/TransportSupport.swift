@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 import Testing
 
 /// A member id that is known to be valid.
@@ -110,7 +110,7 @@ final class Probe: Sendable {
 func onThread<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value
 {
     try await withCheckedThrowingContinuation { continuation in
-        Platform.Thread.spawn(name: "test") { continuation.resume(with: Result { try body() }) }
+        SwiftRaftPlatform.Thread.spawn(name: "test") { continuation.resume(with: Result { try body() }) }
     }
 }
 

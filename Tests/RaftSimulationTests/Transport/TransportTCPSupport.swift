@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// A TCP transport with its loop and what it delivered.
 final class TestMember: Sendable {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct `The TCP transport` {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Certificates
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct `The TCP transport with TLS` {

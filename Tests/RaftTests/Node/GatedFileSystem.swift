@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
+import SwiftRaftPlatform
 
 /// A directory whose lock is given and taken back only when a test says so, and one file of which is opened
 /// only then: it holds a node up at the beginning and at the end of its life, or one of its lanes.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 
 /// The smallest machine whose outputs tell whether anything was lost, repeated or reordered.
 struct Counter: StateMachine {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import Raft
 import RaftTransport
+import SwiftRaftPlatform
 import Testing
 
 /// Whole nodes with their lanes, on real files; the network is the process' own.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Platform
 internal import Raft
+internal import SwiftRaftPlatform
 
 /// Knows what was sent, and judges what arrives, on whatever thread.
 final class TransportWitness: Sendable {

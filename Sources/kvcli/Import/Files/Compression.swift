@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
+import SwiftRaftPlatform
 
 /// Recognizes compressed files by their first bytes, and decompresses them into temporary files.
 enum Compression {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// Finds the files behind the path that the user gave, and decompresses them.
 struct InputFiles {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
-import RedisRDB
+import SwiftRaftRDB
 
 /// Splits an append-only file into commands.
 struct AOFReader {

@@ -2,7 +2,7 @@
 
 import KVStateMachine
 import RESP
-import RedisRDB
+import SwiftRaftRDB
 
 /// Turns the commands that Redis sends to its replicas and writes to its AOF into commands for kvd.
 final class CommandTranslator {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RedisRDB
+import SwiftRaftRDB
 
 /// Turns an RDB file, an AOF file, or an AOF file with an RDB preamble into the commands that build its data.
 ///

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
-import RedisRDB
+import SwiftRaftRDB
 
 /// What an import makes of its input.
 enum ImportItem: Equatable {

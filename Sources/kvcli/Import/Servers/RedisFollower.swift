@@ -2,7 +2,7 @@
 
 import KVStateMachine
 import RESP
-import RedisRDB
+import SwiftRaftRDB
 
 /// Passes on to kvd the writes of one Redis primary.
 final class RedisFollower {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
-import RedisRDB
+import SwiftRaftPlatform
+import SwiftRaftRDB
 
 /// Copies a server's data with `SCAN` and `DUMP` into a file of `RESTORE` commands. The copy is not of one point in time.
 struct RedisScanner {

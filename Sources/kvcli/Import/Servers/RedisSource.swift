@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Platform
 import RESP
+import SwiftRaftPlatform
 
 /// A running Redis, as its replica sees it.
 final class RedisSource {
