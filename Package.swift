@@ -140,6 +140,7 @@ let package = Package(
             name: "RaftTests",
             dependencies: [
                 "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "Fuzzing",
+                "Certificates",
             ],
             swiftSettings: common),
         .testTarget(

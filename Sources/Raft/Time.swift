@@ -49,20 +49,21 @@ public struct Interval: Hashable, Comparable, Sendable {
 
     /// Returns an interval of the given number of milliseconds.
     public static func milliseconds(_ count: UInt64) -> Interval {
-        Interval(nanoseconds: count * 1_000_000)
+        Interval(nanoseconds: count) * 1_000_000
     }
 
     /// Returns an interval of the given number of seconds.
     public static func seconds(_ count: UInt64) -> Interval {
-        Interval(nanoseconds: count * 1_000_000_000)
+        Interval(nanoseconds: count) * 1_000_000_000
     }
 
     /// Orders intervals by length.
     public static func < (a: Interval, b: Interval) -> Bool { a.nanoseconds < b.nanoseconds }
 
-    /// Returns the interval multiplied by `factor`.
+    /// Returns the interval multiplied by `factor`, saturating at about 584 years.
     public static func * (interval: Interval, factor: UInt64) -> Interval {
-        Interval(nanoseconds: interval.nanoseconds * factor)
+        let (product, overflows) = interval.nanoseconds.multipliedReportingOverflow(by: factor)
+        return Interval(nanoseconds: overflows ? .max : product)
     }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Raft
+import SwiftRaftPlatform
 
 /// A shared secret with which the members of a cluster authenticate each other.
 ///
@@ -37,6 +38,31 @@ public struct ClusterSecret: Sendable {
             )
         }
         key = HMAC(key: bytes)
+    }
+
+    /// Reads a secret from a file or a pipe. Blocks.
+    ///
+    /// To create the file, run `head -c 32 /dev/urandom | base64 > cluster.secret`.
+    /// - Parameter path: A file of at most 64 KiB, which is read as by ``init(fileContents:)``.
+    /// - Throws: `invalidConfiguration` if the file cannot be read or the secret is too short.
+    public init(file path: String) throws(RaftError) {
+        do {
+            try self.init(fileContents: TextFile.bytes(at: path, limit: 64 << 10))
+        } catch {
+            throw RaftError(
+                .invalidConfiguration, "cannot use \(path) as the cluster secret: \(error)")
+        }
+    }
+
+    /// Creates a secret from the contents of a file.
+    ///
+    /// Line breaks at the end are not part of the secret. If the text has a byte-order mark, or
+    /// quotes or white space around it, the secret is accepted both with and without them.
+    /// - Parameter fileContents: The bytes of the file.
+    /// - Throws: `invalidConfiguration` if the secret is too short.
+    public init(fileContents: [UInt8]) throws(RaftError) {
+        let file = SecretFile(contents: fileContents)
+        try self.init(file.cleaned, formerly: file.literal)
     }
 
     /// Takes a secret that earlier releases read as `former`, because its file has a byte-order mark, for example.

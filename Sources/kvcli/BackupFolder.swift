@@ -17,14 +17,14 @@ struct BackupFolder {
     private var files: POSIXFileSystem { POSIXFileSystem(directory: path) }
 
     /// The backup at a path: of a folder the newest.
-    static func backup(at path: String) throws(Complaint) -> FilePlace {
-        guard let folder = BackupFolder(path) else { return try FilePlace(path) }
+    static func backup(at path: String) throws(Complaint) -> String {
+        guard let folder = BackupFolder(path) else { return path }
         var newest: String?
         try folder.changing { files throws(FileError) in
             newest = try files.list("").filter { isOwn($0, ending) }.max()
         }
         guard let newest else { throw Complaint("there is no backup in \(path)", .inputOutput) }
-        return try FilePlace(folder.path + newest)
+        return folder.path + newest
     }
 
     /// Saves a new backup, and then removes the oldest; the folder is created if it is missing.
@@ -35,12 +35,17 @@ struct BackupFolder {
         keeping count: Int?, _ arguments: Arguments
     ) async throws(Complaint) -> (backup: Backup, file: String) {
         let lock = try await SnapshotDestination.exclusively(path, arguments.timeout) {
-            () throws(SystemError) -> FileDescriptor? in
-            try Files.makeDurableDirectory(path)
-            let folder = try Files.open(path, .directory)
-            if SnapshotDestination.lock(folder) { return folder }
-            folder.close()
-            return nil
+            () throws(Complaint) -> FileDescriptor? in
+            do throws(SystemError) {
+                try Files.makeDurableDirectory(path)
+                let folder = try Files.open(path, .directory)
+                // Some file systems have no locks.
+                if (try? Files.tryLock(folder)) ?? true { return folder }
+                folder.close()
+                return nil
+            } catch {
+                throw Complaint("cannot write \(path): \(error)", .inputOutput)
+            }
         }
         defer { lock.close() }
         let time = Timestamp(milliseconds: SystemClock.wallMilliseconds()).description

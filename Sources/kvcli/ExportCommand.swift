@@ -44,7 +44,7 @@ struct ExportCommand: Equatable {
                 do {
                     let link: ServerLink = try request(from: server, arguments)
                     let header: String = try download(from: link, to: file, received: &received)
-                    try file?.commit { _ in }
+                    try file?.commitUnverified()
                     return report(header, byteCount: received)
                 } catch let error as ServerLink.Broken {
                     // That a member has no leader says more than that another one is down.
@@ -72,10 +72,7 @@ struct ExportCommand: Equatable {
             }
             return nil
         }
-        guard !Files.exists(path) || Files.isRegular(path) else {
-            throw Arguments.usage("\(path) exists and is not a regular file")
-        }
-        return try await SnapshotDestination(FilePlace(path), timeout: timeout)
+        return try await SnapshotDestination(path, timeout: timeout)
     }
 
     /// Asks a member for the file.

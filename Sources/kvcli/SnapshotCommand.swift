@@ -11,48 +11,19 @@ enum SnapshotCommand: Equatable {
     case status(String)
     case restore(String, directory: String)
 
-    /// Reads a backup, all of it.
-    static func look(at place: FilePlace) throws(Complaint) -> Backup {
-        do throws(RaftError) { return try Backup(place.name, in: place.fileSystem) } catch {
-            throw Complaint(error)
-        }
+    /// Reads and verifies a backup.
+    static func look(at file: String) throws(Complaint) -> Backup {
+        do throws(RaftError) { return try Backup(file: file) } catch { throw Complaint(error) }
     }
 
-    /// Has a member begin with a backup when it is started for the first time.
-    static func restore(
-        _ place: FilePlace, into directory: String
-    ) throws(Complaint) -> Backup {
+    /// Copies a backup into the data directory of a new member.
+    static func restore(_ file: String, into directory: String) throws(Complaint) -> Backup {
         do throws(RaftError) {
-            return try Backup.copy(
-                place.name, of: place.fileSystem, into: POSIXFileSystem(directory: directory))
+            return try Backup.restore(file: file, into: POSIXFileSystem(directory: directory))
         } catch {
             throw Complaint(error)
         }
     }
-}
-
-/// A file as a directory and a name in it.
-struct FilePlace {
-    let name: String
-    let fileSystem: POSIXFileSystem
-
-    init(_ path: String) throws(Complaint) {
-        let slash = path.lastIndex(of: "/")
-        name = slash.map { String(path[path.index(after: $0)...]) } ?? path
-        guard !name.isEmpty else { throw Arguments.usage("\"\(path)\" is not a file name") }
-        let directory = slash.map { String(path[..<$0]) } ?? "."
-        fileSystem = POSIXFileSystem(directory: directory.isEmpty ? "/" : directory)
-    }
-
-    private init(_ name: String, in fileSystem: POSIXFileSystem) {
-        self.name = name
-        self.fileSystem = fileSystem
-    }
-
-    var path: String { fileSystem.location == "/" ? "/\(name)" : "\(fileSystem.location)/\(name)" }
-
-    /// The file beside it whose name has more at its end.
-    func sibling(_ ending: String) -> FilePlace { FilePlace(name + ending, in: fileSystem) }
 }
 
 extension Complaint {
@@ -73,14 +44,14 @@ extension Complaint {
 extension Backup {
     /// What it says of itself, for people or programs.
     func render(_ format: Arguments.Format) -> String {
-        let members = origin.members.map { "\($0.id)=\($0.address)" }.joined(separator: ",")
-        let hash = Self.hexadecimal(snapshot.checksum)
+        let list = members.map { "\($0.id)=\($0.address)" }.joined(separator: ",")
+        let hash = Self.hexadecimal(checksum)
         let rows = [
-            ["cluster", "\(cluster)"], ["index", "\(origin.last.index)"],
-            ["term", "\(origin.last.term)"],
-            ["time", "\(Timestamp(milliseconds: origin.time.milliseconds))"],
-            ["members", members], ["machine version", "\(origin.versions.machine)"],
-            ["bytes", "\(snapshot.byteCount)"], ["hash", hash],
+            ["cluster", "\(cluster)"], ["index", "\(index)"],
+            ["term", "\(term)"],
+            ["time", "\(Timestamp(milliseconds: time.milliseconds))"],
+            ["members", list], ["machine version", "\(machineVersion)"],
+            ["bytes", "\(byteCount)"], ["hash", hash],
         ]
         switch format {
         case .simple: return Table(header: rows[0], rows: Array(rows[1...])).text(isBoxed: false)
@@ -88,21 +59,21 @@ extension Backup {
         case .json:
             let fields: [(String, JSON)] = [
                 ("clusterId", .string("\(cluster)")),
-                ("index", .integer(origin.last.index.rawValue)),
-                ("term", .integer(origin.last.term.rawValue)),
-                ("time", .string("\(Timestamp(milliseconds: origin.time.milliseconds))")),
+                ("index", .integer(index.rawValue)),
+                ("term", .integer(term.rawValue)),
+                ("time", .string("\(Timestamp(milliseconds: time.milliseconds))")),
                 (
                     "members",
                     .array(
-                        origin.members.map { member in
+                        members.map { member in
                             .object([
                                 ("id", .integer(member.id.rawValue)),
                                 ("address", .string(member.address)),
                             ])
                         })
                 ),
-                ("machineVersion", .integer(origin.versions.machine.rawValue)),
-                ("bytes", .integer(snapshot.byteCount)), ("hash", .string(hash)),
+                ("machineVersion", .integer(machineVersion.rawValue)),
+                ("bytes", .integer(byteCount)), ("hash", .string(hash)),
             ]
             return JSON.object(fields).outputLine
         }

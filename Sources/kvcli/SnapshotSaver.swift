@@ -3,7 +3,6 @@
 import KVClient
 import RESP
 import Raft
-import SwiftRaftPlatform
 
 /// `kvcli snapshot save`: has one member write its data down, and takes the file away part by part.
 struct SnapshotSaver {
@@ -40,11 +39,7 @@ struct SnapshotSaver {
     ///
     /// What had the file's name before is replaced when all of the new one has been found whole.
     static func save(to path: String, _ arguments: Arguments) async throws(Complaint) -> Backup {
-        let place = try FilePlace(path)
-        guard !Files.exists(path) || Files.isRegular(path) else {
-            throw Arguments.usage("\(path) exists and is not a regular file")
-        }
-        let destination = try await SnapshotDestination(place, timeout: arguments.timeout)
+        let destination = try await SnapshotDestination(path, timeout: arguments.timeout)
         var last = ClientError.cancelled
         let start = ContinuousClock.now
         repeat {

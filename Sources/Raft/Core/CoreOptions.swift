@@ -70,6 +70,9 @@ public struct CoreOptions: Sendable, Hashable {
         if electionTimeoutMaximum <= electionTimeoutMinimum {
             return "the longest election timeout is not longer than the shortest"
         }
+        if electionDelayAfterDisconnect.upperBound.nanoseconds == .max {
+            return "electionDelayAfterDisconnect must have a finite upper bound"
+        }
         if !(0...500_000 ~= clockDrift) {
             return "invalid clock drift \(clockDrift): expected 0 to 500,000 parts per million"
         }

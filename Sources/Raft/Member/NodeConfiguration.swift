@@ -13,6 +13,10 @@ public struct NodeConfiguration: Sendable {
     ///
     /// A starting node always asks the initial members and the members that it last knew.
     public var inquiryAddresses: [String] = []
+    /// Whether a process that knows the cluster secret may add itself to the cluster through this node.
+    ///
+    /// Turn this off if every new member must go through ``RaftNode/addMember(at:isLearner:)``.
+    public var acceptsJoinRequests = true
     /// Timeouts and limits.
     public var options = ReplicaOptions()
     /// The maximum bytes of entries to apply in one event-loop iteration.
@@ -25,6 +29,8 @@ public struct NodeConfiguration: Sendable {
     public var bootstrapInterval: Interval = .milliseconds(50)
     /// The size of a log segment in bytes. Segments are smaller on a small file system.
     public var segmentBytes = 64 << 20
+    /// What was wrong with the arguments of an initializer that cannot throw.
+    private var invalidArguments: String?
 
     /// Creates a configuration with the default options.
     public init(member: MemberID, initialMembers: [Peer] = []) {
@@ -33,6 +39,8 @@ public struct NodeConfiguration: Sendable {
     }
 
     /// Creates the configuration of one of a group's initial members.
+    ///
+    /// If `number` is not a position in `addresses`, creating the node throws `.invalidConfiguration`.
     /// - Parameters:
     ///   - number: This member's position in `addresses`, starting at 1. It becomes the member id.
     ///   - addresses: The initial members' transport addresses, in the same order on every member.
@@ -40,24 +48,63 @@ public struct NodeConfiguration: Sendable {
         let peers = addresses.indices.compactMap { place in
             MemberID(UInt64(place + 1)).map { Peer(id: $0, address: addresses[place]) }
         }
-        precondition(
-            1...max(1, peers.count) ~= number && !peers.isEmpty,
-            "member \(number) of \(peers.count)")
-        self.init(member: peers[number - 1].id, initialMembers: peers)
+        self.init(member: MemberID(UInt64(clamping: number)) ?? .highest, initialMembers: peers)
+        if peers.isEmpty {
+            invalidArguments = "the list of addresses is empty; list all initial members"
+        } else if !(1...peers.count).contains(number) {
+            invalidArguments =
+                "invalid member number \(number): expected 1 to \(peers.count), a position in the list of addresses"
+        }
     }
 
-    /// The same for a file system of so many bytes: on a small one the log is kept short, and grows in small steps.
+    /// Creates the configuration for restarting the member that a data directory belongs to.
+    /// - Parameter fileSystem: The directory of a member that has bootstrapped or joined a cluster.
+    /// - Throws: `.directoryUnusable` if the directory holds no member's data, or an error of
+    ///   ``StoredMember/read(from:)``.
+    public init(restarting fileSystem: any FileSystem) throws(RaftError) {
+        guard let stored = try StoredMember.read(from: fileSystem) else {
+            throw RaftError(
+                .directoryUnusable,
+                "\(fileSystem.location) contains no member data; check the directory, or bootstrap or "
+                    + "join a cluster first")
+        }
+        self.init(member: stored.member)
+        options.group = stored.identity.group
+    }
+
+    /// Initializes a data directory for an invited member, and creates that member's configuration.
+    ///
+    /// If the directory already belongs to the invited member, it is left unchanged. Never accept an
+    /// invitation in a second directory: a member that has lost its data could vote twice.
+    /// - Parameters:
+    ///   - invitation: The result of ``RaftNode/addMember(at:isLearner:)``.
+    ///   - fileSystem: The new member's data directory.
+    /// - Throws: An error of ``Invitation/accept(in:)``.
+    public init(accepting invitation: Invitation, in fileSystem: any FileSystem) throws(RaftError) {
+        if try StoredMember.read(from: fileSystem)?.identity != invitation.identity {
+            try invitation.accept(in: fileSystem)
+        }
+        try self.init(restarting: fileSystem)
+    }
+
+    /// Returns the configuration with sizes that fit a log entry and a file system.
+    /// - Parameter capacity: The size of the file system, if known. A small one gets a short log.
     func fitting(_ capacity: Int?) -> NodeConfiguration {
-        guard let capacity else { return self }
         var fitting = self
+        // The command that fills an entry may have the maximum size.
+        fitting.options.entryBytes = min(
+            options.entryBytes, LogEntry.maximumLength - options.commandBytes - 256 << 10)
+        guard let capacity else { return fitting }
         fitting.segmentBytes = min(segmentBytes, max(1 << 20, capacity / 64))
         fitting.options.snapshotLogBytes = min(
             options.snapshotLogBytes, max(1 << 20, capacity / 16))
         return fitting
     }
 
-    /// What is wrong with it, in one sentence; nil if nothing is.
-    var problem: String? {
+    /// What is wrong with the configuration, in one sentence; nil if nothing is.
+    var problem: String? { invalidArguments ?? membersProblem ?? optionsProblem }
+
+    private var membersProblem: String? {
         if !initialMembers.isEmpty, !initialMembers.contains(where: { $0.id == member }) {
             return "member \(member) is not among the initial members"
         }
@@ -70,15 +117,35 @@ public struct NodeConfiguration: Sendable {
         if initialMembers.count > Configuration.mostVoters {
             return "more than \(Configuration.mostVoters) initial members"
         }
-        let bounds: KeyValuePairs = [
-            "applySliceBytes": applySliceBytes, "entryBytes": options.entryBytes,
-            "forwardBytes": options.forwardBytes, "unappliedBytes": options.unappliedBytes,
-            "logJobsUnderWay": options.logJobsUnderWay,
-            "snapshotPartBytes": options.snapshotPartBytes,
-        ]
-        if let (name, value) = bounds.first(where: { $0.value < 1 }) {
-            return "\(name) must be at least 1, not \(value)"
+        if let peer = initialMembers.first(where: { $0.address.utf8.count > 255 }) {
+            return
+                "the address of member \(peer.id) has \(peer.address.utf8.count) bytes; the limit is 255"
         }
+        return nil
+    }
+
+    private var optionsProblem: String? {
+        let positive = 1...Int.max
+        let bounds: [(name: String, value: Int, range: ClosedRange<Int>)] = [
+            ("applySliceBytes", applySliceBytes, positive),
+            ("segmentBytes", segmentBytes, 1024...Int.max),
+            ("entryBytes", options.entryBytes, positive),
+            ("forwardBytes", options.forwardBytes, positive),
+            ("unappliedBytes", options.unappliedBytes, positive),
+            ("logJobsUnderWay", options.logJobsUnderWay, positive),
+            ("windowBytes", options.windowBytes, 0...Int.max),
+            ("outboxBytes", options.outboxBytes, 0...Int.max),
+            ("snapshotLogBytes", options.snapshotLogBytes, 0...Int.max),
+            ("snapshotPartBytes", options.snapshotPartBytes, 1...LogEntry.maximumLength),
+            ("commandBytes", options.commandBytes, 1...ReplicaOptions().commandBytes),
+            ("unwrittenBytes", options.core.unwrittenBytes, positive),
+        ]
+        for (name, value, range) in bounds where !range.contains(value) {
+            return value < range.lowerBound
+                ? "\(name) must be at least \(range.lowerBound), not \(value)"
+                : "\(name) must be at most \(range.upperBound), not \(value)"
+        }
+        if bootstrapInterval.nanoseconds == 0 { return "bootstrapInterval must not be zero" }
         return options.core.problem
     }
 }

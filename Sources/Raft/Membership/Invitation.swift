@@ -35,9 +35,10 @@ public struct MembershipOutcome: Sendable, Hashable {
 
 /// The information that a new member needs before it starts: its id and its group.
 ///
-/// Copy the serialized invitation to the new member's machine by any means, and call
-/// ``accept(in:)`` there to initialize the data directory. A node started on that directory
-/// receives the state from the other members.
+/// Copy the invitation to the new member's machine by any means: it is `Codable`, and converts to
+/// and from one line of text. It contains no secret. Pass it to
+/// ``NodeConfiguration/init(accepting:in:)`` there. The node then receives the state from the other
+/// members. See <doc:Members>.
 public struct Invitation: Sendable, Hashable {
     package let identity: Identity
     /// Up to where others have decided without it.
@@ -95,5 +96,52 @@ extension Invitation: WireCodable {
     public func write(to writer: inout ByteWriter) {
         identity.write(to: &writer)
         origin.write(to: &writer)
+    }
+}
+
+extension Invitation: LosslessStringConvertible {
+    /// The invitation and a checksum as hexadecimal digits, for a command line or a file.
+    public var description: String {
+        var writer = ByteWriter()
+        write(to: &writer)
+        writer.write(CRC32C.checksum(writer.bytes, in: 0..<writer.bytes.count))
+        return writer.bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
+
+    /// Reads an invitation from its ``description``, or returns `nil` if the text is not one.
+    /// - Parameter description: The text. White space in it is ignored.
+    public init?(_ description: String) {
+        let digits = description.filter { !$0.isWhitespace }.map { $0.hexDigitValue }
+        guard digits.count.isMultiple(of: 2), digits.count > 8 else { return nil }
+        var bytes: [UInt8] = []
+        for position in stride(from: 0, to: digits.count, by: 2) {
+            guard let high = digits[position], let low = digits[position + 1] else { return nil }
+            bytes.append(UInt8(high << 4 | low))
+        }
+        let body = 0..<bytes.count - 4
+        var trailer = ByteReader(bytes, in: body.upperBound..<bytes.count)
+        var reader = ByteReader(bytes, in: body)
+        guard (try? trailer.read(UInt32.self)) == CRC32C.checksum(bytes, in: body),
+            let invitation = try? Invitation(from: &reader), reader.position == body.upperBound
+        else { return nil }
+        self = invitation
+    }
+}
+
+extension Invitation: Codable {
+    /// Decodes the invitation from its ``description``.
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        guard let invitation = Invitation(try container.decode(String.self)) else {
+            throw DecodingError.dataCorruptedError(
+                in: container, debugDescription: "the text is not an invitation, or is damaged")
+        }
+        self = invitation
+    }
+
+    /// Encodes the invitation as its ``description``.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.singleValueContainer()
+        try container.encode(description)
     }
 }

@@ -37,10 +37,9 @@ public struct ProposalBatch: Sendable {
     private(set) var isMalformed = false
 
     /// Creates an empty batch.
-    /// - Parameter chunkBytes: The approximate maximum bytes of commands sent together, at least 1.
+    /// - Parameter chunkBytes: The approximate maximum bytes of commands sent together. A value below 1 counts as 1.
     public init(chunkBytes: Int = 128 << 10) {
-        precondition(chunkBytes > 0, "chunks of \(chunkBytes) bytes")
-        self.chunkBytes = chunkBytes
+        self.chunkBytes = max(1, chunkBytes)
     }
 
     /// The number of bytes that the commands occupy in the log.

@@ -132,6 +132,7 @@ public final class POSIXFileSystem: FileSystem {
 
     /// Locks the directory with `flock`. This is a member's first file operation.
     public func lock(_ path: String) throws(FileError) {
+        guard !root.isEmpty else { throw FileError("lock", "an empty path", .notADirectory) }
         // The lock file comes last, so that a run that was killed before it is repeated.
         if !Files.exists(self.path(path)) {
             try attempt("create", "") { () throws(SystemError) in

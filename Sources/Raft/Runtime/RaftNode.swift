@@ -36,6 +36,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     let lane: NodeLane<Machine>
     private let loop: EventLoop
     private let ownsLoop: Bool
+    private let acceptsJoinRequests: Bool
     private let hasRun = Locked(false)
     let news = NodeNews()
 
@@ -58,6 +59,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             throw RaftError(.invalidConfiguration, problem)
         }
         member = configuration.member
+        acceptsJoinRequests = configuration.acceptsJoinRequests
         ownsLoop = loop == nil
         if let loop {
             self.loop = loop
@@ -91,6 +93,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             throw RaftError(.invalidConfiguration, "a node can be run only once")
         }
         let lane = lane
+        if acceptsJoinRequests { lane.transport.acceptJoinRequests { self.admit($0, reply: $1) } }
+        defer { lane.transport.acceptJoinRequests(nil) }
         let outcome = await withTaskCancellationHandler {
             await withCheckedContinuation { (done: CheckedContinuation<RaftError?, Never>) in
                 loop.perform { lane.start { done.resume(returning: $0) } }

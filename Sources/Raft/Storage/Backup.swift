@@ -1,13 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A snapshot that has left its group, to found another one with.
+/// A verified backup file: a snapshot of one cluster, from which you can bootstrap a new cluster.
 ///
-/// The file is a member's snapshot as it is (see ``Snapshot``). In a directory that no member has used it has the name
-/// ``path``: the members that are started on such directories found a group that begins with this state.
-package struct Backup: Hashable, Sendable {
-    /// The cluster whose state it holds.
-    package let cluster: ClusterID
-    /// What held there.
+/// ```swift
+/// try await node.backup(to: "monday.backup")
+/// try Backup.restore(file: "monday.backup", into: POSIXFileSystem(directory: "new-data"))
+/// ```
+/// The value describes the file and does not hold its data. See <doc:BackupAndRecovery>.
+public struct Backup: Hashable, Sendable {
+    // The file is an unchanged snapshot file. A new data directory holds it under the name `path`.
+
+    /// The cluster from which the backup was taken.
+    public let cluster: ClusterID
+    /// The index of the last entry that the backup covers.
+    public var index: LogIndex { origin.last.index }
+    /// The term of that entry.
+    public var term: Term { origin.last.term }
+    /// The cluster time of that entry.
+    public var time: ClusterTime { origin.time }
+    /// The members of the cluster at that entry. A restored cluster has its own members.
+    public var members: [Peer] { origin.members }
+    /// The machine version that a program must support to restore the backup.
+    public var machineVersion: MachineVersion { origin.versions.machine }
+    /// The size of the file in bytes.
+    public var byteCount: Int { snapshot.byteCount }
+    /// The CRC-32C checksum that is stored at the end of the file.
+    public var checksum: UInt32 { snapshot.checksum }
+
+    /// The snapshot metadata.
     package let origin: Origin
     package let snapshot: Snapshot
     /// Where in the file the state begins.

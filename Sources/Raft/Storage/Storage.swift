@@ -146,8 +146,8 @@ extension RaftError {
             code,
             "\(message). This member cannot repair the damage, so it does not start. No data was "
                 + "changed. If the other members have a majority, replace this one: start kvd with an empty "
-                + "data directory and --join (RaftNode.changeMembers in the library). Otherwise use kvd "
-                + "recover, or restore a backup")
+                + "data directory and --join (TCPTransport.join in the library). Otherwise use kvd "
+                + "recover (DisasterRecovery in the library), or restore a backup")
     }
 
     /// Stored bytes that only another version of this program can read.

@@ -59,9 +59,19 @@ public protocol Transport: Sendable {
     ///   - member: The member that is about to start.
     /// - Returns: The answer, or `nil` if none arrives within a fraction of a second.
     func inquire(at address: String, about member: MemberID) -> InquiryAnswer?
+
+    /// Sets the handler for processes that ask to join the cluster through this transport.
+    ///
+    /// Call the handler only for a process that has proved that it may become a member. The node
+    /// sets the handler before it starts the transport. The default implementation does nothing.
+    /// - Parameter handler: Adds a member, or `nil` once the node has stopped.
+    func acceptJoinRequests(_ handler: JoinRequest.Handler?)
 }
 
 extension Transport {
+    /// Does nothing, so new members need an ``Invitation`` from ``RaftNode/addMember(at:isLearner:)``.
+    public func acceptJoinRequests(_ handler: JoinRequest.Handler?) {}
+
     /// Does nothing, so the peers cannot recognize an old copy of this member's data directory.
     public func announce(_ start: StartID) {}
 

@@ -16,6 +16,8 @@ package struct Doorkeeper: Sendable {
     package let address: String
     /// What others have told of themselves.
     package var contacts: [MemberID: String] = [:]
+    /// Whether a dialer that proves the secret may ask to join.
+    package var acceptsJoinRequests = false
 
     /// Creates a doorkeeper.
     /// - Parameters:
@@ -33,6 +35,11 @@ package struct Doorkeeper: Sendable {
         self.secret = secret
     }
 
+    /// The dialer's join request, if it makes one and this member accepts such requests.
+    func joinRequest(in hello: Hello) -> JoinRequest? {
+        acceptsJoinRequests && secret != nil ? hello.joinRequest : nil
+    }
+
     /// Why a dialer is refused; nil if it is welcome.
     ///
     /// A member without a cluster may talk to one that has a cluster, and the other way round: whether
@@ -44,6 +51,7 @@ package struct Doorkeeper: Sendable {
                 ? .noSecret(own.member, unlike: hello.sender.member)
                 : .noSecret(hello.sender.member, unlike: own.member)
         }
+        if joinRequest(in: hello) != nil { return nil }
         if hello.receiver != own.member {
             return .wrongReceiver(intended: hello.receiver, actual: own.member)
         }

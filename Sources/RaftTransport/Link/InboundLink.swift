@@ -49,6 +49,8 @@ package struct InboundLink: Sendable {
     package private(set) var address = ""
     /// Whether it belongs to no cluster, and this member does: it may have lost its disk.
     package private(set) var isOutsider = false
+    /// Set once a dialer that asks to join has proved the secret. Such a connection carries no frames.
+    private(set) var joinRequest: JoinRequest?
     private let doorkeeper: Doorkeeper
     private var random: SplitMix64
     /// Who was answered and has proved nothing yet.
@@ -127,7 +129,7 @@ package struct InboundLink: Sendable {
         do throws(HandshakeFailure) {
             guard let decoded = try Handshake.decodeHello(bytes) else { return .wait }
             let hello = decoded.record
-            if hello.isInquiry, (hello.challenge == nil) == (doorkeeper.secret == nil) {
+            if hello.isInquiry, doorkeeper.joinRequest(in: hello) == nil, (hello.challenge == nil) == (doorkeeper.secret == nil) {
                 return tell(hello, Handshake.copy(bytes, 0..<decoded.length))
             }
             if let secret = doorkeeper.secret, hello.challenge != nil {
@@ -156,8 +158,14 @@ package struct InboundLink: Sendable {
         }
     }
 
+    /// The bytes that answer ``joinRequest``.
+    func joinReply(_ result: Result<Invitation, MembershipError>) -> [UInt8] {
+        seal.map { JoinReply.encode(result, seal: $0) } ?? []
+    }
+
     private mutating func open(for hello: Hello) {
-        state = .open(from: hello.sender.member, hello.channel)
+        joinRequest = doorkeeper.joinRequest(in: hello)
+        state = joinRequest == nil ? .open(from: hello.sender.member, hello.channel) : .ended
         (contact, address) = (hello.contact, hello.address)
         isOutsider = hello.sender.cluster == nil && doorkeeper.own.cluster != nil
     }

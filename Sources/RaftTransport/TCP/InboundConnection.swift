@@ -66,6 +66,13 @@ final class InboundConnection: IOHandler {
         connection.socket.close()
     }
 
+    /// Sends the result of a join request and closes the connection, unless it is already closed.
+    func finishJoin(_ result: Result<Invitation, MembershipError>) {
+        guard connection != nil else { return }
+        _ = write(link.joinReply(result))
+        endpoint.ended(self)
+    }
+
     func ready(_ events: ReadyEvents) {
         guard let socket = connection?.socket else { return }
         do throws(SystemError) {
@@ -99,6 +106,7 @@ final class InboundConnection: IOHandler {
             case .answer(let answer, _):
                 guard write(answer) else { return endpoint.ended(self) }
             case .accept(let peer, let channel, let answer, _):
+                if let request = link.joinRequest { return endpoint.join(request, from: self) }
                 endpoint.admit(self, from: peer, on: channel)
                 guard write(answer) else { return endpoint.ended(self) }
             case .tell(let answer):

@@ -49,6 +49,11 @@ struct PeerTarget: Sendable {
     /// Its address, as far as it can be read.
     let location: Location
 
+    /// Whether a member can have this address.
+    static func isValid(_ address: String) -> Bool {
+        address.utf8.count <= 255 && (try? Location(address)) != nil
+    }
+
     /// Those peers of a member whose addresses can be read, in order of id.
     static func readable(_ peers: [Peer], except member: MemberID?) -> [PeerTarget] {
         peers.sorted { $0.id < $1.id }.compactMap { try? all([$0], except: member).first }

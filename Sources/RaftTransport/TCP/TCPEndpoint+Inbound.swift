@@ -25,6 +25,7 @@ extension TCPEndpoint {
     func accepted(_ socket: Socket, from address: SocketAddress) {
         guard var doorkeeper else { return socket.close() }
         doorkeeper.contacts = shared.contacts
+        doorkeeper.acceptsJoinRequests = joinHandler.withLock { $0 != nil }
         let greeting = inbound.filter { $0.origin == nil }
         if greeting.count >= Self.maximumGreetings {
             // Members say hello at once, so the one that has been silent longest is none.

@@ -16,6 +16,8 @@ final class TCPEndpoint: @unchecked Sendable {
     let tls: TLSCredentials?
     /// Where connections stay until they have agreed on TLS.
     private(set) var reception: TLSReception?
+    /// Adds members on request; nil if the node refuses join requests. Thread-safe.
+    let joinHandler = Locked<JoinRequest.Handler?>(nil)
     var metrics = TransportMetrics()
     // Nil before the endpoint is opened and after it was closed.
     var doorkeeper: Doorkeeper?

@@ -51,24 +51,21 @@ public enum TCPInquiry {
         do throws(HandshakeFailure) {
             return try read(answer, after: hello, secret)
         } catch {
-            switch error {
-            case .notRaft:
-                throw failure(
-                    address,
-                    "the peer is not a Raft member"
-                        + (tls == nil ? ", or it requires TLS" : "")
-                        + "; check that this is its peer address")
-            case .version(let theirs):
-                throw failure(
-                    address,
-                    "the peer uses peer protocol version \(theirs); run compatible releases")
-            case .unproven:
-                throw failure(
-                    address,
-                    "the peer has a different cluster secret, or none; give all members the same secret"
-                )
-            case .malformed(let failure): throw self.failure(address, "\(failure)")
-            }
+            throw failure(address, explain(error, usesTLS: tls != nil))
+        }
+    }
+
+    /// Describes why a member's answer is unusable, and what to do.
+    static func explain(_ failure: HandshakeFailure, usesTLS: Bool) -> String {
+        switch failure {
+        case .notRaft:
+            "the peer is not a Raft member" + (usesTLS ? "" : ", or it requires TLS")
+                + "; check that this is its peer address"
+        case .version(let theirs):
+            "the peer uses peer protocol version \(theirs); run compatible releases"
+        case .unproven:
+            "the peer has a different cluster secret, or none; give all members the same secret"
+        case .malformed(let failure): "\(failure)"
         }
     }
 

@@ -29,12 +29,16 @@ public import SwiftRaftPlatform
 /// thread hop.
 public final class TCPTransport: Transport {
     private let loop: EventLoop
-    private let endpoint: TCPEndpoint
+    let endpoint: TCPEndpoint
     private let shared: TCPSharedState
     private let ownsLoop: Bool
-    private let address: SocketAddress
+    let address: SocketAddress
     /// Where others find this member; nil if where they are told that it is.
     private let place: String?
+    /// The address to name in a join request; nil if others cannot dial the listening address.
+    let joinAddress: String?
+    /// What was wrong with the arguments of an initializer that cannot throw.
+    let invalidArguments: RaftError?
 
     /// Creates a transport on a shared event loop. It does nothing until `start` is called.
     /// - Parameters:
@@ -46,7 +50,7 @@ public final class TCPTransport: Transport {
     ///   - place: The `host:port` to advertise, if it differs from this member's configured
     ///     address.
     ///   - contact: Information to announce to the peers, such as this member's client address, in
-    ///     at most 1,024 bytes. See ``contacts``.
+    ///     at most 1,024 bytes. If it is longer, the node fails to start. See ``contacts``.
     public convenience init(
         loop: EventLoop, listen address: SocketAddress, at place: String? = nil,
         secret: ClusterSecret? = nil, tls: TLSCredentials? = nil, contact: String = ""
@@ -64,6 +68,31 @@ public final class TCPTransport: Transport {
     public convenience init(
         listen address: String, secret: ClusterSecret? = nil
     ) throws(RaftError) {
+        try self.init(listen: address, secret: secret, tls: nil)
+    }
+
+    /// Creates a transport with its own thread, optionally with TLS.
+    /// - Parameters:
+    ///   - address: The address to listen on, as `host:port`.
+    ///   - advertised: The `host:port` at which the other members reach this one. You need it to
+    ///     join a cluster while you listen on a wildcard address such as `0.0.0.0`.
+    ///   - secret: The cluster secret. Pass `nil` only on a network that no one else can reach.
+    ///   - tls: The files for encrypting all traffic, or `nil` for no TLS. The certificate must be
+    ///     valid for the host at which this member is dialed.
+    ///   - contact: Information to announce to the peers, in at most 1,024 bytes. See ``contacts``.
+    /// - Throws: `invalidConfiguration` if an argument or a TLS file is invalid, or `transport` if
+    ///   the system has run out of file descriptors.
+    public convenience init(
+        listen address: String, advertise advertised: String? = nil, secret: ClusterSecret? = nil,
+        tls: TLSOptions? = nil, contact: String = ""
+    ) throws(RaftError) {
+        if let problem = Self.problem(advertised: advertised, contact: contact) { throw problem }
+        if let tls, tls.certificateFile == nil {
+            throw RaftError(
+                .invalidConfiguration,
+                "cannot enable TLS: a member needs a certificate; set certificateFile and keyFile")
+        }
+        let credentials = try tls?.credentials()
         let parsed: SocketAddress
         do throws(AddressError) {
             parsed = try SocketAddress(parsing: address)
@@ -76,17 +105,19 @@ public final class TCPTransport: Transport {
         } catch {
             throw RaftError(.transport, "cannot create an event loop: \(error)")
         }
-        self.init(loop: loop, ownsLoop: true, address: parsed, secret: secret)
+        self.init(
+            loop: loop, ownsLoop: true, address: parsed, written: address, place: advertised,
+            secret: secret, tls: credentials, contact: contact)
         loop.start()
     }
 
     private init(
-        loop: EventLoop, ownsLoop: Bool, address: SocketAddress, place: String? = nil,
+        loop: EventLoop, ownsLoop: Bool, address: SocketAddress, written: String? = nil, place: String?,
         secret: ClusterSecret?, tls: TLSCredentials? = nil, contact: String = ""
     ) {
-        precondition(
-            contact.utf8.count <= Handshake.maximumContactLength,
-            "a contact of \(contact.utf8.count) bytes")
+        invalidArguments = Self.problem(advertised: place, contact: contact)
+        let isDialable = !address.isUnspecified && address.port != 0
+        joinAddress = place ?? (isDialable ? written ?? address.description : nil)
         self.loop = loop
         self.ownsLoop = ownsLoop
         self.address = address
@@ -96,6 +127,32 @@ public final class TCPTransport: Transport {
     }
 
     deinit { stop() }
+
+    /// Checks the arguments that have to fit into a handshake.
+    private static func problem(advertised: String?, contact: String) -> RaftError? {
+        if contact.utf8.count > Handshake.maximumContactLength {
+            return RaftError(
+                .invalidConfiguration,
+                "the contact has \(contact.utf8.count) bytes; the limit is \(Handshake.maximumContactLength)")
+        }
+        guard let advertised, !PeerTarget.isValid(advertised) else { return nil }
+        return RaftError(
+            .invalidConfiguration,
+            "invalid advertised address '\(advertised)': expected HOST:PORT in at most 255 bytes")
+    }
+
+    /// Reads the TLS files again, for example after you have renewed the certificate. Blocks.
+    ///
+    /// New connections use the new files. Established connections stay open.
+    /// - Throws: `invalidConfiguration` if a file is unusable. The transport then keeps its
+    ///   current certificates.
+    /// - Returns: Whether the files had changed. Without TLS, the result is `false`.
+    @discardableResult
+    public func reloadTLS() throws(RaftError) -> Bool {
+        do throws(TLSError) { return try endpoint.tls?.reload() ?? false } catch {
+            throw RaftError(.invalidConfiguration, "cannot reload the TLS files: \(error)")
+        }
+    }
 
     /// Returns the maximum bytes, including headers, that can be queued for one peer on a channel.
     ///
@@ -123,6 +180,7 @@ public final class TCPTransport: Transport {
         as introduction: Introduction, peers: [Peer],
         deliver: @escaping @Sendable ([TransportEvent]) -> Void
     ) throws(RaftError) {
+        if let invalidArguments { throw invalidArguments }
         // Of a cluster that serves, one member's bad address is nobody else's trouble.
         let targets =
             introduction.cluster == nil

@@ -21,10 +21,12 @@ enum Joining {
     ) throws(RaftError) -> MemberID {
         let files = POSIXFileSystem(directory: options.dataDirectory)
         let log = Log.shared
-        let founding = try Founding.read(from: files)
-        if let founding, founding.isEstablished {
-            try check(founding, options, tls, contacts)
-            return founding.identity.member
+        if let stored = try StoredMember.read(from: files) {
+            let others = contacts.filter { $0 != options.advertisedPeerAddress }
+            try stored.checkCluster(at: others, for: files) {
+                options.inquire(at: $0, tls)?.member.cluster
+            }
+            return stored.member
         }
         // Whoever can't have them after all would be a member that never comes.
         let ports = try Ports(options)
@@ -69,28 +71,7 @@ enum Joining {
                 + "\(patienceNanoseconds / 1_000_000_000) s; last error: \(problem)")
     }
 
-    /// The directory is a member's already: of the cluster that is meant, if anybody can say. One that has lost its disk and
-    /// founded another cluster must not keep those from starting that have the data.
-    private static func check(
-        _ founding: Founding, _ options: ServerOptions, _ tls: TLSContext?, _ contacts: [String]
-    ) throws(RaftError) {
-        let others = contacts.filter { $0 != options.advertisedPeerAddress }
-        var strangers: [String] = []
-        for contact in others {
-            guard let cluster = options.inquire(at: contact, tls)?.member.cluster else { continue }
-            guard cluster != founding.identity.cluster else { return }
-            strangers.append("\(contact) belongs to cluster \(cluster)")
-        }
-        guard strangers.count > others.count / 2 else { return }
-        throw RaftError(
-            .foreignCluster,
-            "\(options.dataDirectory) holds the data of \(founding.identity), but "
-                + strangers.joined(separator: ", ")
-                + ". If a member there has lost its disk, stop that member, start this one, and restart that member with "
-                + "an empty directory and --join. To join the other cluster, choose another directory"
-        )
-    }
-
+    /// Asks as a client, because `KV.MEMBER ADD` is subject to ACL rules and the audit log.
     private static func invitation(
         _ options: ServerOptions, _ tls: TLSContext?, from contact: String
     ) throws -> Invitation {

@@ -57,7 +57,7 @@ final class LocalCluster: @unchecked Sendable {
         _ options: LocalClusterOptions, _ signals: FileDescriptor
     ) throws(SystemError) {
         self.options = options
-        tls = TLSOptions.credentials(options.tls)?.context
+        tls = TLSSettings.credentials(options.tls)?.context
         self.signals = signals
         loop = try EventLoop(name: "local-cluster")
         lifeline = try Lifeline()

@@ -7,10 +7,9 @@ enum MigrationNotice {
     /// Logs a line if the directory is the member's, is not in use, and has a legacy format. The node reports any errors.
     static func log(for member: MemberID, in directory: String) {
         let files = POSIXFileSystem(directory: directory)
-        guard let founding = try? Founding.read(from: files), founding.isLegacy,
-            founding.identity.member == member, (try? Storage.lock(files)) != nil
+        guard let stored = try? StoredMember.read(from: files), stored.needsMigration,
+            stored.member == member, (try? StoredMember.checkAccess(to: files)) != nil
         else { return }
-        Storage.unlock(files)
         Log.shared.write(.info, "migrating the data directory to the current format")
     }
 }

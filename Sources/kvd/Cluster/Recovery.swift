@@ -11,17 +11,17 @@ enum Recovery {
         let files = POSIXFileSystem(directory: options.dataDirectory)
         do throws(RaftError) {
             let archive: String
-            if let finished = try RecoveryArchive(in: files).finish() {
+            if let finished = try DisasterRecovery<KVStore>.resume(in: files) {
                 say("An earlier run has already recovered this data directory.\n")
                 archive = finished
             } else {
-                var remains = try Remains<KVStore>(in: files, ())
-                say(summary(remains.identity, remains.origin, options.dataDirectory))
-                say(damage(remains.loss, after: remains.origin.last.index) + warning)
+                var recovery = try DisasterRecovery<KVStore>(in: files)
+                say(summary(recovery, options.dataDirectory))
+                say(damage(recovery.loss, after: recovery.index) + warning)
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "recovery was not confirmed; nothing was changed")
                 }
-                archive = try remains.becomeBackup()
+                archive = try recovery.commit()
             }
             say(advice(options.dataDirectory, archive))
         } catch {
@@ -31,22 +31,23 @@ enum Recovery {
     }
 
     private static func summary(
-        _ identity: Identity, _ origin: Origin, _ directory: String
+        _ recovery: borrowing DisasterRecovery<KVStore>, _ directory: String
     ) -> String {
-        let others = origin.members.filter { $0.id != identity.member }
+        let owner = recovery.owner
+        let others = recovery.members.filter { $0.id != owner.member }
             .map { "\($0.id)=\($0.address)" }.joined(separator: ", ")
         return """
             Data directory  \(directory)
-            Belongs to      \(identity)
+            Belongs to      \(owner)
             Other members   \(others.isEmpty ? "none" : others)
-            Last entry      term \(origin.last.term), index \(origin.last.index), \
-            written at \(Timestamp(milliseconds: origin.time.milliseconds))
+            Last entry      term \(recovery.term), index \(recovery.index), \
+            written at \(Timestamp(milliseconds: recovery.time.milliseconds))
 
 
             """
     }
 
-    private static func damage(_ loss: Remains<KVStore>.Loss?, after last: LogIndex) -> String {
+    private static func damage(_ loss: DisasterRecovery<KVStore>.Loss?, after last: LogIndex) -> String {
         switch loss {
         case .through(let end):
             "THE DATA IS DAMAGED: entries \(last.next) to \(end) cannot be recovered.\n\n"

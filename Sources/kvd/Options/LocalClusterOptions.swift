@@ -13,7 +13,7 @@ struct LocalClusterOptions: Equatable {
     var httpPort: Int?
     /// nil for `auto`.
     var ioThreads: Int?
-    var tls: TLSOptions?
+    var tls: TLSSettings?
     /// Settings that work but should be corrected.
     var warnings: [LogRecord]
 
@@ -23,7 +23,7 @@ struct LocalClusterOptions: Equatable {
     /// What can be set.
     static let names =
         ["nodes", "data-dir", "client-port", "peer-port", "http-port", "io-threads"]
-        + TLSOptions.names
+        + TLSSettings.names
 
     /// Reads and checks everything that was given; only flags count.
     init(_ arguments: [String]) throws(OptionsError) {
@@ -37,7 +37,7 @@ struct LocalClusterOptions: Equatable {
         peerPort = try settings["peer-port"]?.integer(in: ports) ?? 7379
         httpPort = try settings["http-port"]?.integer(in: ports)
         ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
-        tls = try TLSOptions(settings)
+        tls = try TLSSettings(settings)
         let given =
             [("client", clientPort), ("peer", peerPort)] + (httpPort.map { [("http", $0)] } ?? [])
         for (place, (name, port)) in given.enumerated() {

@@ -18,7 +18,7 @@ struct Secrets {
             cluster = own.accepting(try clusterSecret(in: file))
         }
         guard let file = settings["password-file"] else { return }
-        let password = try read(file)
+        let password = SecretFile(contents: try read(file))
         guard !password.literal.isEmpty else {
             throw file.error("\(file.value) is empty; write the password into it")
         }
@@ -46,9 +46,9 @@ struct Secrets {
     }
 
     private mutating func clusterSecret(in file: Setting) throws(OptionsError) -> ClusterSecret {
-        let secret = try read(file)
+        let contents = try read(file)
         do throws(RaftError) {
-            return try ClusterSecret(secret.cleaned, formerly: secret.literal)
+            return try ClusterSecret(fileContents: contents)
         } catch {
             throw file.error(
                 "\(error.message); create one with head -c 32 /dev/urandom | base64 > \(file.value)"
@@ -56,14 +56,15 @@ struct Secrets {
         }
     }
 
-    private mutating func read(_ file: Setting) throws(OptionsError) -> SecretFile {
-        let secret = try file.secret()
+    private mutating func read(_ file: Setting) throws(OptionsError) -> [UInt8] {
+        let contents = try file.secretContents()
+        let secret = SecretFile(contents: contents)
         if !secret.irregularities.isEmpty {
             warnings.append(
                 LogRecord(
                     "secret file has extra characters; accepting the secret with and without them",
                     ["path": file.value, "found": secret.irregularities.joined(separator: ", ")]))
         }
-        return secret
+        return contents
     }
 }

@@ -31,7 +31,7 @@ struct ServerOptions: Equatable {
     var httpNames: [String]
     var clusterSecret: ClusterSecret?
     /// nil for nothing encrypted.
-    var tls: TLSOptions?
+    var tls: TLSSettings?
     var password: SecretFile?
     /// As whom the member says that when it joins.
     var joinUser: String
@@ -66,12 +66,12 @@ struct ServerOptions: Equatable {
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
             "io-threads", "log-level", "max-memory-policy",
             "log-format",
-        ] + TLSOptions.names
+        ] + TLSSettings.names
 
     /// Reads and checks everything that was given.
     init(_ settings: Settings) throws(OptionsError) {
         warnings = settings.warnings
-        tls = try TLSOptions(settings)
+        tls = try TLSSettings(settings)
         let addresses = AddressReader(hasTLS: tls != nil)
         let join = settings["join"]
         let id =

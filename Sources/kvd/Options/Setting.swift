@@ -135,10 +135,10 @@ struct Setting: Equatable {
     }
 
     /// The secret in the file that the value names.
-    func secret() throws(OptionsError) -> SecretFile {
+    func secretContents() throws(OptionsError) -> [UInt8] {
         let path = try text()
         do throws(SystemError) {
-            return try SecretFile(path: path)
+            return try TextFile.bytes(at: path, limit: 64 << 10)
         } catch {
             throw self.error("\(error)")
         }

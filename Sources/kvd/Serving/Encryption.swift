@@ -22,7 +22,7 @@ final class Encryption: TurnTaker, @unchecked Sendable {
     /// Anybody can cause them.
     private static let reasonsPerMinute = 16
 
-    init(_ credentials: TLSCredentials, _ options: TLSOptions, loop: EventLoop, log: Log) {
+    init(_ credentials: TLSCredentials, _ options: TLSSettings, loop: EventLoop, log: Log) {
         self.credentials = credentials
         demand = options.clients.demand
         self.loop = loop

@@ -105,7 +105,6 @@ final class HTTPServer {
         if now >= nextCheck {
             nextCheck = now + Self.checkNanoseconds
             updateSite()
-            applyLoop.execute { [reporter] in reporter.lookAfterBackups() }
             for connection in connections { connection.look() }
             // A connection that was too slow has left the front end.
             hasWork = true

@@ -16,8 +16,7 @@ final class MemberReporter: @unchecked Sendable {
     private let transport: TCPTransport
     private let own: MemberAddresses
     private let disk: DiskSpace
-    /// Those who wait for a snapshot.
-    var backups: [BackupWait] = []
+    private let loop: EventLoop
     private let startedAt = SystemClock.wallMilliseconds()
     /// How often another leader was heard of.
     var leaderChanges: UInt64 = 0
@@ -30,8 +29,9 @@ final class MemberReporter: @unchecked Sendable {
     ///   - directory: Where its data is.
     init(
         _ node: RaftNode<KVStore>, _ clients: ClientServer, _ transport: TCPTransport,
-        own: MemberAddresses, directory: String
+        loop: EventLoop, own: MemberAddresses, directory: String
     ) {
+        self.loop = loop
         self.node = node
         self.clients = clients
         self.transport = transport
@@ -63,7 +63,18 @@ final class MemberReporter: @unchecked Sendable {
         let body = Handover(body)
         switch question {
         case .cluster, .metrics: report { body.take($0) }
-        case .snapshot: takeBackup(body)
+        case .snapshot:
+            Task { [self] in
+                let timeout = Duration.nanoseconds(Self.readTimeout.nanoseconds)
+                let isOnDisk = (try? await node.snapshot(timeout: timeout)) != nil
+                loop.perform { [self] in
+                    report {
+                        var report = $0
+                        report.isReadable = isOnDisk
+                        body.take(report)
+                    }
+                }
+            }
         case .readiness:
             node.read(.linearizable, timeout: Self.readTimeout) { [self] _, _ in
                 report {

@@ -56,7 +56,7 @@ final class Server: @unchecked Sendable {
                 for: [.interrupt, .terminate, .hangup])
             Signals.ignoreBrokenPipe()
             try watchParent()
-            let credentials = TLSOptions.credentials(options.tls)
+            let credentials = TLSSettings.credentials(options.tls)
             server = try Server(
                 options, identify(options, credentials, signals), credentials, signals)
         } catch {
@@ -128,6 +128,8 @@ final class Server: @unchecked Sendable {
             var configuration = NodeConfiguration(
                 member: id, initialMembers: options.initialMembers)
             configuration.inquiryAddresses = options.inquiryAddresses
+            // Members join with KV.MEMBER ADD, which is subject to ACL rules and the audit log.
+            configuration.acceptsJoinRequests = false
             if let limit = options.clockJumpLimit { configuration.options.clockJumpLimit = limit }
             configuration.options.core.setElectionTimeout(options.electionTimeout)
             configuration.options.core.usesLeases = options.usesLeases
@@ -146,7 +148,7 @@ final class Server: @unchecked Sendable {
         let clients = ClientServer(gatewayOptions, node: node, loop: loop, queues: threads.queues)
         self.clients = clients
         let reporter = MemberReporter(
-            node, clients, transport, own: addresses, directory: options.dataDirectory)
+            node, clients, transport, loop: loop, own: addresses, directory: options.dataDirectory)
         self.reporter = reporter
         stallWatch = DiskStallWatch(node: node, loop: loop) { [log] isDiverting in
             clients.divertClients(isDiverting)
@@ -271,7 +273,6 @@ final class Server: @unchecked Sendable {
             clients?.backEnd.refreshStatus()
             leader = state.leader
         case .snapshotTaken:
-            reporter?.lookAfterBackups()
             clients?.backEnd.refreshStatus()
         case .recovered, .waitingForMembers, .beginsWithBackup, .joined, .initialMembersIgnored,
             .clock,

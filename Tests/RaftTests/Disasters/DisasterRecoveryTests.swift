@@ -7,21 +7,21 @@ import Testing
 
 /// `kvd recover`, on a simulated disk.
 @Suite struct `Disaster recovery from one member` {
-    private typealias Loss = Remains<Counter>.Loss
+    private typealias Loss = DisasterRecovery<Counter>.Loss
 
     /// Does what the command does.
     @discardableResult
     private static func recover(_ disk: MovingDisk) throws -> String {
         if let archive = try RecoveryArchive(in: disk).finish() { return archive }
-        var remains = try Remains<Counter>(in: disk, ())
-        return try remains.becomeBackup()
+        var recovery = try DisasterRecovery<Counter>(in: disk)
+        return try recovery.commit()
     }
 
     private static func outcome(_ disk: StorageDisk) throws -> (total: Int64, loss: Loss?) {
         let disk = MovingDisk(disk)
-        var remains = try Remains<Counter>(in: disk, ())
-        _ = try remains.becomeBackup()
-        return (try StoredCounter.state(in: Backup.path, on: disk).total, remains.loss)
+        var recovery = try DisasterRecovery<Counter>(in: disk)
+        _ = try recovery.commit()
+        return (try StoredCounter.state(in: Backup.path, on: disk).total, recovery.loss)
     }
 
     private static func snapshotPath(_ index: UInt64) -> String {
@@ -75,7 +75,7 @@ import Testing
         disk.flipBit(Self.snapshotPath(6), at: 60)
         disk.flipBit(Founding.path, at: 30)
         let files = disk.files()
-        let first = try Remains<Counter>(in: disk, ())
+        let first = try DisasterRecovery<Counter>(in: disk)
         let error = #expect(throws: RaftError.self) { try Self.recover(MovingDisk(disk)) }
         #expect(error?.code == .directoryLocked)
         #expect(first.origin.last.index == LogIndex(8))

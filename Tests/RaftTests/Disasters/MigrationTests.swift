@@ -110,9 +110,9 @@ import Testing
     @Test func `disaster recovery reads a legacy directory as it is`() throws {
         let disk = MovingDisk(try Self.directory())
         let files = disk.disk.files()
-        var remains = try Remains<Counter>(in: disk, ())
-        #expect(remains.loss == nil)
-        #expect(disk.disk.files(in: try remains.becomeBackup()) == files)
+        var recovery = try DisasterRecovery<Counter>(in: disk)
+        #expect(recovery.loss == nil)
+        #expect(disk.disk.files(in: try recovery.commit()) == files)
         #expect(try StoredCounter.state(in: Backup.path, on: disk).total == 2 + 4 + 5)
     }
 }

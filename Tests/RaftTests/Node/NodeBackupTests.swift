@@ -221,9 +221,9 @@ import Testing
         let directory = POSIXFileSystem(directory: "\(group.directory.path)/2")
         for name in try directory.list("wal") { try directory.remove("wal/\(name)") }
 
-        var remains = try Remains<Counter>(in: directory, ())
-        #expect(remains.loss == .unknown)
-        _ = try remains.becomeBackup()
+        var recovery = try DisasterRecovery<Counter>(in: directory)
+        #expect(recovery.loss == .unknown)
+        _ = try recovery.commit()
         let alone = try TestGroup(members: 1)
         let node = try await alone.start(alone.peers[0], fileSystem: directory)
         #expect(try await node.node.propose(0).output == 5)
@@ -241,9 +241,9 @@ import Testing
 
         let path = "\(group.directory.path)/2"
         let directory = POSIXFileSystem(directory: path)
-        var remains = try Remains<Counter>(in: directory, ())
-        #expect(remains.origin.members == group.peers)
-        let aside = try remains.becomeBackup()
+        var recovery = try DisasterRecovery<Counter>(in: directory)
+        #expect(recovery.origin.members == group.peers)
+        let aside = try recovery.commit()
         let archived = try Files.list("\(path)/\(aside)").map {
             StartID($0) == nil ? $0 : "start"
         }

@@ -27,11 +27,10 @@ public struct ClientSession: Sendable {
     /// Creates the client side of a session in which no command has been started.
     /// - Parameters:
     ///   - id: The id of an open session.
-    ///   - window: The maximum number of commands in flight, at most 1,024.
+    ///   - window: The maximum number of commands in flight. It is clamped to between 1 and 1,024.
     public init(_ id: SessionID, window: UInt64 = 512) {
-        precondition(1...1024 ~= window, "a window of \(window) commands")
         self.id = id
-        self.window = window
+        self.window = min(max(window, 1), 1024)
     }
 
     /// Starts a command and returns its stamp, or returns `nil` if the window is full.

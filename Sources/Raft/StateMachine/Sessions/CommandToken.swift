@@ -21,13 +21,22 @@ public struct CommandToken: Hashable, Sendable {
     public static let defaultWindow: UInt32 = 120_000
 
     /// Creates a token.
-    /// - Precondition: The length is in ``lengths`` and the window is in ``windows``. Validate
-    ///   client input first.
+    /// - Precondition: The length is in ``lengths`` and the window is in ``windows``. For
+    ///   client input, use ``init(validating:window:)``.
     public init(_ bytes: [UInt8], window: UInt32 = defaultWindow) {
         precondition(Self.lengths.contains(bytes.count), "a token of \(bytes.count) bytes")
         precondition(Self.windows.contains(window), "a window of \(window) ms")
         self.bytes = bytes
         self.window = window
+    }
+
+    /// Creates a token, or returns `nil` if an argument is out of range.
+    /// - Parameters:
+    ///   - bytes: The token's value, whose length must be in ``lengths``.
+    ///   - window: The window in milliseconds, which must be in ``windows``.
+    public init?(validating bytes: [UInt8], window: UInt32 = defaultWindow) {
+        guard Self.lengths.contains(bytes.count), Self.windows.contains(window) else { return nil }
+        self.init(bytes, window: window)
     }
 }
 

@@ -3,7 +3,7 @@
 import SwiftRaftPlatform
 
 /// How everything that a member says and hears is encrypted.
-struct TLSOptions: Equatable {
+struct TLSSettings: Equatable {
     var certificate: String
     var key: String
     /// Who has signed the certificates of members and of clients.
@@ -74,7 +74,7 @@ struct TLSOptions: Equatable {
     }
 
     /// What the files hold; ends the process if that is of no use.
-    static func credentials(_ options: TLSOptions?) -> TLSCredentials? {
+    static func credentials(_ options: TLSSettings?) -> TLSCredentials? {
         do throws(TLSError) {
             return if let options {
                 try TLSCredentials(options.files, isOptional: options.isOptional)

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A request from a process to be added to the cluster. See ``Transport/acceptJoinRequests(_:)``.
+public struct JoinRequest: Hashable, Sendable {
+    /// Adds the member and passes the result to a callback, once, on any thread.
+    public typealias Handler =
+        @Sendable (
+            JoinRequest, _ reply: @escaping @Sendable (Result<Invitation, MembershipError>) -> Void
+        ) -> Void
+
+    /// The transport address of the new member.
+    public let address: String
+    /// Whether the new member stays a learner instead of becoming a voter.
+    public let isLearner: Bool
+
+    /// Creates a request.
+    public init(address: String, isLearner: Bool = false) {
+        self.address = address
+        self.isLearner = isLearner
+    }
+}
