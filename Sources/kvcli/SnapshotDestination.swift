@@ -9,7 +9,8 @@ struct SnapshotDestination {
     /// Creates the partial file.
     /// - Parameter timeout: How long to wait for another process that saves to the same file.
     init(_ path: String, timeout: Duration) async throws(Complaint) {
-        writer = try await Self.exclusively(path, timeout) { () throws(Complaint) -> BackupWriter? in
+        writer = try await Self.exclusively(path, timeout) {
+            () throws(Complaint) -> BackupWriter? in
             do throws(RaftError) { return try BackupWriter(file: path) } catch {
                 if error.code == .directoryLocked { return nil }
                 throw error.code == .invalidConfiguration

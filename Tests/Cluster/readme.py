@@ -25,7 +25,7 @@ from cluster import (
 from script import run, say
 from terminal import Terminal
 
-environment.require_tools("redis-cli", "curl")
+environment.require_tools("redis-cli", "curl", "openssl")
 
 PORTS = (6379, 6380, 6381, 7379, 7380, 7381, 8080, 8081, 8082)
 
@@ -74,6 +74,8 @@ def check_articles(folder):
             check_manifest(home, blocks.pop(0))
         if not blocks:
             continue
+        for script in re.findall(r"^```sh\n(.*?openssl .*?)^```", article.read_text(), re.DOTALL | re.MULTILINE):
+            subprocess.run(["sh", "-ec", script], cwd=home, capture_output=True, check=True, timeout=60)
         source, program = home / "main.swift", home / article.stem
         source.write_text("\n".join(blocks))
         compile_with_library(program, source, environment.REPOSITORY / "Tests/Articles/Group.swift")

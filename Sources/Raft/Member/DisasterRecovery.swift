@@ -158,7 +158,8 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
                 throw RaftError(
                     .logDamaged,
                     "\(fileSystem.location) is damaged: entries after \(recovery.index) cannot be read. No file "
-                        + "was changed. Recover another member's directory, or pass acceptingLoss: true")
+                        + "was changed. Recover another member's directory, or pass acceptingLoss: true"
+                )
             }
             try recovery.commit()
         }

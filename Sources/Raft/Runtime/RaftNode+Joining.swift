@@ -27,7 +27,10 @@ extension RaftNode where Machine: ~Copyable {
         reply: @escaping @Sendable (Result<Invitation, MembershipError>) -> Void
     ) {
         changeMembers([.add(address: request.address, isLearner: request.isLearner)]) { result in
-            reply(result.flatMap { $0.invitations.first.map { .success($0) } ?? .failure(.outcomeUnknown) })
+            reply(
+                result.flatMap {
+                    $0.invitations.first.map { .success($0) } ?? .failure(.outcomeUnknown)
+                })
         }
     }
 }

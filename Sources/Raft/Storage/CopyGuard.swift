@@ -76,7 +76,7 @@ package struct CopyGuard: Sendable {
                 "\(identity) is already running at \(address), and \(location) is a copy of its "
                     + "data directory. Running a member twice can lose writes. To move the member, stop it "
                     + "before you copy the directory. To test with its data, "
- + "take a backup and restore it (kvcli snapshot save and restore, or RaftNode.backup)"
+                    + "take a backup and restore it (kvcli snapshot save and restore, or RaftNode.backup)"
             )
         }
         for (_, answer) in answers.reversed() {
@@ -95,7 +95,8 @@ package struct CopyGuard: Sendable {
             .directoryUnusable,
             "\(finding). Starting from it could lose votes and acknowledged writes. Use the directory "
                 + "that the member last ran with. If that is lost, start with an empty directory and --join "
- + "(TCPTransport.join in the library). "
-                + "If the other members have no majority, run kvd recover (DisasterRecovery in the library)")
+                + "(TCPTransport.join in the library). "
+                + "If the other members have no majority, run kvd recover (DisasterRecovery in the library)"
+        )
     }
 }

@@ -60,7 +60,8 @@ public struct StoredMember: Hashable, Sendable, CustomStringConvertible {
         guard foreign.count > addresses.count / 2 else { return }
         throw RaftError(
             .foreignCluster,
-            "\(fileSystem.location) holds the data of \(self), but " + foreign.joined(separator: ", ")
+            "\(fileSystem.location) holds the data of \(self), but "
+                + foreign.joined(separator: ", ")
                 + ". If a member there has lost its disk, stop that member, start this one, and have that "
                 + "member join again with an empty directory. To join the other cluster, choose another directory"
         )

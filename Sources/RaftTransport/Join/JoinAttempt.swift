@@ -22,7 +22,8 @@ struct JoinAttempt: Sendable {
         } catch let error as RaftError {
             throw error
         } catch let error as HandshakeFailure {
-            throw failure(TCPInquiry.explain(error, usesTLS: tls != nil), isFinal: error == .unproven)
+            throw failure(
+                TCPInquiry.explain(error, usesTLS: tls != nil), isFinal: error == .unproven)
         } catch let error as MembershipError {
             throw failure("\(error)", isFinal: error == .tooMany || error == .unusableAddress)
         } catch let error as TLSError {
@@ -34,7 +35,8 @@ struct JoinAttempt: Sendable {
 
     private func failure(_ reason: String, isFinal: Bool = false) -> RaftError {
         RaftError(
-            isFinal ? .invalidConfiguration : .transport, "cannot join through \(contact): \(reason)")
+            isFinal ? .invalidConfiguration : .transport,
+            "cannot join through \(contact): \(reason)")
     }
 
     private func exchange() throws -> Result<Invitation, MembershipError> {
@@ -55,11 +57,13 @@ struct JoinAttempt: Sendable {
     }
 
     /// Checks the member's proof and answer, and returns the joiner's proof; nil if more bytes are needed.
-    private func authenticate(_ bytes: [UInt8], after hello: [UInt8]) throws -> (Proof, FrameSeal)? {
+    private func authenticate(_ bytes: [UInt8], after hello: [UInt8]) throws -> (Proof, FrameSeal)?
+    {
         guard let proof = try Handshake.decodeProof(unsafe bytes.span.bytes) else { return nil }
         let rest = Array(bytes[proof.length...])
         guard let answer = try Handshake.decodeAnswer(unsafe rest.span.bytes) else { return nil }
-        guard let transcript = Transcript(of: proof.record, secret, hello: hello, answer: rest) else {
+        guard let transcript = Transcript(of: proof.record, secret, hello: hello, answer: rest)
+        else {
             throw HandshakeFailure.unproven
         }
         guard case .accepted = answer.record else {
@@ -67,7 +71,9 @@ struct JoinAttempt: Sendable {
                 "the member does not accept join requests; set acceptsJoinRequests there, or use "
                     + "RaftNode.addMember and an invitation", isFinal: true)
         }
-        return (Proof(challenge: proof.record.challenge, code: transcript.dialerCode), transcript.seal)
+        return (
+            Proof(challenge: proof.record.challenge, code: transcript.dialerCode), transcript.seal
+        )
     }
 
     /// Reads until `decode` returns a value. Both decoders reject an oversized record by its header.
@@ -78,7 +84,8 @@ struct JoinAttempt: Sendable {
         var bytes: [UInt8] = []
         while true {
             let left = milliseconds - Int((SystemClock.monotonicNanoseconds() - began) / 1_000_000)
-            guard left > 0, try !socket.descriptor.wait(for: .read, timeoutMilliseconds: left).isEmpty
+            guard left > 0,
+                try !socket.descriptor.wait(for: .read, timeoutMilliseconds: left).isEmpty
             else { throw failure("no reply within \(milliseconds) ms") }
             switch try socket.read(appendingTo: &bytes) {
             case .bytes: if let value = try decode(bytes) { return value }

@@ -88,7 +88,9 @@ extension TCPTransport {
         while true {
             var errors: [RaftError] = []
             for contact in contacts {
-                guard !Task.isCancelled else { throw RaftError(.transport, "joining was cancelled") }
+                guard !Task.isCancelled else {
+                    throw RaftError(.transport, "joining was cancelled")
+                }
                 let attempt = JoinAttempt(
                     request: request, contact: contact, secret: secret, tls: endpoint.tls?.context)
                 do throws(RaftError) {
@@ -117,7 +119,8 @@ extension TCPEndpoint {
             return connection.finishJoin(.failure(.unusableAddress))
         }
         let pending = PendingJoin(connection: connection)
-        handler(request) { [loop] result in loop.perform { pending.connection?.finishJoin(result) } }
+        handler(request) { [loop] result in loop.perform { pending.connection?.finishJoin(result) }
+        }
     }
 }
 

@@ -129,7 +129,9 @@ package struct InboundLink: Sendable {
         do throws(HandshakeFailure) {
             guard let decoded = try Handshake.decodeHello(bytes) else { return .wait }
             let hello = decoded.record
-            if hello.isInquiry, doorkeeper.joinRequest(in: hello) == nil, (hello.challenge == nil) == (doorkeeper.secret == nil) {
+            if hello.isInquiry, doorkeeper.joinRequest(in: hello) == nil,
+                (hello.challenge == nil) == (doorkeeper.secret == nil)
+            {
                 return tell(hello, Handshake.copy(bytes, 0..<decoded.length))
             }
             if let secret = doorkeeper.secret, hello.challenge != nil {

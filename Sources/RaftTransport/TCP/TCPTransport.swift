@@ -112,7 +112,8 @@ public final class TCPTransport: Transport {
     }
 
     private init(
-        loop: EventLoop, ownsLoop: Bool, address: SocketAddress, written: String? = nil, place: String?,
+        loop: EventLoop, ownsLoop: Bool, address: SocketAddress, written: String? = nil,
+        place: String?,
         secret: ClusterSecret?, tls: TLSCredentials? = nil, contact: String = ""
     ) {
         invalidArguments = Self.problem(advertised: place, contact: contact)
@@ -133,7 +134,8 @@ public final class TCPTransport: Transport {
         if contact.utf8.count > Handshake.maximumContactLength {
             return RaftError(
                 .invalidConfiguration,
-                "the contact has \(contact.utf8.count) bytes; the limit is \(Handshake.maximumContactLength)")
+                "the contact has \(contact.utf8.count) bytes; the limit is \(Handshake.maximumContactLength)"
+            )
         }
         guard let advertised, !PeerTarget.isValid(advertised) else { return nil }
         return RaftError(

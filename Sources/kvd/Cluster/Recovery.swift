@@ -47,7 +47,9 @@ enum Recovery {
             """
     }
 
-    private static func damage(_ loss: DisasterRecovery<KVStore>.Loss?, after last: LogIndex) -> String {
+    private static func damage(_ loss: DisasterRecovery<KVStore>.Loss?, after last: LogIndex)
+        -> String
+    {
         switch loss {
         case .through(let end):
             "THE DATA IS DAMAGED: entries \(last.next) to \(end) cannot be recovered.\n\n"

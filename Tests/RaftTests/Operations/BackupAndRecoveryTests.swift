@@ -11,7 +11,9 @@ import Testing
 
     init() throws { cluster = try LoopbackCluster() }
 
-    @Test func `a follower's backup holds every acknowledged command and starts a new cluster`() async throws {
+    @Test func `a follower's backup holds every acknowledged command and starts a new cluster`()
+        async throws
+    {
         let (old, addresses) = try await cluster.bootstrap("1", "2", "3")
         let first = await leader(of: old)
         let follower = old[(first + 1) % 3].node
@@ -23,7 +25,9 @@ import Testing
         #expect(try Files.readAll(file, limit: 1 << 20).count == backup.byteCount)
         for running in old { try await running.stop() }
 
-        let error = #expect(throws: RaftError.self) { try Backup.restore(file: file, into: cluster.files("1")) }
+        let error = #expect(throws: RaftError.self) {
+            try Backup.restore(file: file, into: cluster.files("1"))
+        }
         #expect(error?.code == .directoryUnusable)
         for name in ["a", "b"] { try Backup.restore(file: file, into: cluster.files(name)) }
         let new = try await cluster.bootstrap("a", "b").nodes
@@ -44,7 +48,9 @@ import Testing
         #expect(backup.byteCount > 5 << 19)
     }
 
-    @Test func `a failed backup leaves the earlier file, and a stale one needs no majority`() async throws {
+    @Test func `a failed backup leaves the earlier file, and a stale one needs no majority`()
+        async throws
+    {
         let nodes = try await cluster.bootstrap("1", "2").nodes
         let node = nodes[0].node
         let earlier = try await node.backup(to: file)
@@ -74,10 +80,13 @@ import Testing
         }
     }
 
-    @Test func `the last survivor is recovered as a new cluster that others can join`() async throws {
+    @Test func `the last survivor is recovered as a new cluster that others can join`() async throws
+    {
         let old = try await cluster.bootstrap("1", "2", "3").nodes
         _ = try await old[0].node.propose(42)
-        let locked = #expect(throws: RaftError.self) { try DisasterRecovery<Counter>.recover(in: cluster.files("1")) }
+        let locked = #expect(throws: RaftError.self) {
+            try DisasterRecovery<Counter>.recover(in: cluster.files("1"))
+        }
         #expect(locked?.code == .directoryLocked)
         for running in old { try await running.stop() }
 
@@ -85,7 +94,8 @@ import Testing
         #expect(try DisasterRecovery<Counter>.recover(in: cluster.files("1")) == backup)
         let (new, addresses) = try await cluster.bootstrap("1")
         let transport = try cluster.transport(LoopbackCluster.freeAddress())
-        let second = try await cluster.run(transport.join(through: addresses, in: cluster.files("b")), transport, in: "b")
+        let second = try await cluster.run(
+            transport.join(through: addresses, in: cluster.files("b")), transport, in: "b")
         #expect(try await second.node.read { $0.total } == 42)
         for running in [second] + new { try await running.stop() }
     }
@@ -97,9 +107,12 @@ import Testing
         try await old.stop()
         let files = cluster.files("1")
         for name in try files.list("wal") { try files.remove("wal/\(name)") }
-        let error = #expect(throws: RaftError.self) { try DisasterRecovery<Counter>.recover(in: files) }
+        let error = #expect(throws: RaftError.self) {
+            try DisasterRecovery<Counter>.recover(in: files)
+        }
         #expect(error?.message.contains("acceptingLoss") == true)
-        #expect(try DisasterRecovery<Counter>.recover(in: files, acceptingLoss: true).index == index)
+        #expect(
+            try DisasterRecovery<Counter>.recover(in: files, acceptingLoss: true).index == index)
     }
 }
 

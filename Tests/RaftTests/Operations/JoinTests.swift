@@ -25,7 +25,8 @@ import Testing
         let follower = addresses[(await leader(of: nodes) + 1) % 3]
         for _ in 0..<2 {
             let transport = try cluster.transport(address)
-            let configuration = try await transport.join(through: [follower], in: cluster.files("4"))
+            let configuration = try await transport.join(
+                through: [follower], in: cluster.files("4"))
             #expect(configuration.member == MemberID(4))
             let fourth = try cluster.run(configuration, transport, in: "4")
             #expect(try await fourth.node.read { $0.total } == 7)
@@ -44,7 +45,9 @@ import Testing
         let configuration = try await transport.join(through: addresses, in: cluster.files("new"))
         let new = try cluster.run(configuration, transport, in: "new")
         try await waitUntil {
-            await new.node.status().configuration?.members.map(\.id) == [nodes[0].node.member, nodes[1].node.member, configuration.member]
+            await new.node.status().configuration?.members.map(\.id) == [
+                nodes[0].node.member, nodes[1].node.member, configuration.member,
+            ]
         }
         for running in [nodes[0], nodes[1], new] { try await running.stop() }
     }
@@ -66,7 +69,8 @@ import Testing
         var cluster = try LoopbackCluster()
         var secret = cluster.secret
         switch reason {
-        case "different cluster secret": secret = try ClusterSecret(Array("a mistyped cluster secret".utf8))
+        case "different cluster secret":
+            secret = try ClusterSecret(Array("a mistyped cluster secret".utf8))
         case "no cluster secret": secret = nil
         case "or none": cluster.secret = nil
         default: cluster.acceptsJoinRequests = false
@@ -98,13 +102,15 @@ import Testing
         try await cluster.bootstrap("other").nodes[0].stop()
         let (nodes, addresses) = try await cluster.bootstrap("1")
         let error = await #expect(throws: RaftError.self) {
-            try await cluster.transport(address).join(through: addresses, in: cluster.files("other"))
+            try await cluster.transport(address).join(
+                through: addresses, in: cluster.files("other"))
         }
         #expect(error?.code == .foreignCluster)
         try await nodes[0].stop()
     }
 
-    @Test func `an invitation travels as text, and accepting it again keeps the data`() async throws {
+    @Test func `an invitation travels as text, and accepting it again keeps the data`() async throws
+    {
         var cluster = try LoopbackCluster()
         cluster.secret = nil
         let (nodes, _) = try await cluster.bootstrap("1")

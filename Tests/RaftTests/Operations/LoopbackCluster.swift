@@ -42,7 +42,8 @@ struct LoopbackCluster: Sendable {
         var configuration = configuration
         configuration.segmentBytes = min(configuration.segmentBytes, 256 << 10)
         configuration.acceptsJoinRequests = acceptsJoinRequests
-        let node = try RaftNode<Counter>(configuration, transport: transport, fileSystem: files(name))
+        let node = try RaftNode<Counter>(
+            configuration, transport: transport, fileSystem: files(name))
         let life = Task { [directory] in
             defer { withExtendedLifetime(directory) {} }
             try await node.run()

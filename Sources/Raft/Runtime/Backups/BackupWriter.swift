@@ -28,7 +28,8 @@ public final class BackupWriter: Sendable {
             throw RaftError(.invalidConfiguration, "\(path) exists and is not a regular file")
         }
         let partialPath = path + ".part"
-        let claimed = try Self.writing(path) { () throws(SystemError) in try Self.claim(partialPath) }
+        let claimed = try Self.writing(path) { () throws(SystemError) in try Self.claim(partialPath)
+        }
         guard let claimed else {
             throw RaftError(
                 .directoryLocked,
@@ -52,7 +53,8 @@ public final class BackupWriter: Sendable {
             defer { length += bytes.count }
             return length
         }
-        try Self.writing(path) { () throws(SystemError) in try Files.pwrite(file, bytes, at: offset) }
+        try Self.writing(path) { () throws(SystemError) in try Files.pwrite(file, bytes, at: offset)
+        }
     }
 
     /// Discards the bytes that have been appended.
