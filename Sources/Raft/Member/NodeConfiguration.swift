@@ -29,6 +29,15 @@ public struct NodeConfiguration: Sendable {
     public var bootstrapInterval: Interval = .milliseconds(50)
     /// The size of a log segment in bytes. Segments are smaller on a small file system.
     public var segmentBytes = 64 << 20
+    /// The memory, in bytes, for the recent commands and outputs that ``AppliedCommands`` delivers.
+    ///
+    /// A consumer can fall behind, or resume, by this much. The newest entry is always kept.
+    public var commandHistoryBytes = 16 << 20
+    /// Whether the node records commands for ``AppliedCommands`` from its start, including those
+    /// that it replays from its log.
+    ///
+    /// By default, recording starts when you first ask for applied commands.
+    public var recordsCommandsFromStart = false
     /// What was wrong with the arguments of an initializer that cannot throw.
     private var invalidArguments: String?
 
@@ -129,6 +138,7 @@ public struct NodeConfiguration: Sendable {
         let bounds: [(name: String, value: Int, range: ClosedRange<Int>)] = [
             ("applySliceBytes", applySliceBytes, positive),
             ("segmentBytes", segmentBytes, 1024...Int.max),
+            ("commandHistoryBytes", commandHistoryBytes, positive),
             ("entryBytes", options.entryBytes, positive),
             ("forwardBytes", options.forwardBytes, positive),
             ("unappliedBytes", options.unappliedBytes, positive),

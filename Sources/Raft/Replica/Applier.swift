@@ -33,6 +33,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// Where it will when the entry is done that was begun.
     var awaited: StoredState?
 
+    /// Whether entries that begin from now on report their commands in ``Applied/recorded``.
+    var recordsCommands = false
+
     private struct Begun {
         let entry: LogEntry
         var batch: ApplyBatch<Machine>
@@ -50,6 +53,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         package let version: MachineVersion
         /// Whether the machine holds much that it could read in a snapshot.
         package let wantsSnapshot: Bool
+        /// The executed commands of all members, if the entry was recorded.
+        let recorded: RecordedEntry?
     }
 
     /// Creates the machine as it is before the first entry.
@@ -158,11 +163,13 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             var batch = ApplyBatch<Machine>(
                 to: noOutputs, entry, awaiting: stream, version: versions.machine, steps: steps,
                 sessions: holder)
+            if recordsCommands { batch.startRecording(entry) }
             guard try carryOut(&batch, of: entry) else {
                 begun = Begun(entry: entry, batch: batch)
                 return nil
             }
-            return try finish(entry, batch.outputs, hasSessions: batch.hasSessions)
+            return try finish(
+                entry, batch.outputs, hasSessions: batch.hasSessions, recorded: batch.recorded)
         case .versions:
             machine.advance(to: entry.time)
             if risen.rises(above: versions) {
@@ -187,7 +194,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             return nil
         }
         return try finish(
-            begun.entry, begun.batch.outputs, hasSessions: begun.batch.hasSessions)
+            begun.entry, begun.batch.outputs, hasSessions: begun.batch.hasSessions,
+            recorded: begun.batch.recorded)
     }
 
     /// Does some of what no command waits for.
@@ -211,7 +219,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     }
 
     private mutating func finish(
-        _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>], hasSessions: Bool
+        _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>], hasSessions: Bool,
+        recorded: RecordedEntry? = nil
     ) throws(RaftError) -> Applied {
         if let failure = stored?.failure { throw failure }
         index = entry.index
@@ -220,7 +229,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         if let state = awaited.take() { rest(on: state) }
         return Applied(
             outputs: outputs, hasSessions: hasSessions, deadline: machine.nextDeadline,
-            version: versions.machine, wantsSnapshot: disk?.wantsSnapshot(machine) ?? false)
+            version: versions.machine, wantsSnapshot: disk?.wantsSnapshot(machine) ?? false,
+            recorded: recorded)
     }
 
     /// What is in force after an entry.

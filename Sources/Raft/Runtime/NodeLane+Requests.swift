@@ -50,10 +50,17 @@ extension NodeLane where Machine: ~Copyable {
         case .status(let body):
             // What is told of the state has to be that of an index.
             if applier.isHalfway { curious.append(body) } else { body(status(at: now)) }
-        case .watch(let body):
-            watchers.append(body)
+        case .watch(let watcher):
+            watchers.append(watcher)
             isWatched = true
-            if !applier.isHalfway { look(body) }
+            if !applier.isHalfway { look(watcher.body) }
+        case .unwatch(let id):
+            watchers.removeAll { $0.id == id }
+            isWatched = !watchers.isEmpty
+        case .recordCommands:
+            guard !recordsCommands else { return }
+            recordsCommands = true
+            restartHistory()
         case .snapshot: member.replica?.wantSnapshot()
         case .readSnapshot(let read): begin(read)
         case .transfer(let successor, let completion):
@@ -74,7 +81,8 @@ extension NodeLane where Machine: ~Copyable {
         case .withdrawProposal(let call), .withdrawRead(let call):
             early.withdraw(call)
             return take(request, at: now)
-        case .read(.stale, _, _), .status, .watch, .snapshot, .readSnapshot, .transfer,
+        case .read(.stale, _, _), .status, .watch, .unwatch, .recordCommands, .snapshot,
+            .readSnapshot, .transfer,
             .changeMembers:
             return take(request, at: now)
         }

@@ -53,6 +53,7 @@ extension NodeLane where Machine: ~Copyable {
         isBeingRead = false
         capturePace = CapturePace()
         discardedIndex = applier.index
+        loadedIndex = nil
         applier = Applier(environment)
         // The log thread builds the next state, and the allocator would not give it this thread's free memory.
         ProcessMemory.giveBack()
@@ -69,7 +70,18 @@ extension NodeLane where Machine: ~Copyable {
             }
         }
         mayHaveLeftovers = true
-        for body in watchers { look(body) }
+        loadedIndex = applier.index
+        if recordsCommands { restartHistory() }
+        for watcher in watchers { look(watcher.body) }
+    }
+
+    /// Records commands from the next entry that begins, if a state machine is loaded.
+    func restartHistory() {
+        guard let loadedIndex else { return }
+        applier.recordsCommands = true
+        let index = applier.isHalfway ? applier.index.next : applier.index
+        history.restart(
+            after: index, because: index == loadedIndex ? .replacedBySnapshot : .notRecorded)
     }
 
     /// Shows the state to somebody who watches it.
@@ -214,7 +226,8 @@ extension NodeLane where Machine: ~Copyable {
         member.applied(
             entry, own: result.outputs.last?.sequence, deadline: result.deadline,
             digest: { self.applier.digest(mayTakeLong: $0) }, at: now)
-        if isWatched { for body in watchers { look(body) } }
+        if let recorded = result.recorded { history.append(recorded) }
+        if isWatched { for watcher in watchers { look(watcher.body) } }
         if let last = result.outputs.last {
             proposalTimes.ended(through: last.sequence, at: now.monotonic)
             pending.finish(result.outputs, at: entry.index)

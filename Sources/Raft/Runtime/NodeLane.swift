@@ -27,7 +27,9 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case withdrawProposal(any RevocableCall)
         case withdrawRead(any RevocableCall)
         case status(@Sendable (NodeStatus) -> Void)
-        case watch(RaftNode<Machine>.ReadBody)
+        case watch(Watcher)
+        case unwatch(ObjectIdentifier)
+        case recordCommands
         case snapshot
         case readSnapshot(SnapshotRead)
         case transfer(MemberID?, TransferCompletion)
@@ -60,6 +62,12 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var applier: Applier<Machine>
     /// The applied index of the discarded state machine, while its replacement is not loaded yet.
     var discardedIndex: LogIndex?
+    /// The index at which the state machine was created or restored; nil while none is loaded.
+    var loadedIndex: LogIndex?
+    /// The recently executed commands. Consumers read it from any thread.
+    let history: CommandHistory
+    /// Whether executed commands are added to `history`. Once true, it stays true.
+    var recordsCommands: Bool
     /// How long the node kept the loop busy, turn by turn.
     private(set) var turnTimes = DurationHistogram()
     var proposalTimes = ProposalTimes()
@@ -77,7 +85,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     /// Whether there are any: see ``keepsRequests``.
     var isBeingRead = false
     /// Those who look at the state after every entry.
-    var watchers: [RaftNode<Machine>.ReadBody] = []
+    var watchers: [Watcher] = []
     /// Whether there are any: see ``keepsRequests``.
     var isWatched = false
     /// Those who want to know how the node is doing when an entry is applied as a whole.
@@ -103,6 +111,15 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     let lastStatus: Locked<NodeStatus>
     private var end: (@Sendable (RaftError?) -> Void)?
 
+    /// An observer of the state after every entry.
+    struct Watcher: Sendable {
+        /// Identifies a watcher that can be cancelled.
+        var id: ObjectIdentifier?
+        /// Called if the node stops while the watcher is registered.
+        var onStop: @Sendable () -> Void = {}
+        let body: RaftNode<Machine>.ReadBody
+    }
+
     struct Reader: Sendable {
         /// Returns whether it has seen enough.
         let body: @Sendable (borrowing Machine, ReadContext) -> Bool
@@ -120,6 +137,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         self.observe = observe
         applier = Applier(environment)
         self.environment = environment
+        history = CommandHistory(byteLimit: configuration.commandHistoryBytes)
+        recordsCommands = configuration.recordsCommandsFromStart
         let configuration = configuration.fitting(fileSystem.space()?.capacity)
         lastStatus = Locked(
             NodeStatus(
@@ -160,7 +179,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case .operate(_, _, let completion): completion(.failure(.rejected(rejection)))
         case .read(_, _, let reader): reader.failure(error)
         // All that had begun has been told.
-        case .withdrawProposal, .withdrawRead, .snapshot, .watch: break
+        case .withdrawProposal, .withdrawRead, .snapshot, .unwatch, .recordCommands: break
+        case .watch(let watcher): watcher.onStop()
         case .status(let body): body(lastStatus.withLock { $0 })
         case .readSnapshot(let read): read.completion(nil)
         case .transfer(_, let completion): completion(.failure(.stopped))
@@ -247,6 +267,9 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         while let reader = reading.popFirst() { reader.failure(.stopped) }
         while let read = snapshotReads.popFirst() { read.completion(nil) }
         tellCurious(lastStatus.withLock { $0 })
+        for watcher in watchers { watcher.onStop() }
+        watchers = []
+        history.finish()
         end?(error)
         end = nil
     }

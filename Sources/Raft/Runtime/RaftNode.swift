@@ -265,9 +265,12 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ///
     /// The index increases by one with each call. A larger step means that the member installed a
     /// snapshot from another member, and the entries in between were not observed.
+    ///
+    /// The watch lasts until the node stops. Use ``startWatching(_:)`` for one that you can cancel,
+    /// and ``appliedCommands(timeout:)`` to receive the commands and their outputs.
     /// - Parameter body: Called on the event loop, before the entry's proposers receive their
     ///   results. It must return quickly.
-    public func watch(_ body: @escaping ReadBody) { lane.request(.watch(body)) }
+    public func watch(_ body: @escaping ReadBody) { lane.request(.watch(.init(body: body))) }
 
     /// Requests a snapshot of the current state, regardless of the size of the log (§5.1).
     ///

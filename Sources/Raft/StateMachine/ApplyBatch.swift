@@ -37,6 +37,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     private var sliceEnd: Int
     /// Nil if every outcome is wanted.
     private let awaitedStream: StreamID?
+    /// The stream whose outputs reach `finish`; nil for all streams, as while recording.
+    private var finishedStream: StreamID?
+    /// The commands executed so far; nil unless ``startRecording(_:)`` was called.
+    private(set) var recorded: RecordedEntry?
+    /// True if `recorded` is not nil. Inlinable code cannot name that type.
+    @usableFromInline private(set) var isRecording = false
 
     /// Creates a batch from an entry, starting with no open sessions.
     /// - Parameters:
@@ -65,6 +71,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         remaining = entry.commandCount
         unshown = remaining
         awaitedStream = stream
+        finishedStream = stream
         sliceEnd = reader.position + steps * Self.bytesPerStep
     }
 
@@ -73,6 +80,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     /// Whether there is nothing more to do, be it because of a failure.
     var isFinished: Bool { failure != nil || remaining == 0 && begun == nil }
+
+    /// Records every executed command of `entry` with its output. Call it before the first command.
+    mutating func startRecording(_ entry: LogEntry) {
+        recorded = RecordedEntry(entry)
+        isRecording = true
+        finishedStream = nil
+    }
 
     /// Makes ``next()`` go on where it has paused.
     mutating func goOn() {
@@ -98,7 +112,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         while remaining > 0, reader.position < sliceEnd, failure == nil {
             remaining -= 1
             do throws(DecodingFailure) {
-                let record = try CommandHead(from: &reader, awaiting: awaitedStream)
+                let record = try CommandHead(from: &reader, awaiting: finishedStream)
                 let isAdmitted = streams.admit(record.stream, record.sequence)
                 if isAdmitted, record.form == .plain { return record }
                 if let due = try take(record, isAdmitted: isAdmitted) { return due }
@@ -156,10 +170,11 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     ///   - output: The command's output.
     @inlinable
     public mutating func finish(_ command: CommandHead, with output: Output) {
-        if command.keepsOutput {
+        if command.keepsOutput || isRecording {
             var writer = ByteWriter(capacity: 16)
             Machine.write(output: output, to: &writer)
-            keep(writer.bytes, of: command)
+            if isRecording { record(writer.bytes, of: command) }
+            if command.keepsOutput { keep(writer.bytes, of: command) }
             guard isWaitedFor(command) else { return }
         }
         kept.append(AppliedCommand(sequence: command.sequence, outcome: .executed(output)))
@@ -171,6 +186,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     ///   - failure: The decoding error, which the member reports when it stops.
     public mutating func stop(at command: CommandHead, _ failure: DecodingFailure) {
         self.failure = failure
+    }
+
+    @usableFromInline
+    mutating func record(_ output: [UInt8], of command: CommandHead) {
+        let remaining = remaining
+        recorded?.add(command, remaining: remaining, output: output)
     }
 
     @usableFromInline

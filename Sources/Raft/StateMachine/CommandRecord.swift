@@ -28,7 +28,8 @@ public struct CommandHead: Sendable {
     public let sequence: UInt64
     /// Where in the entry the command's bytes are.
     var payload: Range<Int>
-    /// Whether the output is needed, either by a caller on this member or for the retry cache.
+    /// Whether the output is needed: by a caller on this member, for the retry cache, or for
+    /// ``AppliedCommands``.
     public let isAwaited: Bool
     /// Whether the output is cached for retries, because the command has a session stamp or token.
     public let keepsOutput: Bool

@@ -127,12 +127,17 @@ import Testing
         nodes[2].node.watch { _, context in
             indexes.withLock { $0.append(context.appliedIndex.rawValue) }
         }
+        let commands = try await nodes[2].node.appliedCommands()
         group.network.isolate(group.peers[2].id)
         let total = try await fill(nodes[0].node)
         group.network.heal()
         try await waitUntil { (try? await nodes[2].node.read { $0.total }) == total }
         let seen = indexes.withLock { $0 }
         #expect(zip(seen, seen.dropFirst()).contains { $1 > $0 + 1 })
+        #expect(await commands.failure?.reason == .replacedBySnapshot)
+        let resumed = try await nodes[2].node.readAndFollow { $0.total }
+        _ = try await nodes[0].node.propose(5)
+        #expect(try await resumed.commands.first(1).map(\.output) == [resumed.value + 5])
         for running in nodes { try await running.stop() }
     }
 }
