@@ -49,11 +49,16 @@ let package = Package(
         // JSON values and their text.
         .target(name: "SwiftRaftJSON", swiftSettings: strict),
 
+        // Containers and log formatting that the framework and the store share. It knows nothing of Raft.
+        .target(
+            name: "SwiftRaftSupport", dependencies: ["SwiftRaftJSON"], path: "Sources/Support",
+            swiftSettings: strict),
+
         // The framework.
         .systemLibrary(name: "CSwiftRaftChecksum", path: "Sources/CChecksum"),
         .target(
             name: "Raft",
-            dependencies: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftJSON"],
+            dependencies: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftSupport"],
             swiftSettings: strict),
         .target(
             name: "RaftTransport",

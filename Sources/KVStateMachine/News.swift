@@ -174,7 +174,8 @@ package final class News {
 
     /// Takes what was noted: as it is kept for long, without the room that the next ones will need.
     private func takeBytes() -> [UInt8] {
-        let taken = unsafe changes.compactBytes
+        // `Array(changes.bytes)` would share the storage, with its spare capacity.
+        let taken = unsafe changes.bytes.withUnsafeBytes { unsafe Array($0) }
         unsafe changes.bytes.removeAll(keepingCapacity: true)
         return taken
     }

@@ -157,9 +157,3 @@ public struct StreamID: Hashable, Comparable, Sendable {
     /// Orders streams by raw value.
     public static func < (a: StreamID, b: StreamID) -> Bool { a.rawValue < b.rawValue }
 }
-
-/// Sixteen lower-case hexadecimal digits, zero-padded.
-package func hexadecimal(_ value: UInt64) -> String {
-    let digits = String(value, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
-}

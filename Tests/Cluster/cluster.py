@@ -67,7 +67,7 @@ def binary(name):
 def compile_with_library(program, *sources, flags=()):
     """A program with the library as the release binaries have it: in seconds, as that is not compiled again."""
     built = Path(binary("raftsim")).parent
-    modules = ("SwiftRaftPlatform", "SwiftRaftJSON", "Raft", "RaftTransport", "RaftSimulation")
+    modules = ("SwiftRaftPlatform", "SwiftRaftJSON", "SwiftRaftSupport", "Raft", "RaftTransport", "RaftSimulation")
     headers = [f"-fmodule-map-file={environment.REPOSITORY}/Sources/{path}/module.modulemap"
                for path in ("CChecksum", "Platform/CLinux")]
     done = subprocess.run(

@@ -46,9 +46,7 @@ private struct Onlooker: StateMachine, Codable {
         for length in 1..<writer.bytes.count where length != 2 + 7 + 5 {
             var batch = ProposalBatch()
             batch.append(sound)
-            batch.begin()
-            batch.writer.bytes += writer.bytes[..<length]
-            batch.end()
+            batch.append { $0.write(raw: writer.bytes[..<length]) }
             var applier = Applier<KVStore>(())
             #expect(throws: RaftError.self) { try applier.apply(entry(batch), awaiting: nil) }
         }

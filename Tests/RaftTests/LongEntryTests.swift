@@ -45,17 +45,13 @@ import Testing
 }
 
 @Suite struct `A command that is written in place` {
-    @Test func `leaves nothing in the batch when it is taken back`() {
+    @Test(arguments: [-1, 0, 4096, .max])
+    func `follows the earlier commands, whatever capacity was reserved`(capacity: Int) {
         var batch = ProposalBatch()
         batch.append(UInt64(1))
-        batch.begin()
-        batch.writer.write(UInt32(7))
-        batch.takeBack()
-        // Nothing is begun.
-        batch.takeBack()
-        batch.begin()
-        batch.writer.write(UInt64(2))
-        #expect(batch.end() == 1)
+        batch.reserveCapacity(capacity)
+        let ordinal = batch.append { $0.write(UInt64(2)) }
+        #expect(ordinal == 1)
         #expect(batch.commands.map(\.first) == [1, 2])
         #expect(batch.byteCount == 2 * (CommandHead.overhead + 8))
     }

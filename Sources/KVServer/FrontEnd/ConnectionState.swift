@@ -132,9 +132,9 @@ struct TokenQuota {
     private var since: UInt64 = 0
     private var count = 0
 
-    /// No token is evicted within this many milliseconds. One connection may use half of the table: see `SessionLimits`.
-    private static let interval = UInt64(SessionLimits().tokenAge)
-    private static let share = SessionLimits().tokens / 2
+    /// No token is evicted within this many milliseconds. One connection may use half of the table.
+    private static let interval = UInt64(CommandToken.minimumRetention)
+    private static let share = CommandToken.capacity / 2
 
     mutating func hasToken(at now: UInt64) -> Bool {
         if now - since >= Self.interval { (since, count) = (now, 0) }

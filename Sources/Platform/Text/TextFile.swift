@@ -73,7 +73,7 @@ public struct TextFile: Sendable {
 
 extension Character {
     /// True for white space, and for the invisible characters that editors and web pages add to text.
-    public var isBlank: Bool {
+    package var isBlank: Bool {
         unicodeScalars.allSatisfy {
             // Zero-width spaces and direction marks, word joiner, byte-order mark, end of a DOS file.
             $0.properties.isWhitespace || (0x200B...0x200F).contains($0.value)
@@ -94,7 +94,7 @@ extension Character {
 
 extension StringProtocol where SubSequence == Substring {
     /// The text without blank characters at either end.
-    public var withoutBlankEnds: Substring {
+    package var withoutBlankEnds: Substring {
         var text = drop(while: \.isBlank)
         while text.last?.isBlank == true { text.removeLast() }
         return text

@@ -52,8 +52,8 @@ public struct Configuration: Sendable, Hashable {
     /// The members that receive the log but do not vote, sorted by id.
     public var learners: [MemberID] { members.map(\.id).filter { !hasVote($0) } }
 
-    /// Whether it has a member of this id.
-    package func contains(_ member: MemberID) -> Bool { members.contains { $0.id == member } }
+    /// Returns whether a member belongs to this configuration, as a voter or otherwise.
+    public func contains(_ member: MemberID) -> Bool { members.contains { $0.id == member } }
 
     /// Whether a member was one and is none any more, rather than not yet.
     func hasRemoved(_ member: MemberID) -> Bool {

@@ -1,8 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension NodeEvent {
-    /// The event's message and fields.
-    package var record: LogRecord {
+    /// A named value of an event, for a structured log.
+    public struct Field: Hashable, Sendable {
+        /// The name, such as `term` or `last_index`.
+        public let name: String
+        /// The value as text. It is not escaped, and may come from a peer.
+        public let value: String
+        /// Whether the value is a decimal integer.
+        public let isNumber: Bool
+    }
+
+    /// The event's log message, which contains none of its values.
+    ///
+    /// The wording may change in any release. To react to an event, match its case.
+    public var message: String { record.message }
+
+    /// The values that belong to ``message``, in a fixed order.
+    public var fields: [Field] {
+        record.fields.map { Field(name: $0.name, value: $0.value, isNumber: $0.isNumber) }
+    }
+
+    var record: LogRecord {
         switch self {
         case .recovered(let index, let term):
             LogRecord("recovered the log from disk", ["last_index": index, "term": term])

@@ -66,6 +66,6 @@ public struct NodeStatus: Sendable, Hashable {
     public var logWriteTimes = DurationHistogram()
     /// The time for which the node occupied its event loop in each iteration, delaying other work.
     public var turnTimes = DurationHistogram()
-    /// The last entry that this member has on disk.
-    package var durableIndex = LogIndex.zero
+    /// The index of the last entry that this member has synced to its disk.
+    public var durableIndex = LogIndex.zero
 }

@@ -16,16 +16,9 @@ public struct ProposalBatch: Sendable {
     public let chunkBytes: Int
 
     private(set) var chunks: [Chunk] = []
-    /// The commands that the next chunk will have, and the one that was begun.
-    package var writer = ByteWriter()
+    /// The commands of the next chunk.
+    private var writer = ByteWriter()
     private var openCount = 0
-    private var begun: Record?
-
-    /// A command that is being written.
-    private struct Record: Sendable {
-        let start: Int
-        let form: CommandHead.Form
-    }
 
     /// The number of commands in the batch.
     public private(set) var count = 0
@@ -49,6 +42,12 @@ public struct ProposalBatch: Sendable {
 
     /// Whether the batch has no commands.
     public var isEmpty: Bool { count == 0 }
+
+    /// Reserves memory for commands, so that adding them does not reallocate.
+    /// - Parameter byteCount: The expected ``byteCount``. At most ``chunkBytes`` are reserved.
+    public mutating func reserveCapacity(_ byteCount: Int) {
+        writer.bytes.reserveCapacity(max(0, min(byteCount, chunkBytes)))
+    }
 
     /// Adds a command.
     /// - Returns: The command's ordinal in the batch, which identifies it in a ``ProposalResult``.
@@ -131,9 +130,22 @@ public struct ProposalBatch: Sendable {
     private mutating func append(
         _ form: CommandHead.Form, _ body: (inout ByteWriter) -> Void
     ) -> Int {
-        begin(form)
+        let start = writer.bytes.count
+        // Stream and sequence are filled in when the batch is submitted.
+        unsafe writer.write(upTo: CommandHead.overhead) { free in
+            unsafe free.storeBytes(of: InlineArray(repeating: 0), as: InlineArray<20, UInt8>.self)
+            return CommandHead.overhead
+        }
         body(&writer)
-        return end()
+        let length = writer.bytes.count - start - CommandHead.overhead
+        // A longer command is refused when the batch is proposed, whatever its header says.
+        let header = CommandHead.header(length: min(length, LogEntry.maximumLength), form)
+        writer.overwrite(header, at: start + 16)
+        openCount += 1
+        count += 1
+        longestCommand = writer.isIncomplete ? .max : max(longestCommand, length)
+        if writer.bytes.count >= chunkBytes { close() }
+        return count - 1
     }
 
     /// The bytes of each record behind its length, by ordinal.
@@ -170,7 +182,7 @@ public struct ProposalBatch: Sendable {
     }
 
     private mutating func close() {
-        precondition(begun == nil, "a command was begun and not ended")
+
         guard openCount > 0 else { return }
         chunks.append(Chunk(count: openCount, writer: writer))
         writer = ByteWriter()
@@ -199,64 +211,6 @@ public struct ProposalBatch: Sendable {
                 OutboxChunk(first: chunkFirst, count: chunk.count, bytes: chunk.writer.bytes))
         }
         return stamped
-    }
-}
-
-// A command that is written in place, and may still turn out to be none.
-extension ProposalBatch {
-    /// Begins a command, whose bytes are written to ``writer``: ``end()`` adds it, ``takeBack()`` forgets it.
-    package mutating func begin() { begin(.plain) }
-
-    /// Begins a command of a client's session.
-    package mutating func begin(as stamp: SessionStamp) {
-        begin(.ofSession)
-        stamp.write(to: &writer)
-    }
-
-    /// Begins a command with a token.
-    package mutating func begin(as token: CommandToken) {
-        begin(.ofToken)
-        token.write(to: &writer)
-    }
-
-    private mutating func begin(_ form: CommandHead.Form) {
-        begun = Record(start: writer.bytes.count, form: form)
-        // Stream and sequence are filled in when the batch is submitted.
-        unsafe writer.write(upTo: CommandHead.overhead) { free in
-            unsafe free.storeBytes(of: InlineArray(repeating: 0), as: InlineArray<20, UInt8>.self)
-            return CommandHead.overhead
-        }
-    }
-
-    /// Adds the command that was begun.
-    /// - Returns: Its ordinal in the batch.
-    @discardableResult
-    package mutating func end() -> Int {
-        guard let record = begun else { preconditionFailure("no command was begun") }
-        begun = nil
-        let length = writer.bytes.count - record.start - CommandHead.overhead
-        // A longer one is refused when the batch is proposed, whatever stands here.
-        let header = CommandHead.header(length: min(length, LogEntry.maximumLength), record.form)
-        writer.overwrite(header, at: record.start + 16)
-        openCount += 1
-        count += 1
-        longestCommand = writer.isIncomplete ? .max : max(longestCommand, length)
-        if writer.bytes.count >= chunkBytes { close() }
-        return count - 1
-    }
-
-    /// Forgets the command that was begun, if it was not added.
-    @inline(__always)
-    package mutating func takeBack() {
-        if begun != nil { forget() }
-    }
-
-    private mutating func forget() {
-        guard let record = begun else { return }
-        begun = nil
-        writer.bytes.removeSubrange(record.start...)
-        // A long one must not leave its memory behind.
-        if writer.bytes.capacity > 4 * chunkBytes { writer = ByteWriter(writer.compactBytes) }
     }
 }
 

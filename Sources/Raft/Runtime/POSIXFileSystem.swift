@@ -12,8 +12,8 @@ public final class POSIXFileSystem: FileSystem {
 
     private let readCount = Locked(0)
 
-    /// How many bytes have been read through this object, as a sign of progress.
-    package var bytesRead: Int { readCount.withLock { $0 } }
+    /// The total number of bytes read so far. Use it to report progress while a member starts.
+    public var bytesRead: Int { readCount.withLock { $0 } }
 
     /// Creates a file system for a directory. A missing directory is created on first use.
     /// - Parameter directory: An absolute path, or a path relative to the working directory.

@@ -19,7 +19,7 @@ public import SwiftRaftPlatform
 /// in this reference refer to that dissertation.
 ///
 /// A node uses three threads. An event loop runs consensus, applies entries in slices and never
-/// blocks. It is either the node's own `EventLoop` or one shared with the transport and your
+/// blocks. It is either the node's own ``RaftEventLoop`` or one shared with the transport and your
 /// server. A second thread writes and syncs the log, and a third reads old entries from disk.
 ///
 /// You can call the node from any thread unless a declaration says otherwise. Calls made on the
@@ -132,8 +132,26 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     public func submit(
         _ batch: ProposalBatch, timeout: Interval? = nil, completion: @escaping ProposalCompletion
     ) {
+        submit(unvalidated: examined(batch), timeout: timeout, completion: completion)
+    }
+
+    /// Proposes a batch without first checking that its commands can be decoded.
+    ///
+    /// Use this method only if your encoder already validates each command. It saves one decoding
+    /// pass over the batch.
+    ///
+    /// - Warning: A committed command that cannot be decoded stops every member, also after a restart.
+    /// - Parameters:
+    ///   - batch: The commands. An empty batch is ignored.
+    ///   - timeout: How long to wait, as for any batch.
+    ///   - completion: Called on the event loop, once for each entry that holds part of the batch.
+    @inlinable
+    public func submit(
+        unvalidated batch: ProposalBatch, timeout: Interval? = nil,
+        completion: @escaping ProposalCompletion
+    ) {
         guard !batch.isEmpty else { return }
-        submit(checked: examined(batch), timeout: timeout) { completion($0.results) }
+        submit(checked: batch, timeout: timeout) { completion($0.results) }
     }
 
     /// The same for commands, at least one, that were checked when they were written.
@@ -202,15 +220,21 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             .read(consistency, patience(timeout), .init(body: body, failure: failure)))
     }
 
-    /// As ``readInParts(_:timeout:body:failure:)``, only for the loop's own thread, and not from a callback of the node.
-    /// - Parameter atOnce: Whether a read that has to wait for nothing is answered before this returns.
-    package func readInParts(
-        _ consistency: ReadConsistency, atOnce: Bool,
+    /// Reads like ``readInParts(_:timeout:body:failure:)``, but before this method returns if the
+    /// read does not have to wait.
+    ///
+    /// Call this method only on the event loop, and not from one of the node's callbacks.
+    /// - Parameters:
+    ///   - consistency: The consistency level of the read.
+    ///   - body: Called when the read can be served, and again in later iterations until it
+    ///     returns `true`.
+    ///   - failure: Called instead of `body` if the read cannot start or continue.
+    public func readInline(
+        _ consistency: ReadConsistency,
         body: @escaping @Sendable (borrowing Machine, ReadContext) -> Bool,
         failure: @escaping @Sendable (ReadError) -> Void
     ) {
-        guard atOnce else { return readInParts(consistency, body: body, failure: failure) }
-        precondition(loop.isCurrent, "a read at once on another thread than the loop's")
+        precondition(loop.isCurrent, "readInline was called outside the node's event loop")
         lane.readAtOnce(consistency, .init(body: body, failure: failure))
     }
 

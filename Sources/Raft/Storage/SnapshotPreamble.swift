@@ -2,8 +2,10 @@
 
 /// Finds the state machine's bytes in a snapshot file that is read in parts.
 ///
-/// The file's header and the session table precede those bytes, and neither stores its length.
-package struct SnapshotPreamble {
+/// Use this type to convert a snapshot to another format without loading it into memory. Call
+/// ``skipRecord(in:)`` until ``isComplete`` is `true`. The bytes that your state machine wrote come
+/// next, followed by the library's trailer. This type does not verify the file's checksum.
+public struct SnapshotPreamble: Sendable {
     /// The next record. A count says how many records of that kind remain.
     private enum Record {
         case header
@@ -14,16 +16,18 @@ package struct SnapshotPreamble {
 
     private var next: Record = .header
 
-    package init() {}
+    /// Creates a parser that expects the first byte of a snapshot file.
+    public init() {}
 
-    /// True once the next byte is the state machine's first.
-    package var isComplete: Bool {
+    /// Whether the next byte is the state machine's first.
+    public var isComplete: Bool {
         if case .tokens(0) = next { true } else { false }
     }
 
-    /// Skips one record.
-    /// - Throws: If the reader ends within the record. You can then try the same record again with more bytes.
-    package mutating func skipRecord(in reader: inout ByteReader) throws(DecodingFailure) {
+    /// Skips one record of the file's header or of the session table.
+    /// - Throws: If the record is damaged or the reader ends within it. You can try again from the
+    ///   start of the same record with more bytes.
+    public mutating func skipRecord(in reader: inout ByteReader) throws(DecodingFailure) {
         switch next {
         case .header:
             _ = try SnapshotHead(from: &reader)

@@ -43,11 +43,14 @@ public struct ByteWriter: Sendable {
         self.bytes.append(contentsOf: bytes)
     }
 
-    /// Lets `body` write up to `count` bytes in place; it returns how many it has written.
-    ///
-    /// For many small values at once, each of which would ask by itself whether there is room.
+    /// Writes directly into uninitialized memory, with one capacity check for many small values.
+    /// - Parameters:
+    ///   - count: The maximum number of bytes to write.
+    ///   - body: Initializes a prefix of the buffer and returns the length of that prefix. The
+    ///     buffer has at least `count` bytes, and is valid only during the call.
+    /// - Throws: The error that `body` throws. Nothing is written in that case.
     @inlinable
-    package mutating func write<Failure: Error>(
+    public mutating func write<Failure: Error>(
         upTo count: Int, _ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int
     ) throws(Failure) {
         try bytes.append(addingCapacity: count) { (span: inout OutputSpan<UInt8>) throws(Failure) in
@@ -58,11 +61,6 @@ public struct ByteWriter: Sendable {
             }
         }
     }
-
-    /// A copy of what has been written, without the room for more.
-    ///
-    /// An array made of a slice that has all of another one is that one, with its room.
-    package var compactBytes: [UInt8] { unsafe bytes.withUnsafeBytes { unsafe Array($0) } }
 
     /// Overwrites an integer that was written earlier.
     /// - Parameters:

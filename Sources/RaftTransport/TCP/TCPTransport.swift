@@ -245,8 +245,10 @@ public final class TCPTransport: Transport {
             responder: reply.member, start: contact.start, address: contact.peerAddress)
     }
 
-    /// True while a member holds a connection to this one. Call it on the loop's thread only.
-    package func isConnected(_ member: MemberID) -> Bool {
+    /// Returns whether a peer has an open connection to this member.
+    ///
+    /// Call this method only on the event loop that you passed to the initializer.
+    public func hasConnection(from member: MemberID) -> Bool {
         precondition(loop.isCurrent, "connections were inspected outside the loop's thread")
         return endpoint.isConnected(member)
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
-import Raft
 import SwiftRaftPlatform
 
 /// Sends commands as fast as they are answered, over connections that each have some under way.
@@ -30,7 +29,7 @@ final class Load: @unchecked Sendable {
     }
 
     struct Result: Sendable {
-        private(set) var latencies = DurationHistogram.fine()
+        private(set) var latencies = LatencyHistogram()
         /// The number of commands that were answered.
         private(set) var count: Int = 0
         private var slowest: UInt64 = 0
@@ -44,7 +43,7 @@ final class Load: @unchecked Sendable {
 
         /// Records commands that were answered after the same time.
         mutating func record(_ commands: Int, after nanoseconds: UInt64) {
-            latencies.add(Interval(nanoseconds: nanoseconds), count: commands)
+            latencies.add(nanoseconds, count: commands)
             count += commands
             slowest = max(slowest, nanoseconds)
         }

@@ -19,6 +19,15 @@ extension NodeEvent {
     }
 }
 
+extension LogRecord {
+    init(_ event: NodeEvent) {
+        let fields = event.fields.map {
+            Field(name: $0.name, value: $0.value, isNumber: $0.isNumber)
+        }
+        self.init(event.message, formatted: fields)
+    }
+}
+
 extension Log {
     /// Writes a line of the gateway's audit, `audit: user=U client=C [refused:] COMMAND…`, as fields.
     func write(audit line: String) {

@@ -37,7 +37,7 @@ final class MemberLocator {
             places = reporter.addresses.compactMap(place)
         }
         for index in places.indices where places[index].id != own.id {
-            places[index].isDown = !transport.isConnected(places[index].id)
+            places[index].isDown = !transport.hasConnection(from: places[index].id)
         }
         return places
     }

@@ -105,7 +105,8 @@ final class ProgressLog: TurnTaker, @unchecked Sendable {
             return report("applying", every: 5, .info, record)
         }
         let missing = members.filter {
-            status.voters.contains($0.id) && $0.id != status.member && !transport.isConnected($0.id)
+            status.voters.contains($0.id) && $0.id != status.member
+                && !transport.hasConnection(from: $0.id)
         }
         let unreachable = LogRecord.list(missing.map { "\($0.id)=\($0.address)" })
         let needed = status.voters.count / 2 + 1

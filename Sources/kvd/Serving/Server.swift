@@ -254,7 +254,7 @@ final class Server: @unchecked Sendable {
         var level = event.level
         // An election has many steps; what counts is whether there is a leader.
         if case .roleChanged(let state) = event, state.leader == leader { level = .debug }
-        write(level, event.record)
+        write(level, LogRecord(event))
         progress?.note(event)
         stallWatch?.note(event)
         switch event {

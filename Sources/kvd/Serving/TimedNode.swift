@@ -24,8 +24,7 @@ final class TimedNode: GroupNode, @unchecked Sendable {
     func submit(_ batch: ProposalBatch, completion: @escaping ([ProposalResult<KVReply>]) -> Void) {
         nonisolated(unsafe) let completion = completion
         let start = SystemClock.monotonicNanoseconds()
-        node.submit(checked: batch) { [self] outcomes in
-            let results = outcomes.results
+        node.submit(unvalidated: batch) { [self] results in
             writeTimes.add(Self.time(since: start), count: results.count)
             completion(results)
         }
@@ -52,7 +51,7 @@ final class TimedNode: GroupNode, @unchecked Sendable {
             return isDone
         }
         if read.mayRunInline {
-            node.readInParts(read.consistency, atOnce: true, body: timed) { failure($0) }
+            node.readInline(read.consistency, body: timed) { failure($0) }
         } else {
             node.readInParts(read.consistency, timeout: read.timeout, body: timed) { failure($0) }
         }

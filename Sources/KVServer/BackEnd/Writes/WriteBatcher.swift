@@ -99,11 +99,11 @@ final class WriteBatcher {
     ) {
         // The log adds a header, and a session stamp or a token.
         let overhead = details == nil ? 24 : 96
-        if let details { begin(as: details.identity) } else { batch.begin() }
-        let start = batch.writer.bytes.count
-        unsafe batch.writer.bytes.append(contentsOf: bytes)
-        if let header { batch.writer.overwrite(header.logged, at: start) }
-        batch.end()
+        if let details {
+            unsafe encode(bytes, header: header, as: details.identity)
+        } else {
+            batch.append { unsafe Self.write(bytes, header: header, to: &$0) }
+        }
         round.byteCount += bytes.count + overhead
         inFlight.add(bytes.count + overhead)
 
@@ -124,12 +124,26 @@ final class WriteBatcher {
     }
 
     @inline(never)
-    private func begin(as identity: CommandIdentity) {
-        switch identity {
-        case .none: batch.begin()
-        case .numbered(let stamp), .blocking(let stamp): batch.begin(as: stamp)
-        case .named(let token): batch.begin(as: token)
+    private func encode(
+        _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity
+    ) {
+        func write(to writer: inout ByteWriter) {
+            unsafe Self.write(bytes, header: header, to: &writer)
         }
+        switch identity {
+        case .none: batch.append(encoding: write)
+        case .numbered(let stamp), .blocking(let stamp): batch.append(as: stamp, encoding: write)
+        case .named(let token): batch.append(as: token, encoding: write)
+        }
+    }
+
+    @inline(__always)
+    private static func write(
+        _ bytes: UnsafeRawBufferPointer, header: CommandID?, to writer: inout ByteWriter
+    ) {
+        let start = writer.bytes.count
+        unsafe writer.bytes.append(contentsOf: bytes)
+        if let header { writer.overwrite(header.logged, at: start) }
     }
 
     private func reserve(
@@ -193,7 +207,7 @@ final class WriteBatcher {
         groupCommit.take(commands.commands.count)
         // The next batch will be about as large.
         batch = ProposalBatch(chunkBytes: full.chunkBytes)
-        batch.writer.bytes.reserveCapacity(min(commands.byteCount, full.chunkBytes / 4))
+        batch.reserveCapacity(min(commands.byteCount, full.chunkBytes / 4))
         round = Round()
         round.commands.reserveCapacity(min(commands.commands.count, 1024))
         member.node.submit(full) { [self] results in finish(commands, results) }

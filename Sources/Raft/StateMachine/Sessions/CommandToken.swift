@@ -19,6 +19,13 @@ public struct CommandToken: Hashable, Sendable {
     public static let windows: ClosedRange<UInt32> = 1...3_600_000
     /// The default window of two minutes, in milliseconds.
     public static let defaultWindow: UInt32 = 120_000
+    /// The maximum number of tokens that a group remembers, for all clients together.
+    ///
+    /// Limit each client to a share of this number per ``minimumRetention``, so that it cannot
+    /// cause the other clients' tokens to be rejected.
+    public static var capacity: Int { SessionLimits().tokens }
+    /// How long a token is safe from eviction by newer tokens, in milliseconds of cluster time.
+    public static var minimumRetention: UInt32 { UInt32(SessionLimits().tokenAge) }
 
     /// Creates a token.
     /// - Precondition: The length is in ``lengths`` and the window is in ``windows``. For

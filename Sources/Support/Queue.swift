@@ -6,11 +6,15 @@
 /// released no later than when as much again has been. Inlinable, so that it is specialised in every module.
 @usableFromInline
 package struct Queue<Element> {
-    @usableFromInline var storage: [Element] = []
-    @usableFromInline var head = 0
+    @usableFromInline var storage: [Element]
+    @usableFromInline var head: Int
 
     /// Creates an empty queue.
-    @inlinable package init() {}
+    @inlinable
+    package init() {
+        storage = []
+        head = 0
+    }
 
     @inlinable package var count: Int { storage.count - head }
     @inlinable package var isEmpty: Bool { head == storage.count }

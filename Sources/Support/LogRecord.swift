@@ -2,19 +2,34 @@
 
 internal import SwiftRaftJSON
 
+/// A type whose description is a decimal integer, which a JSON log writes without quotes.
+package protocol LoggedAsNumber {}
+
 /// One event for a log: a fixed message that can be searched for, and named fields with the values.
 package struct LogRecord: Equatable, Sendable, CustomStringConvertible {
     /// Names and values, in order. A field whose value is nil is left out.
     package typealias Fields = KeyValuePairs<String, (any CustomStringConvertible)?>
 
-    private struct Field: Equatable {
-        let name: String
-        let value: String
-        let isNumber: Bool
+    package struct Field: Equatable, Sendable {
+        package let name: String
+        package let value: String
+        package let isNumber: Bool
+
+        package init(name: String, value: String, isNumber: Bool) {
+            self.name = name
+            self.value = value
+            self.isNumber = isNumber
+        }
     }
 
-    private let message: String
-    private let fields: [Field]
+    package let message: String
+    package let fields: [Field]
+
+    /// Creates a record from fields that are already formatted.
+    package init(_ message: String, formatted fields: [Field]) {
+        self.message = message
+        self.fields = fields
+    }
 
     /// Creates a record.
     package init(_ message: String, _ fields: Fields = [:]) {
@@ -27,8 +42,7 @@ package struct LogRecord: Equatable, Sendable, CustomStringConvertible {
         self.fields = fields.compactMap { name, value in
             guard let value else { return nil }
             let isNumber =
-                value is any BinaryInteger || value is LogIndex || value is Term
-                || value is MemberID || value is MachineVersion
+                value is any BinaryInteger || value is any LoggedAsNumber
             return Field(name: name, value: value.description, isNumber: isNumber)
         }
     }
