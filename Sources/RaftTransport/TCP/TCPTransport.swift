@@ -71,7 +71,7 @@ public final class TCPTransport: Transport {
         try self.init(listen: address, secret: secret, tls: nil)
     }
 
-    /// Creates a transport with its own thread, optionally with TLS.
+    /// Creates a transport, optionally with TLS or on a shared event loop.
     /// - Parameters:
     ///   - address: The address to listen on, as `host:port`.
     ///   - advertised: The `host:port` at which the other members reach this one. You need it to
@@ -80,11 +80,13 @@ public final class TCPTransport: Transport {
     ///   - tls: The files for encrypting all traffic, or `nil` for no TLS. The certificate must be
     ///     valid for the host at which this member is dialed.
     ///   - contact: Information to announce to the peers, in at most 1,024 bytes. See ``contacts``.
+    ///   - sharedLoop: A `RaftEventLoop` that you start and stop yourself, or `nil` to give the
+    ///     transport its own thread.
     /// - Throws: `invalidConfiguration` if an argument or a TLS file is invalid, or `transport` if
     ///   the system has run out of file descriptors.
     public convenience init(
         listen address: String, advertise advertised: String? = nil, secret: ClusterSecret? = nil,
-        tls: TLSOptions? = nil, contact: String = ""
+        tls: TLSOptions? = nil, contact: String = "", loop sharedLoop: EventLoop? = nil
     ) throws(RaftError) {
         if let problem = Self.problem(advertised: advertised, contact: contact) { throw problem }
         if let tls, tls.certificateFile == nil {
@@ -101,14 +103,14 @@ public final class TCPTransport: Transport {
         }
         let loop: EventLoop
         do throws(SystemError) {
-            loop = try EventLoop(name: "raft-transport")
+            if let sharedLoop { loop = sharedLoop } else { loop = try EventLoop(name: "raft-transport") }
         } catch {
             throw RaftError(.transport, "cannot create an event loop: \(error)")
         }
         self.init(
-            loop: loop, ownsLoop: true, address: parsed, written: address, place: advertised,
+            loop: loop, ownsLoop: sharedLoop == nil, address: parsed, written: address, place: advertised,
             secret: secret, tls: credentials, contact: contact)
-        loop.start()
+        if ownsLoop { loop.start() }
     }
 
     private init(

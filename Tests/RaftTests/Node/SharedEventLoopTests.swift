@@ -13,14 +13,19 @@ import Testing
         let loop = try RaftEventLoop(name: "shared")
         loop.start()
         defer { loop.stop() }
-        let transport = TCPTransport(loop: loop, listen: TCPTransport.Address.loopback(port: 0))
+        let transport = try TCPTransport(listen: "127.0.0.1:0", loop: loop)
         let node = try RaftNode<Counter>(
             NodeConfiguration(member: 1, of: ["127.0.0.1:0"]), environment: (),
             transport: transport,
             fileSystem: POSIXFileSystem(directory: directory.path), loop: loop)
         let running = Task { try await node.run() }
         try await node.ready()
-        #expect(transport.boundAddress?.host == "127.0.0.1")
+        let bound: TCPTransport.Address? = transport.boundAddress
+ #expect(bound?.host == "127.0.0.1")
+ let isConnected: Bool = await withCheckedContinuation { done in
+ loop.perform { done.resume(returning: transport.hasConnection(from: node.member)) }
+ }
+ #expect(!isConnected)
 
         var batch = ProposalBatch()
         for amount in [3, 4] as [Int64] { batch.append(amount) }
