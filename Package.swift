@@ -80,7 +80,7 @@ let package = Package(
         // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
         .target(name: "SwiftRaftRDB", path: "Sources/RedisRDB", swiftSettings: strict),
 
-        // The key-value store. It uses the framework's public API, and some `package` API too.
+        // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.
         .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
         .target(
             name: "KVStateMachine",
