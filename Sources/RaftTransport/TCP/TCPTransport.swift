@@ -103,12 +103,17 @@ public final class TCPTransport: Transport {
         }
         let loop: EventLoop
         do throws(SystemError) {
-            if let sharedLoop { loop = sharedLoop } else { loop = try EventLoop(name: "raft-transport") }
+            if let sharedLoop {
+                loop = sharedLoop
+            } else {
+                loop = try EventLoop(name: "raft-transport")
+            }
         } catch {
             throw RaftError(.transport, "cannot create an event loop: \(error)")
         }
         self.init(
-            loop: loop, ownsLoop: sharedLoop == nil, address: parsed, written: address, place: advertised,
+            loop: loop, ownsLoop: sharedLoop == nil, address: parsed, written: address,
+            place: advertised,
             secret: secret, tls: credentials, contact: contact)
         if ownsLoop { loop.start() }
     }

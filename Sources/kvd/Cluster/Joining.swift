@@ -75,7 +75,8 @@ enum Joining {
     private static func invitation(
         _ options: ServerOptions, _ tls: TLSContext?, from contact: String
     ) throws -> Invitation {
-        let (peer, told) = try TCPInquiry.member(at: contact, secret: options.clusterSecret, tls: tls)
+        let (peer, told) = try TCPInquiry.member(
+            at: contact, secret: options.clusterSecret, tls: tls)
         guard let client = MemberAddresses(peer.member, contact: told).client else {
             throw MemberQuery.Failure(
                 description: "the member at \(contact) did not report its client address"

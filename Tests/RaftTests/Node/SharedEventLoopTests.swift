@@ -21,11 +21,11 @@ import Testing
         let running = Task { try await node.run() }
         try await node.ready()
         let bound: TCPTransport.Address? = transport.boundAddress
- #expect(bound?.host == "127.0.0.1")
- let isConnected: Bool = await withCheckedContinuation { done in
- loop.perform { done.resume(returning: transport.hasConnection(from: node.member)) }
- }
- #expect(!isConnected)
+        #expect(bound?.host == "127.0.0.1")
+        let isConnected: Bool = await withCheckedContinuation { done in
+            loop.perform { done.resume(returning: transport.hasConnection(from: node.member)) }
+        }
+        #expect(!isConnected)
 
         var batch = ProposalBatch()
         for amount in [3, 4] as [Int64] { batch.append(amount) }
