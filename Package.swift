@@ -67,7 +67,7 @@ let package = Package(
         .target(
             name: "RaftSimulation",
             dependencies: ["Raft", "RaftTransport", "SwiftRaftPlatform", "SwiftRaftJSON"],
-            swiftSettings: strict + unchecked),
+            resources: [.embedInCode("Picture/Page/Assets")], swiftSettings: strict + unchecked),
         .target(name: "Linearizability", dependencies: ["SwiftRaftJSON"], swiftSettings: strict),
 
         // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.

@@ -2,26 +2,6 @@
 
 public import Raft
 
-/// A violation of a checked property.
-public struct SimulationFailure: Error, Hashable, CustomStringConvertible {
-    /// A sentence that states the property.
-    public let property: String
-    /// The actual result.
-    public let found: String
-    /// The expected result.
-    public let expected: String
-
-    /// Creates a failure.
-    public init(property: String, found: String, expected: String) {
-        self.property = property
-        self.found = found
-        self.expected = expected
-    }
-
-    /// The property, with the actual and expected results.
-    public var description: String { "\(property)\n  found:    \(found)\n  expected: \(expected)" }
-}
-
 /// The result of a simulation run.
 public struct SimulationReport: Sendable, CustomStringConvertible {
     /// The seed of the run.

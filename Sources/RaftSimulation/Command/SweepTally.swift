@@ -17,7 +17,13 @@ struct SeedResult: Sendable {
         return SimulationFailure(
             property: "the same seed gives the same run",
             found: "trace hash \(hexadecimal(repeatedHash)) on the second run",
-            expected: "\(hexadecimal(report.traceHash)), as on the first run")
+            expected: "\(hexadecimal(report.traceHash)), as on the first run",
+            diagnosis: SimulationFailure.Diagnosis(
+                evidence: "The members agreed with each other in the first run.",
+                cause: "The clients probably use system randomness, a clock, a static variable, or "
+                    + "the order of a Set or Dictionary. The state machine may also read a clock.",
+                fix: "Draw all random values from the generator that the workload receives. "
+                    + "Compare two runs of replay --trace to find the first call that differs."))
     }
 }
 

@@ -14,7 +14,8 @@ public enum Conformance {
     ///
     /// The check serializes and deserializes every command and output, and applies the commands to
     /// several instances. One is restored from snapshots, and one has its time advanced more often.
-    /// If they diverge, further instances replay the same input.
+    /// If they diverge, further instances replay the same input to find the command and the likely
+    /// cause, which the failure has in its ``SimulationFailure/diagnosis``.
     /// - Parameters:
     ///   - machine: The state machine's type.
     ///   - environment: The value passed to each instance. The instances run side by side and must
@@ -159,13 +160,16 @@ private struct MachineExamination<Machine: StateMachine & ~Copyable> {
         guard progress != .more else { return }
         reference.applier.machine.endCapture()
         if progress == .done, parts.written.bytes != parts.whole {
-            docket.note(
-                "a capture in parts has the bytes that one in one go would have had",
+            let failure = SimulationFailure(
+                property: "a capture in parts has the bytes that one in one go would have had",
                 found:
                     "a different snapshot of \(parts.written.bytes.count) bytes, after entry \(index)",
                 expected:
                     "the \(parts.whole.count) bytes of the state when beginCapture() was called"
             )
+            docket.note(
+                Diagnostician(log: machines.log).explainParts(
+                    failure, parts: parts.written.bytes, whole: parts.whole))
         }
     }
 }

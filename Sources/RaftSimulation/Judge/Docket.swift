@@ -5,13 +5,14 @@
 /// One place for all of them, because it is looked at after every event.
 final class Docket {
     private(set) var failure: SimulationFailure?
-    /// Looks whether the machine does the same twice, and reports it if not.
-    var tryMachine: (() -> Void)?
+    /// Replays the log to find out why a member differs, and returns the failure to report.
+    var diagnose: ((SimulationFailure) -> SimulationFailure)?
 
-    /// Takes note of members that came to something else than they should. If their machine does so by itself, that is said instead.
+    /// Reports that a member has a wrong state or output, with a diagnosis if there is one.
     func noteDifference(_ property: String, found: String, expected: String) {
-        if failure == nil { tryMachine?() }
-        note(property, found: found, expected: expected)
+        guard failure == nil else { return }
+        let difference = SimulationFailure(property: property, found: found, expected: expected)
+        note(diagnose?(difference) ?? difference)
     }
 
     /// Takes note of a property that did not hold.

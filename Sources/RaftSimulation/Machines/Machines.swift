@@ -9,6 +9,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         var applier: Applier<Machine>
         var outputs: [AppliedCommand<Machine.Output>] = []
         var server: SimulatedServer<Machine>?
+        /// The index of the snapshot that the member was last restored from.
+        var restoredAt: LogIndex?
 
         init(
             _ environment: Machine.Environment, _ limits: SessionLimits,
@@ -24,8 +26,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     private let environment: Machine.Environment
     private let limits: SessionLimits
     /// After how many steps members pause, see ``ApplyContext/steps``.
-    private let steps: Int
-    private let ids: [MemberID]
+    let steps: Int
+    let ids: [MemberID]
     let stations: [Station]
     /// The stations' servers.
     let seats: [ServerSeat]
@@ -33,10 +35,11 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     let reference: Station
     /// Not for machines behind servers, which are large, and whose members restart often enough.
     let twins: Twins<Machine>?
+    let log: CommittedLog<Machine>
     private var codecs: CodecJudge
     let workload: SimulationWorkload<Machine>
     private let hasInvariants: Bool
-    private let staysOnDisk = Machine._disk != nil
+    let staysOnDisk = Machine._disk != nil
     let front: SimulatedFront<Machine>?
     var users: [any SimulatedUser] = []
     /// What clients have called; looked up by call.
@@ -72,17 +75,16 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         seats = members.map { _ in ServerSeat() }
         reference = Station(environment, limits, programs)
         front = workload.makeFront?(random)
-        twins = front == nil ? Twins(environment, limits, programs, docket) : nil
+        // The twins need the whole log. Without them it only serves to explain a failure.
+        log = CommittedLog(environment, limits, programs, byteLimit: front == nil ? .max : 16 << 20)
+        twins = front == nil ? Twins(log, docket) : nil
         codecs = CodecJudge(docket)
         audits = workload.audits.map { $0(environment, limits, programs, docket) }
         if let make = workload.makeMind {
             minds = (0..<profile.clients.count).map(make)
             answers = minds.map { _ in nil }
         }
-        docket.tryMachine = { [weak self] in
-            guard let self else { return }
-            _ = try? self.twins?.isErratic(self.look)
-        }
+        docket.diagnose = { [weak self] in self?.diagnose($0) ?? $0 }
         guard let front else { return }
         users = (0..<profile.clients.count).map {
             front.makeUser($0, profile.clients)
@@ -184,6 +186,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         var outputs: [UInt32] = []
         var outcomes: [RecordOutcome] = []
         var sizes: [Int] = []
+        var encoded: [[UInt8]] = []
         for output in result.outputs {
             let bytes = Self.bytes(of: output.outcome)
             outputs.append(CRC32C.checksum(bytes, in: 0..<bytes.count))
@@ -192,20 +195,22 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
                     "an output", output, bytes, read: Machine.readOutput,
                     write: Machine.write(output:to:))
             }
+            encoded.append(bytes)
             outcomes.append(output.outcome.record)
             if result.hasSessions { sizes.append(bytes.count) }
         }
         for audit in audits { try audit.follow(entry) }
         let hash = stateHash(of: reference, at: entry.index)
-        try twins?.follow(
-            &reference.applier, entry, Footprint(answers: outputs, state: hash), look)
+        let footprint = Footprint(answers: outputs, state: hash)
+        log.append(entry, outputs: encoded, footprint)
+        try twins?.follow(&reference.applier, entry, footprint, look)
         return ReferenceEntry(
             outputs: outputs, outcomes: outcomes, sizes: sizes, hasSessions: result.hasSessions,
             stateHash: hash)
     }
 
     /// What an entry came to on a machine beside the members'.
-    private func look(
+    func look(
         _ applier: inout Applier<Machine>, _ applied: Applier<Machine>.Applied
     ) -> Footprint {
         Footprint(
@@ -324,7 +329,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         return CRC32C.checksum(bytes, in: 0..<bytes.count)
     }
 
-    private static func bytes(of outcome: CommandOutcome<Machine.Output>) -> [UInt8] {
+    static func bytes(of outcome: CommandOutcome<Machine.Output>) -> [UInt8] {
         var writer = ByteWriter(capacity: 64)
         switch outcome {
         case .executed(let output), .repeated(let output, _):

@@ -17,100 +17,87 @@ final class Twins<Machine: StateMachine & ~Copyable> {
     private var restored: Applier<Machine>?
     /// Is told the time before every entry too, if nothing is due by then.
     private var punctual: Applier<Machine>
-    private let make: () -> Applier<Machine>
-    private let restore: (inout Applier<Machine>) throws(DecodingFailure) -> Applier<Machine>
+    /// The index of the snapshot that `restored` was made from.
+    private var restoredAt = LogIndex.zero
+    private let log: CommittedLog<Machine>
     private let docket: Docket
-    private var origin: Origin?
-    /// All there was, to tell a machine that does not do the same twice from one that has another fault.
-    private var history: [(entry: LogEntry, footprint: Footprint)] = []
 
     /// After how many entries a machine is made anew of what was captured.
     private static var renewal: Int { 32 }
 
-    init(
-        _ environment: Machine.Environment, _ limits: SessionLimits,
-        _ versions: ClosedRange<MachineVersion>, _ docket: Docket
-    ) {
-        make = {
-            Applier(
-                environment, sessions: limits, abilities: Abilities(machine: versions),
-                steps: 1 << 40)
-        }
-        restore = { model throws(DecodingFailure) in
-            try model.restored(environment, sessions: limits)
-        }
-        self.docket = docket
-        punctual = make()
+    init(_ log: CommittedLog<Machine>, _ docket: Docket) {
+        (self.log, self.docket) = (log, docket)
+        punctual = log.makeApplier()
     }
 
-    func begin(at origin: Origin) {
-        self.origin = origin
-        try? punctual.begin(at: origin)
-    }
+    func begin(at origin: Origin) { try? punctual.begin(at: origin) }
 
-    /// Carries out what a machine has that never fails.
+    /// Applies the entry that the reference has just applied, and compares the results.
     func follow(
         _ model: inout Applier<Machine>, _ entry: LogEntry, _ footprint: Footprint, _ look: Look
     ) throws(RaftError) {
         guard docket.failure == nil else { return }
-        history.append((entry, footprint))
-        let moment = ClusterTime(milliseconds: entry.time.milliseconds - 1)
-        let deadline = punctual.machine.nextDeadline
-        if moment > punctual.now, deadline.map({ $0 > moment }) ?? true {
-            try pass(to: moment, before: deadline, look)
+        if let moment = punctual.idleMoment(before: entry), changesState(advancingTo: moment) {
+            return try docket.note(
+                replayFailure(&model, look)
+                    ?? deadlineFailure("advance(to: \(moment)) has changed the state"))
         }
         if let applied = try punctual.apply(entry, awaiting: nil),
-            look(&punctual, applied) != footprint, try !isErratic(look)
+            look(&punctual, applied) != footprint
         {
-            docket.note(
-                "nothing becomes due before the deadline that a machine names",
-                found:
-                    "entry \(entry.index) has a different result if advance(to:) was called at \(moment) "
-                    + "too, when nextDeadline said that nothing was due",
-                expected: "nextDeadline is the earliest time at which advance(to:) has work")
+            return try docket.note(
+                replayFailure(&model, look)
+                    ?? deadlineFailure(
+                        "an extra call of advance(to:) changes the result of entry \(entry.index)"))
         }
         if var twin = restored.take() {
             if let applied = try twin.apply(entry, awaiting: nil),
-                look(&twin, applied) != footprint, try !isErratic(look)
+                look(&twin, applied) != footprint
             {
-                docket.note(
-                    "a machine that is restored goes on as the one did that was captured",
-                    found:
-                        "entry \(entry.index) has a different result after a restore from a snapshot",
-                    expected: "init(restoring:_:) restores everything that write(_:to:) was given")
+                return try docket.note(replayFailure(&model, look) ?? restoreFailure(at: entry))
             }
             restored = consume twin
         }
-        if restored == nil || history.count % Self.renewal == 0 { renew(from: &model) }
+        if restored == nil || log.records.count % Self.renewal == 0 { renew(from: &model) }
     }
 
-    /// Lets time pass, by whose end nothing is due. A machine that does more then than to note the time has a state of another
-    /// length, as a rule: what it answers need not show it, but nobody would have woken it for that.
-    private func pass(
-        to now: ClusterTime, before deadline: ClusterTime?, _ look: Look
-    ) throws(RaftError) {
-        // The first time that it notes takes room.
-        guard punctual.stateHash == nil, history.count > 2 else {
-            return punctual.machine.advance(to: now)
-        }
-        let length = length(&punctual)
+    /// Advances to a time by which nothing is due, and returns whether the state's length changed.
+    ///
+    /// A state machine may record the time, but other work usually changes the length. Its outputs
+    /// need not show that work, but no member would have woken it up for it.
+    private func changesState(advancingTo now: ClusterTime) -> Bool {
+        // Recording the time changes the length once.
+        let isMeasured = punctual.stateHash == nil && log.records.count > 2
+        let length = isMeasured ? length(&punctual) : 0
         punctual.machine.advance(to: now)
-        guard self.length(&punctual) != length, try !isErratic(look) else { return }
-        docket.note(
-            "nothing becomes due before the deadline that a machine names",
-            found: "advance(to: \(now)) has changed the state, when nextDeadline was "
-                + (deadline.map { "\($0)" } ?? "nil"),
-            expected: "nextDeadline is the earliest time at which advance(to:) has work")
+        return isMeasured && self.length(&punctual) != length
+    }
+
+    private func deadlineFailure(_ found: String) -> SimulationFailure {
+        Diagnostician(log: log).explainAdvance(
+            SimulationFailure(
+                property: "nothing becomes due before the deadline that a machine names",
+                found: "\(found), although nextDeadline said that nothing was due",
+                expected: "nextDeadline is the earliest time at which advance(to:) has work"))
+    }
+
+    private func restoreFailure(at entry: LogEntry) -> SimulationFailure {
+        Diagnostician(log: log).explainRestore(
+            SimulationFailure(
+                property: "a machine that is restored goes on as the one did that was captured",
+                found:
+                    "entry \(entry.index) has a different result after a restore from a snapshot",
+                expected: "init(restoring:_:) restores everything that write(_:to:) was given"),
+            after: restoredAt)
     }
 
     private func length(_ applier: inout Applier<Machine>) -> Int {
-        var writer = ByteWriter()
-        Machine.write(applier.machine.capture(), to: &writer)
-        return writer.bytes.count
+        Applier<Machine>.bytes(of: applier.machine.capture()).count
     }
 
     private func renew(from model: inout Applier<Machine>) {
-        do throws(DecodingFailure) { restored = try restore(&model) } catch {
+        restoredAt = model.index
+        do throws(DecodingFailure) { restored = try log.restore(&model) } catch {
             docket.note(
                 "a machine can be restored from what was captured",
                 found: "\(error), after entry \(model.index)",
@@ -118,83 +105,27 @@ final class Twins<Machine: StateMachine & ~Copyable> {
         }
     }
 
-    private final class Copy {
-        var applier: Applier<Machine>
-        init(_ applier: consuming Applier<Machine>) { self.applier = applier }
-    }
-
-    /// Whether the machine does not even do the same if it is given the same once more.
-    func isErratic(_ look: Look) throws(RaftError) -> Bool {
-        guard let origin else { return false }
-        let copies = (0..<8).map { _ in Copy(make()) }
-        for copy in copies { try copy.applier.begin(at: origin) }
-        // In step with each other: a collection that is made where another one was in memory has its order.
-        for (entry, footprint) in history {
+    /// Returns a failure if the same log gives other results when it is applied again.
+    func replayFailure(
+        _ model: inout Applier<Machine>, _ look: Look
+    ) throws(RaftError) -> SimulationFailure? {
+        guard log.origin != nil else { return nil }
+        var copies: [ReplayInstance<Machine>] = []
+        for _ in 0..<8 { copies.append(try log.makeInstance()) }
+        // Side by side, because a collection that reuses another's memory also has its order.
+        for record in log.records {
             for copy in copies {
-                guard let applied = try copy.applier.apply(entry, awaiting: nil),
-                    look(&copy.applier, applied) != footprint
+                guard let applied = try copy.applier.apply(record.entry, awaiting: nil),
+                    look(&copy.applier, applied) != record.footprint
                 else { continue }
-                docket.note(
-                    "a machine does the same whenever it is given the same commands",
+                let failure = SimulationFailure(
+                    property: "a machine does the same whenever it is given the same commands",
                     found:
-                        "entry \(entry.index) has a different result when the log is applied again",
-                    expected:
-                        "no dependence on Set or Dictionary order, a clock or randomness"
-                )
-                return true
+                        "entry \(record.entry.index) has a different result when the log is applied again",
+                    expected: "no dependence on Set or Dictionary order, a clock or randomness")
+                return Diagnostician(log: log).explainReplay(failure, reference: model.sample())
             }
         }
-        return false
-    }
-}
-
-/// Looks whether values are the same when they have been written and read.
-struct CodecJudge {
-    let docket: Docket
-    private var count = 0
-
-    init(_ docket: Docket) { self.docket = docket }
-
-    /// Compares a value with what was read of its bytes.
-    mutating func check<Value>(
-        _ kind: String, _ value: Value, _ bytes: [UInt8],
-        read: (inout ByteReader) throws(DecodingFailure) -> Value,
-        write: (Value, inout ByteWriter) -> Void
-    ) {
-        var reader = ByteReader(bytes)
-        var again = ByteWriter()
-        do throws(DecodingFailure) {
-            let copy = try read(&reader)
-            try reader.finish()
-            write(copy, &again)
-            if !isSame(value, copy) { return note(kind, "\(copy)", of: value) }
-            if again.bytes != bytes {
-                note(kind, "\(copy), which encodes to different bytes", of: value)
-            }
-        } catch {
-            note(kind, "\(error)", of: value)
-        }
-    }
-
-    private func note(_ kind: String, _ found: String, of value: some Any) {
-        docket.note(
-            "\(kind) is the same when it has been written and read", found: found,
-            expected: "\(value)")
-    }
-
-    private mutating func isSame<Value>(_ value: Value, _ copy: Value) -> Bool {
-        if let value = value as? any Equatable {
-            if Self.equals(value, copy) { return true }
-        } else {
-            // Text takes its time: all of the first ones, and some of the others.
-            count += 1
-            guard count < 64 || count % 16 == 0 else { return true }
-        }
-        // What is not a number equals nothing. In any order, as sets have none.
-        return "\(value)".utf8.sorted() == "\(copy)".utf8.sorted()
-    }
-
-    private static func equals<Value: Equatable>(_ value: Value, _ other: Any) -> Bool {
-        value == other as? Value
+        return nil
     }
 }

@@ -9,6 +9,7 @@ extension Machines where Machine: ~Copyable {
     func begin(_ member: Int, at origin: Origin, _ state: (any RestoredState)?) throws(RaftError) {
         if let state = state as? Restored<Machine> {
             stations[member].applier = state.take()
+            stations[member].restoredAt = origin.last.index
         } else {
             try stations[member].applier.begin(at: origin)
         }
@@ -18,6 +19,7 @@ extension Machines where Machine: ~Copyable {
     func beginReference(at origin: Origin) {
         // It runs all versions that any program does.
         try? reference.applier.begin(at: origin)
+        log.origin = origin
         twins?.begin(at: origin)
         for audit in audits { audit.begin(at: origin) }
     }

@@ -114,7 +114,7 @@ extension World {
             member.rules.snapshots.beganRepair(needing: index)
         case .statesDiffer(let divergence):
             if corruption?.reported(divergence, by: member.id) != nil { return }
-            fail(
+            docket.noteDifference(
                 "members have equal states after equal entries",
                 found: "\(member.id) reported: \(divergence)", expected: "no divergence")
         }

@@ -58,6 +58,13 @@ import Testing
             (failure["found"] as? String)?.hasPrefix("</script><!-- \u{2028}\"&' & <b>") == true)
     }
 
+    @Test func `a title that looks like a placeholder stays as it is`() throws {
+        let recording = try #require(
+            Self.failing().run(recording: SimulationRecording.Limits()).recording)
+        let page = recording.html(title: "{{script}}", replayCommand: "")
+        #expect(page.hasPrefix("<!DOCTYPE html>") && page.contains("<h1>{{script}}</h1>"))
+    }
+
     @Test func `the head names seed, figures, the property and both sides of it`() throws {
         let simulation = Self.failing()
         let report = simulation.run()

@@ -13,41 +13,14 @@ extension SimulationRecording {
     ///   - replayCommand: The command that replays the run, as plain text.
     /// - Complexity: O(*n*) in the size of the recording.
     public func html(title: String, replayCommand: String) -> String {
-        """
-        <!DOCTYPE html>
-        <html lang="en">
-        <head>
-        <meta charset="utf-8">
-        <meta name="viewport" content="width=device-width, initial-scale=1">
-        <title>\(Self.escaped(title))</title>
-        <style>
-        \(PageStyle.text)
-        </style>
-        </head>
-        <body>
-        \(head(title, replayCommand))
-        \(PageBody.text)
-        <script type="application/json" id="recording">\(PageData.json(of: self))</script>
-        <script>
-        \(PageScript.text)
-        </script>
-        </body>
-        </html>
-
-        """
-    }
-
-    private func head(_ title: String, _ replayCommand: String) -> String {
-        """
-        <header>
-        <h1>\(Self.escaped(title))</h1>
-        <p class="figures">\(figures)</p>
-        <p class="command"><code id="command">\(Self.escaped(replayCommand))</code>
-        <button type="button" id="copy">Copy</button></p>
-        \(verdict)
-        \(omitted)
-        </header>
-        """
+        PageAssets.fill(
+            PageAssets.page,
+            with: [
+                "title": Self.escaped(title), "command": Self.escaped(replayCommand),
+                "figures": figures, "verdict": verdict, "omitted": omitted,
+                "recording": PageData.json(of: self), "style": PageAssets.style,
+                "script": PageAssets.script,
+            ]) + "\n"
     }
 
     private var figures: String {
@@ -63,16 +36,15 @@ extension SimulationRecording {
         guard let failure else {
             return "<p class=\"verdict passed\">Every property held.</p>"
         }
-        return """
-            <section class="verdict failed" aria-label="Violated property">
-            <h2>\(Self.escaped(failure.failure.property))
-            <button type="button" id="to-failure">Show at \(Self.seconds(failure.time))</button></h2>
-            <dl>
-            <dt>found</dt><dd>\(Self.escaped(failure.failure.found))</dd>
-            <dt>expected</dt><dd>\(Self.escaped(failure.failure.expected))</dd>
-            </dl>
-            </section>
-            """
+        let rows = failure.failure.rows.map {
+            "<dt>\($0.label)</dt><dd>\(Self.escaped($0.text))</dd>"
+        }
+        return PageAssets.fill(
+            PageAssets.failure,
+            with: [
+                "property": Self.escaped(failure.failure.property),
+                "time": Self.seconds(failure.time), "rows": rows.joined(separator: "\n"),
+            ])
     }
 
     private var omitted: String {

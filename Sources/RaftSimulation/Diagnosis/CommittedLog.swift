@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The committed entries of a run and their results on the reference instance, kept for replays.
+final class CommittedLog<Machine: StateMachine & ~Copyable> {
+    struct Record {
+        let entry: LogEntry
+        /// The encoded outcome of each command.
+        let outputs: [[UInt8]]
+        let footprint: Footprint
+    }
+
+    /// The first entries of the log, as many as fit into the byte limit.
+    private(set) var records: [Record] = []
+    var origin: Origin?
+    let environment: Machine.Environment
+    private let limits: SessionLimits
+    private let versions: ClosedRange<MachineVersion>
+    private var remainingBytes: Int
+
+    init(
+        _ environment: Machine.Environment, _ limits: SessionLimits,
+        _ versions: ClosedRange<MachineVersion>, byteLimit: Int
+    ) {
+        (self.environment, self.limits, self.versions) = (environment, limits, versions)
+        remainingBytes = byteLimit
+    }
+
+    var entries: [LogEntry] { records.map { $0.entry } }
+
+    func append(_ entry: LogEntry, outputs: [[UInt8]], _ footprint: Footprint) {
+        remainingBytes -= entry.bytes.count
+        for output in outputs { remainingBytes -= output.count }
+        guard remainingBytes >= 0 else { return }
+        records.append(Record(entry: entry, outputs: outputs, footprint: footprint))
+    }
+
+    /// Creates a state machine that has not begun yet. By default it never pauses within an entry.
+    func makeApplier(steps: Int = 1 << 40) -> Applier<Machine> {
+        Applier(
+            environment, sessions: limits, abilities: Abilities(machine: versions), steps: steps)
+    }
+
+    /// Creates a state machine that is ready for the first entry.
+    func makeInstance(steps: Int = 1 << 40) throws(RaftError) -> ReplayInstance<Machine> {
+        let instance = ReplayInstance(makeApplier(steps: steps))
+        if let origin { try instance.applier.begin(at: origin) }
+        return instance
+    }
+
+    /// Creates a state machine and applies the entries up to an index.
+    func replay(through index: LogIndex) throws(RaftError) -> ReplayInstance<Machine> {
+        let instance = try makeInstance()
+        for record in records where record.entry.index <= index { try instance.apply(record.entry) }
+        return instance
+    }
+
+    /// Creates a state machine from a snapshot of another.
+    func restore(_ applier: inout Applier<Machine>) throws(DecodingFailure) -> Applier<Machine> {
+        try applier.restored(environment, sessions: limits)
+    }
+}
+
+/// One state machine in a replay.
+final class ReplayInstance<Machine: StateMachine & ~Copyable> {
+    var applier: Applier<Machine>
+    /// The outcomes of the last entry's commands.
+    private var outcomes: [CommandOutcome<Machine.Output>] = []
+
+    init(_ applier: consuming Applier<Machine>) { self.applier = applier }
+
+    func apply(_ entry: LogEntry) throws(RaftError) {
+        var applied = try applier.apply(entry, awaiting: nil)
+        while applied == nil { applied = try applier.proceed() }
+        outcomes = applied?.outputs.map { $0.outcome } ?? []
+    }
+
+    /// The encoded outcomes of the last entry's commands.
+    var outputs: [[UInt8]] { outcomes.map { Machines<Machine>.bytes(of: $0) } }
+
+    func output(_ position: Int) -> Sample {
+        let outcome = outcomes[position]
+        let tree = outcome.output.map { ValueTree(reflecting: $0) }
+        return Sample(
+            tree: tree ?? ValueTree(reflecting: outcome),
+            bytes: Machines<Machine>.bytes(of: outcome))
+    }
+
+    var state: Sample { applier.sample() }
+
+    /// What members compare: the state's hash if it has one, and otherwise its bytes.
+    var fingerprint: [UInt8] {
+        guard let hash = applier.machine.stateHash else {
+            return Applier<Machine>.bytes(of: applier.machine.capture())
+        }
+        var writer = ByteWriter()
+        writer.write(hash)
+        return writer.bytes
+    }
+}
+
+extension Applier where Machine: ~Copyable {
+    static func bytes(of capture: Machine.Capture) -> [UInt8] {
+        var writer = ByteWriter()
+        Machine.write(capture, to: &writer)
+        return writer.bytes
+    }
+
+    mutating func sample() -> Sample {
+        let capture = machine.capture()
+        return Sample(
+            tree: ValueTree(reflecting: capture), bytes: Self.bytes(of: capture),
+            hash: machine.stateHash)
+    }
+
+    /// The last moment before an entry, if time passes until then and the state machine has no
+    /// deadline in between.
+    func idleMoment(before entry: LogEntry) -> ClusterTime? {
+        let moment = ClusterTime(milliseconds: entry.time.milliseconds - 1)
+        guard moment > now else { return nil }
+        if let deadline = machine.nextDeadline, deadline <= moment { return nil }
+        return moment
+    }
+}

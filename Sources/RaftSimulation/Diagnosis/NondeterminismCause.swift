@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Infers why instances that were treated alike had different results, from the pattern in them.
+struct NondeterminismCause {
+    typealias Diagnosis = SimulationFailure.Diagnosis
+
+    let mismatch: Mismatch
+    /// The name of the state machine's type.
+    let machine: String
+
+    private static let sortFix =
+        "Sort the elements before you use their order, and break ties by a unique key."
+    private static let randomFix =
+        "Draw random values before you propose, and put them in the command."
+    private static let clockFix = "Read the time from context.now."
+    private static let sharingFix =
+        "Keep all mutable state in stored properties that each instance owns."
+
+    private var results: [Sample] { mismatch.results }
+    private var root: String { mismatch.root(machine: machine) }
+
+    var diagnosis: Diagnosis {
+        let (first, other) = (results[0], results[mismatch.other])
+        let difference = ValueDifference(first.tree, other.tree)
+        if mismatch.subject == .sharedState {
+            return Diagnosis(
+                evidence: "Applying the command to other instances changed "
+                    + "\(difference?.change(from: root) ?? "the state") in this one.",
+                cause: "The instances share a reference, such as a static object or an object in "
+                    + "the environment.", fix: Self.sharingFix)
+        }
+        if first.bytes == other.bytes {
+            return Diagnosis(
+                evidence: "The two states encode to the same bytes.",
+                cause: "\(machine).stateHash depends on more than the encoded state.",
+                fix: "Hash only what the snapshot contains, with Sets and Dictionaries in sorted "
+                    + "order.")
+        }
+        guard let difference else { return .unstableEncoding(of: root) }
+        return iterationOrder ?? trend(at: difference) ?? unexplained(difference)
+    }
+
+    /// Looks for a collection whose iteration order predicts the result of every instance.
+    private var iterationOrder: Diagnosis? {
+        let choices = results.compactMap { result in
+            let partner = result.differs(from: results[0]) ? 0 : mismatch.other
+            return ValueDifference(result.tree, results[partner].tree)?.alternatives
+        }
+        guard choices.count == results.count else { return nil }
+        for states in mismatch.states {
+            for path in states[0].unorderedPaths {
+                let ownIsEarlier = zip(states, choices).compactMap { state, choice -> Bool? in
+                    guard let collection = state[path],
+                        let own = collection.position(of: choice.left),
+                        let other = collection.position(of: choice.right), own != other
+                    else { return nil }
+                    return own < other
+                }
+                guard ownIsEarlier.count == results.count, Set(ownIsEarlier).count == 1 else {
+                    continue
+                }
+                let name = machine + path.joined()
+                let type = states[0][path]?.kind == .set ? "Set" : "Dictionary"
+                return Diagnosis(
+                    evidence: "On all \(results.count) instances, the result follows the order in "
+                        + "which that instance iterates over \(name).",
+                    cause: "The result depends on the iteration order of the \(type) \(name), "
+                        + "which differs between instances.", fix: Self.sortFix)
+            }
+        }
+        return nil
+    }
+
+    /// Looks for a number that follows the order in which the instances ran.
+    private func trend(at difference: ValueDifference) -> Diagnosis? {
+        let values = results.compactMap { $0.tree[difference.path] }
+        let numbers = values.compactMap(Self.number)
+        guard numbers.count == results.count else { return nil }
+        let steps = zip(numbers, numbers.dropFirst()).map { $1 - $0 }
+        let path = difference.path(from: root)
+        if steps[0] != 0, steps.allSatisfy({ $0 == steps[0] }) {
+            let start = values.prefix(3).map(\.text).joined(separator: ", ")
+            return Diagnosis(
+                evidence: "From each instance to the next, \(path) changes by the same amount: "
+                    + "\(start), and so on.",
+                cause: "The instances probably share a counter: a static or global variable, or "
+                    + "an object that all of them refer to.", fix: Self.sharingFix)
+        }
+        guard steps.allSatisfy({ $0 >= 0 }) else { return nil }
+        let evidence = "The later an instance ran, the larger \(path) is, in uneven steps."
+        if Self.isTimestamp(numbers[0]), steps.contains(where: { $0 > 0 }) {
+            return Diagnosis(
+                evidence: evidence, cause: "\(machine) probably reads a system clock.",
+                fix: Self.clockFix)
+        }
+        // A single step could be chance.
+        guard steps.count(where: { $0 > 0 }) > 2 else { return nil }
+        return Diagnosis(
+            evidence: evidence,
+            cause: "\(machine) probably reads a system clock, or a static or global counter.",
+            fix: "\(Self.clockFix) \(Self.sharingFix)")
+    }
+
+    private func unexplained(_ difference: ValueDifference) -> Diagnosis {
+        let spread =
+            "\(results.count) instances had \(Set(results.map(\.bytes)).count) different results."
+        if difference.isReordering {
+            return Diagnosis(
+                evidence: "\(spread) These two have the same elements in a different order.",
+                cause: "The order probably comes from a Set or Dictionary, which may be a "
+                    + "temporary one, or from shuffled().", fix: Self.sortFix)
+        }
+        let reordered = mismatch.states.flatMap { states in
+            states[0].unorderedPaths.filter { path in
+                let orders = [0, mismatch.other].map { states[$0][path]?.children.map(\.step) ?? [] }
+                return orders[0] != orders[1] && orders[0].sorted() == orders[1].sorted()
+            }
+        }
+        guard let path = reordered.first else {
+            return Diagnosis(
+                evidence: "\(spread) No Set or Dictionary in the state explains them.",
+                cause: "\(machine) probably uses system randomness, such as random(in:) or UUID(). "
+                    + "A temporary Set or Dictionary or a static variable can look the same.",
+                fix: Self.randomFix)
+        }
+        let name = machine + path.joined()
+        return Diagnosis(
+            evidence: "\(spread) These two also iterate over \(name) in different orders.",
+            cause: "Either system randomness, or the iteration order of a Set or Dictionary such "
+                + "as \(name). The replays cannot tell which.",
+            fix: "\(Self.randomFix) \(Self.sortFix)")
+    }
+
+    /// For replays that agree with each other, but not with the original run.
+    static func changedSinceFirstRun(
+        _ first: Sample, replay: Sample, machine: String
+    ) -> Diagnosis {
+        let evidence = "Replays that run side by side agree, but differ from the original run."
+        if let difference = ValueDifference(first.tree, replay.tree),
+            let old = difference.left.flatMap(number), let new = difference.right.flatMap(number),
+            isTimestamp(old), old < new, new < old * 1.01
+        {
+            return Diagnosis(
+                evidence: "\(evidence) The value looks like a timestamp, and has grown.",
+                cause: "\(machine) probably reads a system clock.", fix: clockFix)
+        }
+        return Diagnosis(
+            evidence: evidence,
+            cause: "\(machine) probably reads something outside itself that has changed since: a "
+                + "static or global variable, a shared object, a file or a clock.",
+            fix: "\(sharingFix) \(clockFix)")
+    }
+
+    /// The value of a number, a `ClusterTime` or a `Duration`.
+    private static func number(_ value: ValueTree) -> Double? {
+        value.kind == .leaf ? Double(value.name.prefix { $0 != " " }) : nil
+    }
+
+    /// Whether a number is as large as the seconds since 1970 or 2001, in any smaller unit too.
+    private static func isTimestamp(_ number: Double) -> Bool { number >= 1e8 }
+}
