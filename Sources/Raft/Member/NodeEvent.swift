@@ -46,7 +46,7 @@ public enum NodeEvent: Sendable, CustomStringConvertible {
     /// covers the given index.
     case stateMissing(after: LogIndex)
     /// Members have different states after applying the same entries, which indicates a state
-    /// machine bug or a hardware fault.
+    /// machine bug or a hardware fault. <doc:Determinism> says what to do.
     case statesDiffer(Divergence)
     /// A clock event occurred.
     case clock(ClockEvent)

@@ -104,9 +104,11 @@ extension Divergence: CustomStringConvertible {
     var record: LogRecord {
         LogRecord(
             isOutvoted
-                ? "state differs from the majority; rebuilding it; check this machine's memory and disk"
-                : "state differs between members; check their memory and disks, and that the state machine"
-                    + " is deterministic",
+                ? "state differs from the majority; rebuilding it; check this machine's memory and disk;"
+                    + " if it happens on several members, check that the state machine is deterministic"
+                : "state differs between members; if none of them rebuilds its state, check that the"
+                    + " commands after last_equal_index are deterministic, then restore a backup of"
+                    + " the member whose state you trust",
             ["index": index, "members": LogRecord.list(others), "last_equal_index": lastAgreed])
     }
 }

@@ -77,7 +77,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
             Diagnosis(
                 evidence: "Commands were applied while the capture was written.",
                 cause: "writeCapture(_:to:) probably reads state that those commands changed.",
-                fix: "Keep the old value of whatever changes after beginCapture(), and write that."))
+                fix: "Keep the old value of whatever changes after beginCapture(), and write that.")
+        )
     }
 
     // MARK: Experiments
@@ -143,7 +144,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         diagnosis.evidence = "Replays without a restore agree. " + diagnosis.evidence
         return report(
             failure, mismatch, found: "after a restore from the snapshot at entry \(index)",
-            expected: "as without the restore", diagnosis, namesCommand: mismatch.entry?.index != index)
+            expected: "as without the restore", diagnosis,
+            namesCommand: mismatch.entry?.index != index)
     }
 
     /// Members serialize a capture while they apply further entries, so it must not change.
@@ -159,7 +161,8 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
             let changed = Sample(tree: ValueTree(reflecting: capture), bytes: bytes)
             return report(
                 failure,
-                Mismatch(subject: .state, entry: entry, isExact: true, results: [original, changed]),
+                Mismatch(
+                    subject: .state, entry: entry, isExact: true, results: [original, changed]),
                 found: "in the capture of entry \(index)", expected: "as when it was taken",
                 Diagnosis(
                     evidence: "The capture changed when a later entry was applied.",
@@ -193,7 +196,9 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         instance.applier.machine.advance(to: moment)
         // A state machine may always record the current time.
         let changes = ValueDifference.perProperty(instance.state.tree, before.tree)
-        guard let change = changes.first(where: { $0.left?.text != "\(moment)" }) else { return nil }
+        guard let change = changes.first(where: { $0.left?.text != "\(moment)" }) else {
+            return nil
+        }
         var diagnosis = missedDeadline
         diagnosis.command = "advance(to: \(moment)), before entry \(last.index)"
         let sides = change.sides(from: machine)
@@ -267,7 +272,9 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         }
         guard mismatch.isExact else { return "unknown; \(place) or earlier" }
         guard let last = records.last else { return "advance(to: \(entry.time)), \(place)" }
-        if mismatch.endsWithCause || records.count == 1 { return "\(Self.text(of: last)), \(place)" }
+        if mismatch.endsWithCause || records.count == 1 {
+            return "\(Self.text(of: last)), \(place)"
+        }
         let texts = records.prefix(4).map(Self.text(of:)) + (records.count > 4 ? ["…"] : [])
         return "one of \(texts.joined(separator: "; ")), \(place)"
     }

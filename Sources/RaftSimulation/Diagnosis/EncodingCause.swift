@@ -9,8 +9,10 @@ extension SimulationFailure.Diagnosis {
         Self(
             evidence: "Reflection shows no difference between the two values, but their bytes "
                 + "differ.",
-            cause: "The encoding of \(name) probably writes a Set or Dictionary in iteration order.",
-            fix: "Sort the elements before you write them. In encode(to:), you can instead pass the "
+            cause:
+                "The encoding of \(name) probably writes a Set or Dictionary in iteration order.",
+            fix:
+                "Sort the elements before you write them. In encode(to:), you can instead pass the "
                 + "whole collection to a container, which sorts it.")
     }
 
@@ -26,7 +28,8 @@ extension SimulationFailure.Diagnosis {
     ) -> Self? {
         let differences = ValueDifference.perProperty(original.tree, decoded)
         guard let difference = differences.first else { return nil }
-        let changes = differences.prefix(3).map { $0.change(from: root) }.joined(separator: ", and ")
+        let changes = differences.prefix(3).map { $0.change(from: root) }.joined(
+            separator: ", and ")
         let evidence = "Encoding and decoding changes \(changes)."
         let omitted = differences.compactMap {
             omittedProperty(on: $0.path, original, decoded, initial)

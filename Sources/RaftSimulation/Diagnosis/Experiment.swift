@@ -31,7 +31,8 @@ struct Experiment<Machine: StateMachine & ~Copyable> {
         for _ in 0..<4 {
             guard !mismatch.isExact, let entry = mismatch.entry else { break }
             let end = Int(entry.index.rawValue)
-            mismatch = try run(entries, exact: end - Self.interval..<end + Self.interval) ?? mismatch
+            mismatch =
+                try run(entries, exact: end - Self.interval..<end + Self.interval) ?? mismatch
         }
         return try narrowed(mismatch, in: entries) ?? mismatch
     }
@@ -75,7 +76,8 @@ struct Experiment<Machine: StateMachine & ~Copyable> {
             }
         let all = others + [last]
         if Self.statesDiffer(all) {
-            return Mismatch(subject: .state, entry: nil, isExact: true, results: all.map { $0.state })
+            return Mismatch(
+                subject: .state, entry: nil, isExact: true, results: all.map { $0.state })
         }
         for (position, entry) in entries.enumerated() {
             let isExact = exact.contains(position)
@@ -87,7 +89,9 @@ struct Experiment<Machine: StateMachine & ~Copyable> {
                 try instance.apply(entry)
                 if variation == .identical { padding += Self.occupyFreedMemory() }
             }
-            if let untouched, Applier<Machine>.bytes(of: last.applier.machine.capture()) != untouched.bytes {
+            if let untouched,
+                Applier<Machine>.bytes(of: last.applier.machine.capture()) != untouched.bytes
+            {
                 return Mismatch(
                     subject: .sharedState, entry: entry, isExact: true,
                     results: [untouched, last.state])

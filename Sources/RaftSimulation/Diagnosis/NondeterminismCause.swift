@@ -112,7 +112,9 @@ struct NondeterminismCause {
         }
         let reordered = mismatch.states.flatMap { states in
             states[0].unorderedPaths.filter { path in
-                let orders = [0, mismatch.other].map { states[$0][path]?.children.map(\.step) ?? [] }
+                let orders = [0, mismatch.other].map {
+                    states[$0][path]?.children.map(\.step) ?? []
+                }
                 return orders[0] != orders[1] && orders[0].sorted() == orders[1].sorted()
             }
         }

@@ -69,7 +69,8 @@ struct ValueDifference {
     /// The path with each of the two values, such as `Bank.total = 3`.
     func sides(from root: String) -> (left: String, right: String) {
         func side(_ value: ValueTree?) -> String {
-            path(from: root) + (value.map { " = \(ValueTree.abbreviated($0.text))" } ?? " is absent")
+            path(from: root)
+                + (value.map { " = \(ValueTree.abbreviated($0.text))" } ?? " is absent")
         }
         return (side(left), side(right))
     }

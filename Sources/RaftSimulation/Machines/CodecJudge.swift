@@ -28,7 +28,8 @@ struct CodecJudge {
             let diagnosis = SimulationFailure.Diagnosis.roundTrip(
                 of: original, decoded: ValueTree(reflecting: copy), root: root)
             note(
-                kind, ValueTree.summary(of: copy) + (isSame ? ", which encodes to different bytes" : ""),
+                kind,
+                ValueTree.summary(of: copy) + (isSame ? ", which encodes to different bytes" : ""),
                 of: value, diagnosis ?? (isSame ? .unstableEncoding(of: root) : nil))
         } catch {
             note(

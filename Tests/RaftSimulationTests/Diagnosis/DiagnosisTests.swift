@@ -10,11 +10,12 @@ import Testing
 
     private func explained(_ failure: SimulationFailure?) throws -> Explained {
         let failure = try #require(failure)
-                #expect(failure.description.split(separator: "\n").allSatisfy { $0.count <= 80 })
+        #expect(failure.description.split(separator: "\n").allSatisfy { $0.count <= 80 })
         return (failure, try #require(failure.diagnosis, "\(failure)"))
     }
 
-    private func check<Machine: StateMachine & ~Copyable>(_ machine: Machine.Type) throws -> Explained
+    private func check<Machine: StateMachine & ~Copyable>(_ machine: Machine.Type) throws
+        -> Explained
     where Machine.Environment == Void, Machine.Command == Flawed.Request {
         try explained(Conformance.failure(of: machine, Flawed.request))
     }
@@ -37,7 +38,8 @@ import Testing
     @Test func `the set whose order decides an output is named`() throws {
         let (failure, diagnosis) = try check(Flawed.Pool.self)
         #expect(diagnosis.command?.hasPrefix(".pick, in entry ") == true)
-        #expect(failure.found.hasPrefix("output = \"w") && failure.expected.hasPrefix("output = \"w"))
+        #expect(
+            failure.found.hasPrefix("output = \"w") && failure.expected.hasPrefix("output = \"w"))
         #expect(failure.found.prefix(13) != failure.expected.prefix(13))
         #expect(diagnosis.cause.contains("iteration order of the Set Pool.idle"))
     }

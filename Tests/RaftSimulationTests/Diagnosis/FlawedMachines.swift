@@ -54,7 +54,9 @@ enum Flawed {
     /// Removes duplicates with a temporary set.
     struct Unique: StateMachine, Codable {
         init(_: Void) {}
-        mutating func apply(_: Request, _: ApplyContext) -> [Int] { Array(Set([1, 2, 3, 4, 5, 1])) }
+        mutating func apply(_: Request, _: ApplyContext) -> [Int] {
+            Array(Set([1, 2, 3, 4, 5, 1]))
+        }
     }
 
     /// Stores a random token, but not before the hundredth entry.
