@@ -24,6 +24,11 @@ enum CBOR {
     static let deepest = 512
     /// The only item that stands for nothing.
     static let null: UInt8 = 0xF6
+
+    /// Whether an item with this first byte is an array or a map with more than one entry.
+    static func hasSeveralEntries(_ first: UInt8) -> Bool {
+        (first >> 5 == Major.array.rawValue || first >> 5 == Major.map.rawValue) && first & 31 > 1
+    }
 }
 
 extension ByteWriter {

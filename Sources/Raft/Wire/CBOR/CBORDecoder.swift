@@ -8,6 +8,7 @@ extension ByteReader {
     public mutating func decode<Value: Decodable>(
         _: Value.Type = Value.self
     ) throws(DecodingFailure) -> Value {
+        if let scalar = try readScalar(Value.self) { return scalar }
         let source = CBORSource(self)
         do {
             let value = try source.decode(Value.self, at: position, in: 0)

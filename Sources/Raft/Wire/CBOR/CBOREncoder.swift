@@ -27,7 +27,7 @@ extension ByteWriter {
     /// Writes a value, or notes that it can't be encoded.
     ///
     /// Half as deep as others may be: what a client sends becomes a part of the state, which has to be written, too.
-    mutating func encodeIfPossible(_ value: some Encodable) {
+    package mutating func encodeIfPossible(_ value: some Encodable) {
         do throws(EncodingTrouble) { try tryEncode(value, deepest: CBOR.deepest / 2) } catch {
             isIncomplete = true
         }
@@ -37,6 +37,7 @@ extension ByteWriter {
     mutating func tryEncode(
         _ value: some Encodable, deepest: Int = CBOR.deepest
     ) throws(EncodingTrouble) {
+        if writeScalar(value) { return }
         let sink = CBORSink(start: bytes.count, deepest: deepest)
         swap(&sink.writer, &self)
         defer { swap(&sink.writer, &self) }
@@ -90,6 +91,8 @@ final class CBORSink {
         try value.encode(to: CBOREncoder(sink: self, level: level, start: start))
         close(to: level)
         if writer.bytes.count == start { writer.writeHead(.map, 0) }
+        // The cast is slow, and only a container of several entries can be out of order.
+        guard CBOR.hasSeveralEntries(writer.bytes[start]) else { return }
         if let type = Value.self as? any Unordered.Type { try sort(at: start, type.stride) }
     }
 
