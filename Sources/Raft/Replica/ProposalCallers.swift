@@ -130,7 +130,7 @@ package struct ProposalCallers<Output: Sendable> {
 ///
 /// The caller makes the results, as it knows the type of the outputs: code that does not takes ten times as long for each.
 @usableFromInline
-package enum Outcomes<Output: Sendable> {
+package enum Outcomes<Output: Sendable>: Sendable {
     /// They were in an entry; the batch begins with the sequence `first`.
     case applied(ArraySlice<AppliedCommand<Output>>, first: UInt64, at: LogIndex)
     /// Those of these ordinals have no output.

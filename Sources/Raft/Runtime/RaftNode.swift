@@ -247,6 +247,9 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         return lane.applier.stateFailure == nil
     }
 
+    /// The transport that connects this member to its peers.
+    package var transport: any Transport { lane.transport }
+
     func patience(
         _ timeout: Interval?, _ call: (any RevocableCall)? = nil
     ) -> NodeLane<Machine>.Patience {

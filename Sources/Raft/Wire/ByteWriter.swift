@@ -5,7 +5,7 @@ public struct ByteWriter: Sendable {
     /// The bytes written so far.
     public var bytes: [UInt8]
     /// Whether something is missing that could not be encoded.
-    @usableFromInline var isIncomplete = false
+    @usableFromInline package var isIncomplete = false
 
     /// Creates a writer that appends to `bytes`.
     @inlinable

@@ -136,6 +136,11 @@ public final class TCPTransport: Transport {
 
     deinit { stop() }
 
+    /// The secret with which peers authenticate.
+    var secret: ClusterSecret? { endpoint.secret }
+    /// True if peers present certificates.
+    var usesTLS: Bool { endpoint.tls != nil }
+
     /// Checks the arguments that have to fit into a handshake.
     private static func problem(advertised: String?, contact: String) -> RaftError? {
         if contact.utf8.count > Handshake.maximumContactLength {

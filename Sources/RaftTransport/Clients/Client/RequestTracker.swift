@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The requests of a client, from submission to result, and the session that makes retries safe.
+///
+/// A command keeps its stamp in all attempts, so the members execute it at most once. It gets a new
+/// stamp only if its session has ended and no attempt with the old stamp can have been executed.
+struct RequestTracker {
+    private struct Request {
+        let call: RemoteCall
+        let ordinal: Int
+
+        /// The caller may be reading a finished call, so that is tested first.
+        var isOpen: Bool { call.unfinished > 0 && call.items[ordinal].result == nil }
+    }
+
+    private enum Attempt {
+        case request(Request, byteCount: Int)
+        case openSession
+        case answered
+    }
+
+    /// The most bytes that a record has besides its payload: type, id, stamp and length.
+    private static let recordOverhead = 1 + 8 + 24 + 4
+
+    private let options: RaftClientOptions
+    /// The calls in submission order. Finished ones are removed lazily, as in the other queues.
+    private var calls = Queue<RemoteCall>()
+    /// Commands that need a stamp.
+    private var unstamped = Queue<Request>()
+    /// Queries, and commands to retry.
+    private var sendable = Queue<Request>()
+    /// The attempts on the current connection, from the oldest unanswered one, whose id is `firstID`.
+    private var attempts = Queue<Attempt>()
+    private var firstID: UInt64 = 1
+    private var bytesInFlight = 0
+    private var session: ClientSession?
+    private var isOpeningSession = false
+    /// The number of items without a result.
+    private var pendingCount = 0
+    private var pendingBytes = 0
+    private var nextExpiry: MonotonicTime?
+    /// The calls that have finished and that the driver has not taken yet.
+    var finished: [RemoteCall] = []
+
+    init(_ options: RaftClientOptions) { self.options = options }
+
+    var hasCalls: Bool { pendingCount > 0 }
+    var awaitsResponse: Bool { !attempts.isEmpty }
+    /// The time at which to call `expire`.
+    var deadline: MonotonicTime? { hasCalls ? nextExpiry : nil }
+
+    // MARK: Calls
+
+    mutating func submit(_ call: RemoteCall) {
+        call.unfinished = call.items.count { $0.result == nil }
+        guard call.unfinished > 0 else { return finished.append(call) }
+        pendingCount += call.unfinished
+        pendingBytes += call.payload.count
+        if call.isCancelled { return cancel(call) }
+        guard pendingCount <= options.maximumPendingRequests,
+            pendingBytes <= options.maximumPendingBytes
+        else {
+            return abandon(
+                call, .overloaded,
+                "\(pendingCount) pending requests of \(pendingBytes) bytes would exceed the client's limits of "
+                    + "\(options.maximumPendingRequests) and \(options.maximumPendingBytes); wait for earlier "
+                    + "calls, or use smaller batches")
+        }
+        removeFinished()
+        calls.append(call)
+        nextExpiry = min(nextExpiry ?? call.deadline, call.deadline)
+        for ordinal in call.items.indices {
+            let request = Request(call: call, ordinal: ordinal)
+            if call.isQuery { sendable.append(request) } else { unstamped.append(request) }
+        }
+    }
+
+    mutating func cancel(_ call: RemoteCall) {
+        call.isCancelled = true
+        abandon(call, .cancelled, "the call was cancelled")
+    }
+
+    /// Ends the calls whose deadline has passed.
+    /// - Parameter cause: The most recent failure, for the error message.
+    mutating func expire(at now: MonotonicTime, cause: String?) {
+        guard let due = nextExpiry, due <= now else { return }
+        var next: MonotonicTime?
+        for call in calls.elements where call.unfinished > 0 {
+            if call.deadline <= now {
+                abandon(call, .timedOut, "the call timed out" + (cause.map { " (\($0))" } ?? ""))
+            } else {
+                next = min(next ?? call.deadline, call.deadline)
+            }
+        }
+        // Each scan visits all calls, so calls that expire close together share one.
+        nextExpiry = next.map { max($0, now + .milliseconds(2)) }
+        removeFinished()
+    }
+
+    mutating func abandonAll(_ code: RaftClientError.Code, _ message: String) {
+        for call in calls.elements { abandon(call, code, message) }
+        removeFinished()
+    }
+
+    private mutating func abandon(
+        _ call: RemoteCall, _ code: RaftClientError.Code, _ message: String
+    ) {
+        guard call.unfinished > 0 else { return }
+        for ordinal in call.items.indices {
+            let request = Request(call: call, ordinal: ordinal)
+            if request.isOpen { fail(request, code, message) }
+        }
+    }
+
+    private mutating func fail(_ request: Request, _ code: RaftClientError.Code, _ message: String)
+    {
+        let item = request.call.items[request.ordinal]
+        let mayTakeEffect = !request.call.isQuery && (item.isInFlight || item.isInDoubt)
+        let error = RaftClientError(code, message, outcome: mayTakeEffect ? .unknown : .notExecuted)
+        finish(request, .failure(error))
+    }
+
+    private mutating func finish(
+        _ request: Request, _ result: Result<RemoteCall.Reply, RaftClientError>
+    ) {
+        let call = request.call
+        if let stamp = call.items[request.ordinal].stamp, stamp.session == session?.id {
+            session?.finish(stamp.sequence)
+        }
+        call.items[request.ordinal].result = result
+        call.unfinished -= 1
+        pendingCount -= 1
+        guard call.unfinished == 0 else { return }
+        pendingBytes -= call.payload.count
+        finished.append(call)
+    }
+
+    /// Keeps the queues proportional to the number of pending requests.
+    private mutating func removeFinished() {
+        while calls.first?.unfinished == 0 { calls.removeFirst(1) }
+        let limit = 2 * pendingCount + 16
+        if calls.count > limit { calls.removeAll { $0.unfinished == 0 } }
+        if unstamped.count > limit { unstamped.removeAll { !$0.isOpen } }
+        if sendable.count > limit { sendable.removeAll { !$0.isOpen } }
+    }
+
+    // MARK: Sending
+
+    /// Writes as many requests as the session's window and the protocol's limits allow.
+    /// - Parameter limit: The service's maximum frame size.
+    mutating func send(to stream: inout SealedStream, limit: Int) {
+        while let request = sendable.first, hasCapacity(for: request) {
+            sendable.removeFirst(1)
+            if request.isOpen { send(request, to: &stream, limit: limit) }
+        }
+        while let request = unstamped.first, hasCapacity(for: request) {
+            if request.isOpen {
+                guard session != nil else { return openSession(&stream) }
+                guard let stamp = session?.begin() else { return }
+                request.call.items[request.ordinal].stamp = (stamp.session, stamp.sequence)
+                send(request, to: &stream, limit: limit)
+            }
+            unstamped.removeFirst(1)
+        }
+    }
+
+    private func hasCapacity(for request: Request) -> Bool {
+        guard !attempts.isEmpty, request.isOpen else { return true }
+        let byteCount = request.call.items[request.ordinal].range.count
+        return attempts.count < ClientWire.requestsInFlight
+            && bytesInFlight + byteCount <= ClientWire.bytesInFlight
+    }
+
+    private mutating func openSession(_ stream: inout SealedStream) {
+        guard !isOpeningSession else { return }
+        isOpeningSession = true
+        stream.reserve(Self.recordOverhead)
+        begin(.openSession, .openSession, &stream.records)
+        stream.records.write(Interval(options.sessionLifetime).nanoseconds)
+    }
+
+    private mutating func send(_ request: Request, to stream: inout SealedStream, limit: Int) {
+        let call = request.call
+        let range = call.items[request.ordinal].range
+        guard range.count + Self.recordOverhead <= limit else {
+            return fail(
+                request, .tooLarge,
+                "a request of \(range.count) bytes does not fit in the service's maximumFrameBytes of \(limit)"
+            )
+        }
+        stream.reserve(range.count + Self.recordOverhead)
+        begin(
+            .request(request, byteCount: range.count), call.isQuery ? .query : .command,
+            &stream.records)
+        if let (id, sequence) = call.items[request.ordinal].stamp {
+            let acknowledged: UInt64 = id == session?.id ? session?.finishedThrough ?? 0 : 0
+            SessionStamp(session: id, sequence: sequence, acknowledgedThrough: acknowledged)
+                .write(to: &stream.records)
+        }
+        stream.records.write(counted: call.payload[range])
+        call.items[request.ordinal].isInFlight = true
+        bytesInFlight += range.count
+    }
+
+    private mutating func begin(
+        _ attempt: Attempt, _ type: ClientWire.Request, _ writer: inout ByteWriter
+    ) {
+        writer.write(type.rawValue)
+        writer.write(firstID + UInt64(attempts.count))
+        attempts.append(attempt)
+    }
+
+    // MARK: Responses
+
+    mutating func opened(_ id: SessionID, inResponseTo attempt: UInt64) throws(DecodingFailure) {
+        guard case .openSession = try self.attempt(attempt) else { throw Self.unexpected(attempt) }
+        _ = try take(attempt)
+        session = ClientSession(id, window: 1024)
+    }
+
+    mutating func succeeded(_ attempt: UInt64, _ reply: RemoteCall.Reply) throws(DecodingFailure) {
+        if let request = try take(attempt) { finish(request, .success(reply)) }
+    }
+
+    mutating func failed(
+        _ attempt: UInt64, _ failure: ClientWire.Failure, at index: LogIndex, _ message: String
+    ) throws(DecodingFailure) {
+        guard let request = try take(attempt) else { return }
+        switch failure {
+        case .unavailable, .overloaded: sendable.append(request)
+        case .unknown: retryInDoubt(request)
+        case .invalid: fail(request, .invalidRequest, message)
+        case .tooLarge: fail(request, .tooLarge, message)
+        case .outputLost:
+            finish(
+                request,
+                .failure(RaftClientError(.outputLost, message, outcome: .executed(at: index))))
+        case .sessionEnded, .sessionEndedInDoubt:
+            let item = request.call.items[request.ordinal]
+            guard let stamp = item.stamp else { return fail(request, .invalidRequest, message) }
+            if stamp.session == session?.id { session = nil }
+            if failure == .sessionEndedInDoubt, item.isInDoubt {
+                return fail(request, .sessionEnded, message)
+            }
+            request.call.items[request.ordinal] = RemoteCall.Item(range: item.range)
+            unstamped.append(request)
+        }
+    }
+
+    /// Queues all unanswered requests for a retry on the next connection.
+    mutating func connectionEnded() {
+        for case .request(let request, _) in attempts.elements where request.isOpen {
+            request.call.items[request.ordinal].isInFlight = false
+            retryInDoubt(request)
+        }
+        attempts.removeAll()
+        firstID = 1
+        bytesInFlight = 0
+        isOpeningSession = false
+    }
+
+    private mutating func retryInDoubt(_ request: Request) {
+        request.call.items[request.ordinal].isInDoubt = true
+        sendable.append(request)
+    }
+
+    private func attempt(_ id: UInt64) throws(DecodingFailure) -> Attempt {
+        guard id >= firstID, id - firstID < UInt64(attempts.count) else {
+            throw Self.unexpected(id)
+        }
+        return attempts[Int(id - firstID)]
+    }
+
+    /// Marks an attempt as answered, and returns its request if that still needs a result.
+    private mutating func take(_ id: UInt64) throws(DecodingFailure) -> Request? {
+        let attempt = try attempt(id)
+        attempts[Int(id - firstID)] = .answered
+        while case .answered? = attempts.first {
+            attempts.removeFirst(1)
+            firstID += 1
+        }
+        switch attempt {
+        case .answered: throw Self.unexpected(id)
+        case .openSession:
+            isOpeningSession = false
+            return nil
+        case .request(let request, let byteCount):
+            bytesInFlight -= byteCount
+            guard request.isOpen else { return nil }
+            request.call.items[request.ordinal].isInFlight = false
+            return request
+        }
+    }
+
+    private static func unexpected(_ id: UInt64) -> DecodingFailure {
+        DecodingFailure("a response to a pending request, not to request \(id)", at: 0)
+    }
+}

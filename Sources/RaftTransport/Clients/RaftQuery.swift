@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Raft
+
+/// A named, typed read that a ``RaftClient`` can run on a member.
+///
+/// Declare queries in code that the members and the clients share, and pass them to each ``ClientService``.
+///
+/// ```swift
+/// let total = RaftQuery("total") { (bank: Bank) in bank.total }
+/// let balance = RaftQuery("balance") { (bank: Bank, account: String) in bank.balances[account] }
+/// ```
+/// The closure runs on the node's event loop, so it must return quickly. Its argument comes from a
+/// client, so it must not trap on any value.
+public final class RaftQuery<
+    Machine: StateMachine & ~Copyable, Argument: Codable & Sendable, Answer: Codable & Sendable
+>: AnyRaftQuery<Machine>, @unchecked Sendable {
+    /// Creates a query that takes an argument.
+    /// - Parameters:
+    ///   - name: The name that identifies the query on the wire.
+    ///   - body: Computes the answer from the state and the argument.
+    public init(_ name: String, _ body: @escaping @Sendable (borrowing Machine, Argument) -> Answer)
+    {
+        super.init(name: name) { bytes throws(DecodingFailure) in
+            var reader = ByteReader(bytes)
+            let argument: Argument = try reader.decode()
+            try reader.finish()
+            return { machine, index in
+                var writer = ByteWriter()
+                writer.encodeIfPossible(body(machine, argument))
+                guard !writer.isIncomplete else {
+                    return .failure(.invalid, "the answer to query '\(name)' cannot be encoded")
+                }
+                return .answer(writer.bytes, index)
+            }
+        }
+    }
+
+    /// Creates a query without an argument.
+    /// - Parameters:
+    ///   - name: The name that identifies the query on the wire.
+    ///   - body: Computes the answer from the state.
+    public convenience init(
+        _ name: String, _ body: @escaping @Sendable (borrowing Machine) -> Answer
+    )
+    where Argument == NoQueryArgument {
+        self.init(name) { (machine: borrowing Machine, _: NoQueryArgument) in body(machine) }
+    }
+}
+
+/// The argument type of a ``RaftQuery`` that takes no argument.
+public struct NoQueryArgument: Codable, Sendable {}
+
+/// A ``RaftQuery`` with any argument and answer types.
+public class AnyRaftQuery<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
+    /// A query with its argument, which runs on the state at an index.
+    package typealias Read = @Sendable (borrowing Machine, LogIndex) -> ServiceReply
+
+    /// The name that identifies the query on the wire.
+    public let name: String
+    /// Decodes an argument.
+    let prepare: @Sendable ([UInt8]) throws(DecodingFailure) -> Read
+
+    init(name: String, prepare: @escaping @Sendable ([UInt8]) throws(DecodingFailure) -> Read) {
+        self.name = name
+        self.prepare = prepare
+    }
+}

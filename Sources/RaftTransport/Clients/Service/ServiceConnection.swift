@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// A service's end of one connection: the handshake, the frames, and the limits on requests in flight.
+final class ServiceConnection {
+    enum State {
+        /// The client's hello is incomplete.
+        case greeting
+        /// The client has yet to prove a secret for these hellos.
+        case authenticating(hellos: [UInt8])
+        /// The client is authenticated, and waits for its welcome.
+        case authenticated
+        case open
+    }
+
+    let id: Int
+    /// The connection closes at this time unless it is open.
+    let handshakeDeadline: MonotonicTime
+    private(set) var state = State.greeting
+    /// True if the connection closes after the next flush.
+    var isClosing = false
+    /// True while the connection is in the list of those to flush.
+    var isScheduled = false
+    private var stream: SealedStream
+    private var input: [UInt8] = []
+    /// Handshake bytes to send before any frame.
+    private var unsealed: [UInt8] = []
+    private var requestsInFlight = 0
+    private var bytesInFlight = 0
+
+    init(_ id: Int, handshakeDeadline: MonotonicTime) {
+        self.id = id
+        self.handshakeDeadline = handshakeDeadline
+        stream = SealedStream(key: ClientSecret.absent, hellos: [], isClient: false)
+    }
+
+    /// Takes bytes from the client. Malformed bytes close the connection.
+    /// - Returns: The verified frames of an open connection, as ranges of one array.
+    func receive(
+        _ bytes: [UInt8], keys: [HMAC], frameLimit: Int, random: () -> UInt64
+    ) -> (bytes: [UInt8], frames: [Range<Int>]) {
+        input.append(contentsOf: bytes)
+        if case .greeting = state { readHello(random) }
+        if case .authenticating(let hellos) = state { authenticate(hellos, keys) }
+        if case .authenticated = state, !input.isEmpty {
+            refuse("a request arrived before the welcome")
+        }
+        guard case .open = state else { return ([], []) }
+        var frames: [Range<Int>] = []
+        var offset = 0
+        do throws(FrameViolation) {
+            while let frame = try stream.open(input, at: &offset, limit: frameLimit) {
+                frames.append(frame)
+            }
+        } catch {
+            refuse("the client \(error)")
+        }
+        guard offset > 0 else { return ([], []) }
+        defer { input = Array(input[offset...]) }
+        return (input, frames)
+    }
+
+    private func readHello(_ random: () -> UInt64) {
+        guard input.count >= ClientWire.helloLength else { return }
+        // Even another protocol gets a hello, from which its client can tell what listens here.
+        unsealed = ClientWire.hello(random)
+        guard let version = ClientWire.version(inHello: input), version >= ClientWire.version else {
+            isClosing = true
+            return
+        }
+        state = .authenticating(hellos: input[..<ClientWire.helloLength] + unsealed)
+        input.removeFirst(ClientWire.helloLength)
+    }
+
+    private func authenticate(_ hellos: [UInt8], _ keys: [HMAC]) {
+        guard input.count > FrameSeal.headerLength else { return }
+        for key in keys {
+            var candidate = SealedStream(key: key, hellos: hellos, isClient: false)
+            var offset = 0
+            guard let frame = try? candidate.open(input, at: &offset, limit: 1),
+                input[frame.lowerBound] == ClientWire.Request.authenticate.rawValue
+            else { continue }
+            stream = candidate
+            state = .authenticated
+            return input.removeFirst(offset)
+        }
+        // An invalid header tells the client why, and reveals nothing that depends on the secret.
+        unsealed += [UInt8](repeating: 0, count: FrameSeal.headerLength)
+        isClosing = true
+    }
+
+    /// Counts a request, which must then be answered.
+    /// - Returns: Whether the request is within the connection's limits.
+    func admit(byteCount: Int) -> Bool {
+        requestsInFlight += 1
+        bytesInFlight += byteCount
+        return requestsInFlight == 1
+            || requestsInFlight <= ClientWire.requestsInFlight
+                && bytesInFlight <= ClientWire.bytesInFlight
+    }
+
+    // MARK: Responses
+
+    func welcome(to cluster: ClusterID, member: MemberID, frameLimit: Int) {
+        state = .open
+        stream.records.write(ClientWire.Response.welcome.rawValue)
+        stream.records.write(cluster.high)
+        stream.records.write(cluster.low)
+        stream.records.write(member.rawValue)
+        stream.records.write(UInt32(frameLimit))
+    }
+
+    /// Tells an authenticated client why the connection closes.
+    func refuse(_ reason: String) {
+        stream.reserve(5 + reason.utf8.count)
+        stream.records.write(ClientWire.Response.refused.rawValue)
+        reason.write(to: &stream.records)
+        isClosing = true
+    }
+
+    func send(_ directory: ServiceDirectory) {
+        stream.reserve(ClientWire.frameBytes / 2)
+        stream.records.write(ClientWire.Response.members.rawValue)
+        directory.write(to: &stream.records)
+    }
+
+    func answer(_ ticket: ServiceWork.Ticket, _ reply: ServiceReply) {
+        switch reply {
+        case .session(let id):
+            begin(.session, ticket, byteCount: 8)
+            stream.records.write(id.rawValue)
+        case .answer(let bytes, let index):
+            guard bytes.count <= ClientWire.resultBytes else {
+                return answer(ticket, .failure(.tooLarge, Self.tooLong(bytes)))
+            }
+            answer(ticket, output: bytes, at: index)
+        case .failure(let failure, let message, let index):
+            begin(.failure, ticket, byteCount: 13 + message.utf8.count)
+            stream.records.write(failure.rawValue)
+            stream.records.write(index.rawValue)
+            message.write(to: &stream.records)
+        }
+    }
+
+    func answer(_ ticket: ServiceWork.Ticket, output: [UInt8], at index: LogIndex) {
+        guard output.count <= ClientWire.resultBytes else {
+            return answer(ticket, .failure(.outputLost, Self.tooLong(output), at: index))
+        }
+        begin(.result, ticket, byteCount: 12 + output.count)
+        stream.records.write(index.rawValue)
+        stream.records.write(counted: output)
+    }
+
+    /// Returns the bytes to send, which may be none.
+    func takeOutput() -> [UInt8] {
+        defer { unsealed = [] }
+        return unsealed.isEmpty ? stream.takeOutput() : unsealed + stream.takeOutput()
+    }
+
+    private func begin(_ type: ClientWire.Response, _ ticket: ServiceWork.Ticket, byteCount: Int) {
+        requestsInFlight -= 1
+        bytesInFlight -= ticket.byteCount
+        stream.reserve(9 + byteCount)
+        stream.records.write(type.rawValue)
+        stream.records.write(ticket.id)
+    }
+
+    private static func tooLong(_ bytes: [UInt8]) -> String {
+        "a result of \(bytes.count) bytes exceeds the limit of \(ClientWire.resultBytes)"
+    }
+}

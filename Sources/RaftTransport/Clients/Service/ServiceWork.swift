@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// The requests of one event-loop iteration, which a driver passes to its node.
+package struct ServiceWork {
+    /// The identity of a request, with which its reply finds the client.
+    package struct Ticket: Sendable {
+        let connection: Int
+        let id: UInt64
+        let byteCount: Int
+    }
+
+    package struct Query {
+        package let ticket: Ticket
+        package let consistency: ReadConsistency
+        let name: String
+        let argument: [UInt8]
+    }
+
+    /// The commands of all connections. Each has been decoded once to check it.
+    package var batch = ProposalBatch()
+    /// The tickets of those commands, by ordinal.
+    package var tickets: [Ticket] = []
+    package var sessions: [(ticket: Ticket, lifetime: Interval)] = []
+    package var queries: [Query] = []
+    /// True if the driver must pass the node's status to `update`.
+    package var needsStatus = false
+}
+
+/// The reply to a request, other than a command's output.
+package enum ServiceReply: Sendable {
+    case session(SessionID)
+    case answer([UInt8], LogIndex)
+    case failure(ClientWire.Failure, String, at: LogIndex = .zero)
+
+    package init(_ result: Result<SessionID, ProposalError>) {
+        switch result {
+        case .success(let id): self = .session(id)
+        case .failure(let error): self.init(error)
+        }
+    }
+
+    package init(_ error: ReadError) {
+        self =
+            switch error {
+            case .overloaded: .failure(.overloaded, "too many reads are pending")
+            case .stopped: .failure(.unavailable, "the member is stopping")
+            case .unavailable, .deadlineExceeded, .cancelled:
+                .failure(.unavailable, "no leader confirmed the read")
+            }
+    }
+
+    init(_ error: ProposalError) {
+        self =
+            switch error {
+            case .rejected(let rejection): Self.reply(to: rejection)
+            case .outcomeUnknown: .failure(.unknown, "no majority confirmed the command in time")
+            case .acknowledged:
+                .failure(.unknown, "the client has already acknowledged the command")
+            case .sessionEnded: .failure(.sessionEndedInDoubt, "the client's session has ended")
+            case .executed(let index):
+                .failure(.outputLost, "the output was too large to cache for a retry", at: index)
+            }
+    }
+
+    private static func reply(to rejection: ProposalError.Rejection) -> ServiceReply {
+        switch rejection {
+        case .noLeader, .deadlineExceeded, .cancelled: .failure(.unavailable, "no leader is known")
+        case .stopped: .failure(.unavailable, "the member is stopping")
+        case .overloaded, .leaderBehind, .tooManyTokens:
+            .failure(.overloaded, "too many commands are pending")
+        case .tooLarge: .failure(.tooLarge, "the command exceeds the member's commandBytes")
+        case .sessionEnded: .failure(.sessionEnded, "the client's session has ended")
+        case .outOfWindow: .failure(.invalid, "the sequence number is outside the session's window")
+        case .malformed, .tokenMismatch:
+            .failure(
+                .invalid,
+                "the state machine cannot decode the command, or does not allow it to be repeated")
+        }
+    }
+}
+
+/// The queries that a service offers.
+package struct QueryTable<Machine: StateMachine & ~Copyable>: Sendable {
+    private var queries: [String: AnyRaftQuery<Machine>] = [:]
+
+    /// - Throws: `.invalidConfiguration` if two queries have the same name.
+    package init(_ list: [AnyRaftQuery<Machine>]) throws(RaftError) {
+        for query in list where queries.updateValue(query, forKey: query.name) != nil {
+            throw RaftError(
+                .invalidConfiguration, "two queries have the name '\(query.name)'; rename one")
+        }
+    }
+
+    package init(_ query: AnyRaftQuery<Machine>) { queries[query.name] = query }
+
+    /// Returns the read for a request. If the request is invalid, answers it and returns `nil`.
+    package func prepare(
+        _ request: ServiceWork.Query, _ engine: inout ServiceEngine
+    ) -> AnyRaftQuery<Machine>.Read? {
+        guard let query = queries[request.name] else {
+            let name = String(decoding: request.name.utf8.prefix(100), as: UTF8.self)
+            engine.finish(
+                request.ticket,
+                .failure(.invalid, "unknown query '\(name)'; pass it to the members' ClientService")
+            )
+            return nil
+        }
+        do throws(DecodingFailure) { return try query.prepare(request.argument) } catch {
+            let message = String(decoding: error.description.utf8.prefix(1000), as: UTF8.self)
+            engine.finish(
+                request.ticket,
+                .failure(.invalid, "invalid argument for query '\(query.name)': \(message)"))
+            return nil
+        }
+    }
+}

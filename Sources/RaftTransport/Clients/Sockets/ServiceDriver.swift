@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import SwiftRaftPlatform
+
+/// Runs a `ServiceEngine` on its own thread, between real sockets and a `RaftNode`.
+///
+/// `start`, `markReady` and `stop` are thread-safe. Everything else belongs to the loop.
+final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked Sendable {
+    /// A reply from the node's thread. There is at most one for each request in flight.
+    private enum Completion: Sendable {
+        case commands([ServiceWork.Ticket], Outcomes<Machine.Output>)
+        case reply(ServiceWork.Ticket, ServiceReply)
+        case status(NodeStatus)
+    }
+
+    /// A connection is not read while it has more unsent bytes than this.
+    private static var readPauseBytes: Int { 1 << 20 }
+    /// A connection is closed when it has more unsent bytes than this.
+    private static var maximumUnsentBytes: Int { 64 << 20 }
+
+    private let node: RaftNode<Machine>
+    private let loop: EventLoop
+    private let listener: ServiceListener
+    private let tls: TLSCredentials?
+    private let demand: CertificateDemand
+    private let queries: QueryTable<Machine>
+    private let completions = Mailbox<Completion>()
+    private var taken: [Completion] = []
+    private var engine: ServiceEngine
+    private var sockets: [Int: BufferedSocket] = [:]
+    private var lastConnection = 0
+
+    init(
+        _ node: RaftNode<Machine>, _ listener: ServiceListener, secret: ClientSecret?,
+        tls: TLSCredentials?,
+        queries: QueryTable<Machine>, options: ClientServiceOptions
+    ) throws(RaftError) {
+        do throws(SystemError) { loop = try EventLoop(name: "raft-service") } catch {
+            throw RaftError(.transport, "cannot create an event loop: \(error)")
+        }
+        self.node = node
+        self.listener = listener
+        self.tls = tls
+        self.queries = queries
+        demand = options.requiresClientCertificate ? .required : .none
+        let port = listener.address.port
+        engine = ServiceEngine(
+            for: Machine.self, secret: secret, options: options,
+            clientAddress: { options.address(of: $0, own: $1, port: port) },
+            random: { SystemRandom.uint64() })
+    }
+
+    func start() {
+        listener.open(on: loop, tls: tls, demand: demand) { [self] in accept($0) }
+        loop.add(self, phase: .process)
+        loop.start()
+    }
+
+    func markReady() { loop.perform { self.engine.isReady = true } }
+
+    /// Sends the replies that are ready, closes all sockets, and waits for the thread to end.
+    func stop() async {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            loop.whenStopped { continuation.resume() }
+            loop.perform { [self] in
+                flush()
+                listener.close()
+                for socket in sockets.values { socket.close() }
+                sockets = [:]
+                loop.remove(self)
+                loop.stop()
+            }
+        }
+    }
+
+    private var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
+
+    func turn(now _: UInt64) -> Turn {
+        submit(engine.takeWork(at: now))
+        flush()
+        return Turn(deadline: engine.deadline?.nanoseconds)
+    }
+
+    private func accept(_ socket: Socket) {
+        lastConnection += 1
+        let id = lastConnection
+        sockets[id] = try? BufferedSocket(socket, on: loop, readPauseBytes: Self.readPauseBytes) {
+            [self] event in
+            switch event {
+            case .success(let bytes): engine.received(bytes, on: id, at: now)
+            case .failure: close(id)
+            }
+        }
+        if sockets[id] != nil { engine.connected(id, at: now) }
+    }
+
+    private func close(_ id: Int) {
+        sockets.removeValue(forKey: id)?.close()
+        engine.disconnected(id)
+    }
+
+    private func submit(_ work: ServiceWork) {
+        if work.needsStatus { node.status { self.post(.status($0)) } }
+        for (ticket, lifetime) in work.sessions {
+            node.submit(.open(lifetime: lifetime)) { self.post(.reply(ticket, ServiceReply($0))) }
+        }
+        if !work.batch.isEmpty {
+            let tickets = work.tickets
+            node.submit(checked: work.batch) { self.post(.commands(tickets, $0)) }
+        }
+        for query in work.queries {
+            guard let read = queries.prepare(query, &engine) else { continue }
+            let ticket = query.ticket
+            node.read(query.consistency) { [self] machine, context in
+                let reply = read(machine, context.appliedIndex)
+                post(
+                    .reply(ticket, node.isStateSound ? reply : ServiceReply(ReadError.unavailable)))
+            } failure: {
+                self.post(.reply(ticket, ServiceReply($0)))
+            }
+        }
+    }
+
+    private func post(_ completion: Completion) {
+        if completions.append(completion) { loop.wake() }
+    }
+
+    private func flush() {
+        completions.swap(into: &taken)
+        for completion in taken {
+            switch completion {
+            case .commands(let tickets, let outcomes):
+                engine.finish(tickets, outcomes.results, of: Machine.self)
+            case .reply(let ticket, let reply): engine.finish(ticket, reply)
+            case .status(let status): engine.update(status)
+            }
+        }
+        taken.removeAll(keepingCapacity: true)
+        for action in engine.flush(at: now) {
+            switch action {
+            case .send(let id, let bytes):
+                guard let socket = sockets[id] else { continue }
+                socket.send(bytes)
+                if socket.unsentBytes > Self.maximumUnsentBytes { close(id) }
+            case .close(let id): close(id)
+            }
+        }
+    }
+}
