@@ -150,6 +150,9 @@ open class SimulatedFront<Machine: StateMachine & ~Copyable> {
         at machine: borrowing Machine, called: MonotonicTime, now: MonotonicTime
     ) {}
 
+    /// Called once for each committed entry, in log order, with the outcome of each of its commands.
+    func committed(_ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>]) {}
+
     /// The bounds on the error of cluster time in the run. They are set before ``verdict()`` is
     /// called.
     public internal(set) var timeBounds = TimeBounds(

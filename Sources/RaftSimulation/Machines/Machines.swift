@@ -199,6 +199,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             outcomes.append(output.outcome.record)
             if result.hasSessions { sizes.append(bytes.count) }
         }
+        front?.committed(entry, result.outputs)
         for audit in audits { try audit.follow(entry) }
         let hash = stateHash(of: reference, at: entry.index)
         let footprint = Footprint(answers: outputs, state: hash)

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import RaftTransport
+
+/// The simulator's driver of a `ServiceEngine`. A member's client address is its id.
+final class SimulatedClientService<Machine: StateMachine & ~Copyable>: SimulatedServer<Machine>,
+    EventLoopServer
+{
+    private let member = SimulatedNode<Machine>()
+    private let queries: QueryTable<Machine>
+    private var engine: ServiceEngine
+    private var now: MonotonicTime
+
+    init(queries: QueryTable<Machine>, random: SplitMix64, at now: MonotonicTime) {
+        var nonces = random
+        self.queries = queries
+        self.now = now
+        engine = ServiceEngine(
+            for: Machine.self, secret: nil, options: ClientServiceOptions(),
+            clientAddress: { peer, _ in peer.id.description }, random: { nonces.next() })
+        super.init()
+        node = member
+    }
+
+    var nextDeadline: MonotonicTime? { engine.deadline }
+    override var isIdle: Bool { member.isIdle }
+
+    override func beginTurn(at now: MonotonicTime, clusterTime: ClusterTime, refusesGrowth: Bool) {
+        self.now = now
+    }
+
+    override func ready() { engine.isReady = true }
+
+    func observe(_ event: NodeEvent) {}
+
+    override func connected(_ connection: Connection) { engine.connected(connection, at: now) }
+
+    override func received(_ bytes: [UInt8], on connection: Connection) {
+        engine.received(bytes, on: connection, at: now)
+    }
+
+    override func disconnected(_ connection: Connection) { engine.disconnected(connection) }
+
+    func collect() {
+        let work = engine.takeWork(at: now)
+        if work.needsStatus { member.status { [weak self] in self?.engine.update($0) } }
+        for (ticket, lifetime) in work.sessions {
+            member.submit(.open(lifetime: lifetime)) { [weak self] in
+                self?.engine.finish(ticket, ServiceReply($0))
+            }
+        }
+        let tickets = work.tickets
+        member.submit(work.batch) { [weak self] in
+            self?.engine.finish(tickets, $0, of: Machine.self)
+        }
+        for query in work.queries {
+            guard let read = queries.prepare(query, &engine) else { continue }
+            member.readInParts(query.consistency, timeout: nil, atOnce: false) {
+                [weak self] machine, index in
+                let reply = read(machine, index)
+                self?.engine.finish(query.ticket, reply)
+                return true
+            } failure: { [weak self] in
+                self?.engine.finish(query.ticket, ServiceReply($0))
+            }
+        }
+    }
+
+    override func flush() -> [ServerOutput] {
+        engine.flush(at: now).map { action in
+            switch action {
+            case .send(let connection, let bytes): .send(connection, bytes)
+            case .close(let connection): .close(connection)
+            }
+        }
+    }
+}
