@@ -71,7 +71,8 @@ final class ServedCluster: Sendable {
         for task in tasks { task.cancel() }
         for task in tasks { await task.value }
         try await onThread { [directory] in
-            let remover = try Process.spawn("/bin/rm", arguments: ["-r", directory], environment: [:])
+            let remover = try Process.spawn(
+                "/bin/rm", arguments: ["-r", directory], environment: [:])
             _ = try remover.wait(timeoutMilliseconds: 60_000)
         }
         if let failure { throw failure }
