@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import SwiftRaftJSON
+/// Why a text is not JSON, and where.
+package struct JSONSyntaxError: Error, CustomStringConvertible {
+    package let message: String
+    package let position: JSON.Position
+
+    init(_ message: String, at position: JSON.Position) {
+        self.message = message
+        self.position = position
+    }
+
+    package var description: String { "\(position): \(message)" }
+}
 
 extension JSON {
-    /// How deep lists and objects may nest: garbage must not exhaust the stack.
-    package static let maximumDepth = 32
-    /// How long a text may be, in bytes.
-    package static let maximumBytes = 16 << 20
-
     /// Reads a text that holds one value and nothing else.
     ///
-    /// Strict: no comments, no trailing commas, no name twice in an object, no number that is not whole.
+    /// Comments, trailing commas and duplicate names in an object are errors.
+    /// - Parameters:
+    ///   - maximumDepth: How deep arrays and objects may nest, so that the stack is not exhausted.
+    ///   - integersOnly: Whether a number that is not a 64-bit integer is an error. If not, it
+    ///     becomes ``Content/verbatim(_:)``.
     /// - Complexity: O(n).
-    package init(parsing text: [UInt8]) throws(JSONError) {
-        var reader = JSONReader(text)
-        guard text.count <= Self.maximumBytes else {
-            throw reader.error(
-                "input of \(text.count) bytes exceeds the limit of \(Self.maximumBytes)")
-        }
+    package init(text: [UInt8], maximumDepth: Int, integersOnly: Bool) throws(JSONSyntaxError) {
+        var reader = JSONReader(text, maximumDepth: maximumDepth, integersOnly: integersOnly)
         self = try reader.readDocument()
     }
 }
@@ -28,12 +34,18 @@ struct JSONReader {
     var position = 0
     private var line = 1
     private var lineStart = 0
+    private let maximumDepth: Int
+    private let integersOnly: Bool
 
-    init(_ text: [UInt8]) { self.text = text }
+    init(_ text: [UInt8], maximumDepth: Int, integersOnly: Bool) {
+        self.text = text
+        self.maximumDepth = maximumDepth
+        self.integersOnly = integersOnly
+    }
 
     var place: JSON.Position { JSON.Position(line: line, column: position - lineStart + 1) }
 
-    func error(_ message: String) -> JSONError { JSONError(message, at: place) }
+    func error(_ message: String) -> JSONSyntaxError { JSONSyntaxError(message, at: place) }
 
     /// The next byte; nil at the end.
     var next: UInt8? { position < text.count ? text[position] : nil }
@@ -45,7 +57,7 @@ struct JSONReader {
             ? "'\(Character(Unicode.Scalar(next)))'" : "byte \(next)"
     }
 
-    mutating func readDocument() throws(JSONError) -> JSON {
+    mutating func readDocument() throws(JSONSyntaxError) -> JSON {
         skipSpace()
         let value = try readValue(depth: 0)
         skipSpace()
@@ -66,9 +78,9 @@ struct JSONReader {
         }
     }
 
-    private mutating func readValue(depth: Int) throws(JSONError) -> JSON {
-        guard depth <= JSON.maximumDepth else {
-            throw error("nesting deeper than \(JSON.maximumDepth) levels")
+    private mutating func readValue(depth: Int) throws(JSONSyntaxError) -> JSON {
+        guard depth <= maximumDepth else {
+            throw error("nesting deeper than \(maximumDepth) levels")
         }
         let start = place
         guard let next else { throw error("expected a value, got end of input") }
@@ -89,7 +101,7 @@ struct JSONReader {
         throw error("expected a value, got \(nextInWords)")
     }
 
-    private mutating func readArray(_ depth: Int) throws(JSONError) -> [JSON] {
+    private mutating func readArray(_ depth: Int) throws(JSONSyntaxError) -> [JSON] {
         var values: [JSON] = []
         position += 1
         skipSpace()
@@ -103,7 +115,7 @@ struct JSONReader {
         }
     }
 
-    private mutating func readObject(_ depth: Int) throws(JSONError) -> [JSON.Member] {
+    private mutating func readObject(_ depth: Int) throws(JSONSyntaxError) -> [JSON.Member] {
         var members: [JSON.Member] = []
         var names: Set<String> = []
         position += 1
@@ -117,7 +129,7 @@ struct JSONReader {
             }
             let name = try readString()
             guard names.insert(name).inserted else {
-                throw JSONError("duplicate field \"\(name)\"", at: start)
+                throw JSONSyntaxError("duplicate field \"\(name)\"", at: start)
             }
             skipSpace()
             try expect(UInt8(ascii: ":"), "':'")
@@ -129,26 +141,36 @@ struct JSONReader {
         }
     }
 
-    private mutating func readNumber() throws(JSONError) -> JSON.Content {
-        let isNegative = take(UInt8(ascii: "-"))
+    private mutating func readNumber() throws(JSONSyntaxError) -> JSON.Content {
         let start = position
-        var magnitude: UInt64 = 0
+        let isNegative = take(UInt8(ascii: "-"))
+        let digits = try readDigits()
+        guard digits.count == 1 || digits.first != UInt8(ascii: "0") else {
+            throw error("number has a leading zero")
+        }
+        let magnitude = UInt64(String(decoding: digits, as: UTF8.self))
+        let isInteger = !".eE".utf8.contains { $0 == next }
+        if let magnitude, isInteger {
+            return .integer(magnitude: magnitude, isNegative: isNegative && magnitude > 0)
+        }
+        if integersOnly {
+            throw error(isInteger ? "number does not fit in 64 bits" : "number is not an integer")
+        }
+        if take(UInt8(ascii: ".")) { _ = try readDigits() }
+        if take(UInt8(ascii: "e")) || take(UInt8(ascii: "E")) {
+            _ = take(UInt8(ascii: "+")) || take(UInt8(ascii: "-"))
+            _ = try readDigits()
+        }
+        return .verbatim(String(decoding: text[start..<position], as: UTF8.self))
+    }
+
+    private mutating func readDigits() throws(JSONSyntaxError) -> ArraySlice<UInt8> {
+        let start = position
         while let digit = next, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit) {
-            let (tens, isTooLarge) = magnitude.multipliedReportingOverflow(by: 10)
-            let (sum, isFarTooLarge) = tens.addingReportingOverflow(
-                UInt64(digit - UInt8(ascii: "0")))
-            guard !isTooLarge, !isFarTooLarge else { throw error("number does not fit in 64 bits") }
-            magnitude = sum
             position += 1
         }
         guard position > start else { throw error("expected a digit, got \(nextInWords)") }
-        guard position == start + 1 || text[start] != UInt8(ascii: "0") else {
-            throw error("number has a leading zero")
-        }
-        if let next, [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(next) {
-            throw error("number is not an integer")
-        }
-        return .integer(magnitude: magnitude, isNegative: isNegative && magnitude > 0)
+        return text[start..<position]
     }
 
     mutating func take(_ byte: UInt8) -> Bool {
@@ -157,7 +179,7 @@ struct JSONReader {
         return true
     }
 
-    private mutating func expect(_ byte: UInt8, _ what: String) throws(JSONError) {
+    private mutating func expect(_ byte: UInt8, _ what: String) throws(JSONSyntaxError) {
         guard take(byte) else { throw error("expected \(what), got \(nextInWords)") }
     }
 }

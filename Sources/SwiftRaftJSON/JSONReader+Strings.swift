@@ -2,7 +2,7 @@
 
 extension JSONReader {
     /// Reads a string from its opening quotation mark to its closing one.
-    mutating func readString() throws(JSONError) -> String {
+    mutating func readString() throws(JSONSyntaxError) -> String {
         position += 1
         var bytes: [UInt8] = []
         while let byte = next {
@@ -24,7 +24,7 @@ extension JSONReader {
         throw error("unterminated string")
     }
 
-    private mutating func readEscape() throws(JSONError) -> Unicode.Scalar {
+    private mutating func readEscape() throws(JSONSyntaxError) -> Unicode.Scalar {
         position += 1
         guard let letter = next else { throw error("unterminated string") }
         let scalar: Unicode.Scalar
@@ -45,7 +45,7 @@ extension JSONReader {
     }
 
     /// Reads the digits after `\u`, and a second escape if the first is half of a pair.
-    private mutating func readEscapedScalar() throws(JSONError) -> Unicode.Scalar {
+    private mutating func readEscapedScalar() throws(JSONSyntaxError) -> Unicode.Scalar {
         let first = try readHexadecimal()
         if let scalar = Unicode.Scalar(first) { return scalar }
         guard UTF16.isLeadSurrogate(first), take(UInt8(ascii: "\\")), take(UInt8(ascii: "u")) else {
@@ -59,7 +59,7 @@ extension JSONReader {
         return scalar
     }
 
-    private mutating func readHexadecimal() throws(JSONError) -> UInt16 {
+    private mutating func readHexadecimal() throws(JSONSyntaxError) -> UInt16 {
         var value: UInt16 = 0
         for _ in 0..<4 {
             guard let next, let digit = Character(Unicode.Scalar(next)).hexDigitValue else {
