@@ -103,7 +103,7 @@ let package = Package(
             ],
             resources: [.embedInCode("Assets")], swiftSettings: strict),
         .target(
-            name: "KVClient", dependencies: ["RESP", "SwiftRaftPlatform"],
+            name: "KVClient", dependencies: ["RESP", "SwiftRaftJSON", "SwiftRaftPlatform"],
             swiftSettings: strict),
         .executableTarget(
             name: "kvd",
@@ -176,6 +176,14 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+// The program that Tests/Cluster/swift_client.py runs against a cluster.
+if isCI || Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
+    package.targets.append(
+        .executableTarget(
+            name: "KVClientChecks", dependencies: ["KVClient"], path: "Tests/KVClientChecks",
+            swiftSettings: common))
+}
 
 // The examples are left out of ordinary builds, so that they cost users no build time.
 if Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {

@@ -28,9 +28,9 @@ struct Counter: StateMachine, Codable {
 
     static func callKVD() async throws {
         let client = try KVClient(endpoints: ["127.0.0.1:6379", "127.0.0.1:6380", "127.0.0.1:6381"])
-        let visits = try await client.increment("visits")
+        let visits = try await client.incr("visits")
         let isMine = try await client.set("lock", to: "me", expires: .after(.seconds(10)), .ifAbsent)
-        let hello = try await client.get("greeting").map { String(decoding: $0, as: UTF8.self) }
+        let hello = try await client.get("greeting", as: String.self)
         await client.close()
 
         print("visits=\(visits) isMine=\(isMine) hello=\(hello ?? "-")")

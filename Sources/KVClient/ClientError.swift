@@ -15,10 +15,11 @@ public enum ClientError: Error, Sendable, Equatable, CustomStringConvertible {
     case notExecuted(endpoint: String, message: String)
 
     /// The write was executed once, but its reply was lost and was too long for the cluster to
-    /// keep for a retry.
+    /// keep for a retry. If `endpoint` is empty, the reply arrived but could not be decoded.
     case replyGone(endpoint: String, message: String)
 
     /// The command's own error reply. The message starts with the error code, such as `WRONGTYPE`.
+    /// The code is `DECODE` if the client cannot decode the reply to a read.
     ///
     /// An error from a script is always reported this way, whatever its text. As in Redis, what
     /// the script wrote before it failed stays written.
@@ -58,6 +59,7 @@ public enum ClientError: Error, Sendable, Equatable, CustomStringConvertible {
             "outcome unknown at \(endpoint): \(reason)"
         case .notExecuted("", let message): "not executed: \(message)"
         case .notExecuted(let endpoint, let message): "not executed by \(endpoint): \(message)"
+        case .replyGone("", let message): "executed, but the reply cannot be used: \(message)"
         case .replyGone(let endpoint, let message):
             "executed by \(endpoint), but the reply was lost: \(message)"
         case .server(let message): message

@@ -7,9 +7,11 @@ internal import SwiftRaftPlatform
 ///
 /// ```swift
 /// let client = try KVClient(endpoints: ["10.0.0.1:6379", "10.0.0.2:6379", "10.0.0.3:6379"])
-/// let visits = try await client.increment("visits")
+/// let visits = try await client.incr("visits")
 /// await client.close()
 /// ```
+///
+/// Each typed command is a method with the name of its Redis command; see ``KVCommandExecutor``.
 ///
 /// Calls share a few connections and are pipelined on them. If a call gets no reply, the client
 /// retries it, on another member if necessary, until it has a reply or its timeout expires. A retry
@@ -18,13 +20,14 @@ internal import SwiftRaftPlatform
 /// tells you whether the write may have been applied.
 ///
 /// Concurrent calls run in no particular order. If order matters, await one call before you make
-/// the next, or use ``call(all:timeout:)``.
+/// the next, or use a pipeline.
 ///
 /// You can call all methods from any task or thread. The client runs its I/O on its own thread,
 /// which ends when you call ``close()`` or release the last reference.
 public final class KVClient: Sendable {
     let sender: CommandSender
-    private let dedicated: DedicatedConnections
+    let dedicated: DedicatedConnections
+    let options: Options
 
     /// Creates a client. It connects when you make the first call.
     /// - Parameters:
@@ -60,6 +63,7 @@ public final class KVClient: Sendable {
         }
         sender = CommandSender(try ClientLoop.start(list.addresses, options, tls, listener))
         dedicated = DedicatedConnections(options, tls)
+        self.options = options
     }
 
     deinit { beginClosing() }

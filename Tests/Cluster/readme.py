@@ -48,6 +48,8 @@ def check_examples(folder):
     def lines(text):
         return [line.strip() for line in text.splitlines() if line.strip()]
     program = lines((environment.REPOSITORY / "Examples/Readme/Readme.swift").read_text())
+    # swift_client.py runs these.
+    program += lines((environment.REPOSITORY / "Tests/KVClientChecks/Manual.swift").read_text())
     pages = [environment.REPOSITORY / "README.md", *(environment.REPOSITORY / "docs").rglob("*.md")]
     blocks = re.findall(r"```swift\n(.*?)```", "".join(page.read_text() for page in pages), re.DOTALL)
     # dependent_package.py builds the manifest.

@@ -25,6 +25,11 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         var preferred: Int
         var protectsWrites: Bool
 
+        /// All known endpoints, starting with the preferred one.
+        var endpointsByPreference: [String] {
+            Array(endpoints[preferred...] + endpoints[..<preferred])
+        }
+
         init(_ core: ClientCore) {
             endpoints = core.endpoints
             preferred = core.preferredEndpoint
@@ -51,6 +56,8 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     private let closed = Gate()
     private let published: Locked<Status>
     private let listener: Listener?
+    /// Receives the push messages of a subscription, and decides whether more are read.
+    private let pushes: PushInbox?
     private var core: ClientCore
     /// By endpoint; another one where another member has its place.
     private var resolvers: [Int: Resolver] = [:]
@@ -61,10 +68,12 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     private var completions: [UInt64: Completion] = [:]
     private var requests: [Request] = []
 
-    private init(_ core: ClientCore, _ tls: TLSContext?, _ listener: Listener?) throws(SystemError)
-    {
+    private init(
+        _ core: ClientCore, _ tls: TLSContext?, _ listener: Listener?, _ pushes: PushInbox?
+    ) throws(SystemError) {
         self.core = core
-        self.core.isListening = listener != nil
+        self.core.isListening = listener != nil || pushes != nil
+        self.pushes = pushes
         self.tls = tls
         self.listener = listener
         let loop = try EventLoop(name: "kv-client")
@@ -78,12 +87,12 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     /// Creates a core for endpoints of the form `HOST:PORT`, and starts a loop for it.
     static func start(
         _ endpoints: [String], _ options: KVClient.Options, _ tls: TLSContext?,
-        _ listener: Listener?
+        _ listener: Listener?, pushes: PushInbox? = nil
     ) throws(ClientError) -> ClientLoop {
         let name = Array(SystemRandom.hexadecimal(byteCount: 16).utf8)
         let core = ClientCore(
             endpoints: endpoints, options: options, tokenPrefix: name, seed: SystemRandom.uint64())
-        do throws(SystemError) { return try ClientLoop(core, tls, listener) } catch {
+        do throws(SystemError) { return try ClientLoop(core, tls, listener, pushes) } catch {
             throw .cannotConnect(endpoint: endpoints[0], reason: "\(error)")
         }
     }
@@ -232,8 +241,10 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
                 hasProgress = true
             }
         }
+        // A reply can be behind push messages, so reading never pauses during a call.
+        let isReading = !completions.isEmpty || pushes?.hasSpace != false
         for (lane, socket) in sockets.enumerated() {
-            socket?.wait(forWrite: core.outputCount(lane) > 0)
+            socket?.wait(forRead: isReading, forWrite: core.outputCount(lane) > 0)
         }
         return hasProgress
     }
@@ -254,6 +265,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         loop.remove(self)
         loop.stop()
         closed.open()
+        pushes?.connectionLost()
     }
 }
 
@@ -263,12 +275,16 @@ extension ClientLoop {
 
     func received(_ bytes: [UInt8], on lane: Int) {
         core.received(bytes, on: lane, at: loop.now)
-        guard let listener else { return }
-        for message in core.takeMessages() { listener(message) }
+        guard core.isListening else { return }
+        for message in core.takeMessages() {
+            listener?(message)
+            pushes?.receive(message)
+        }
     }
 
     func lost(_ lane: Int, _ loss: ClientCore.Loss) {
         end(lane)
         core.lost(lane, loss, at: loop.now)
+        pushes?.connectionLost()
     }
 }

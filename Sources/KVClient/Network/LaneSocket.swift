@@ -48,10 +48,12 @@ final class LaneSocket: IOHandler {
         return try unsafe socket.write(bytes)
     }
 
-    /// Says whether to look for room to write.
-    func wait(forWrite isWaiting: Bool) {
+    /// Says whether to wait for input, and for buffer space to write.
+    func wait(forRead isReading: Bool, forWrite isWriting: Bool) {
         guard let registration, isConnected else { return }
-        owner.loop.modify(registration, interest: isWaiting ? [.read, .write] : .read)
+        var interest: Interest = isReading ? .read : []
+        if isWriting { interest.insert(.write) }
+        owner.loop.modify(registration, interest: interest)
     }
 
     /// Closes the connection or gives the attempt up.
@@ -119,7 +121,7 @@ final class LaneSocket: IOHandler {
             return connectToNext(reason: "TLS handshake failed: \(error)")
         }
         isConnected = true
-        wait(forWrite: false)
+        wait(forRead: true, forWrite: false)
         owner.connected(lane)
     }
 

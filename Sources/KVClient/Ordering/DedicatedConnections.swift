@@ -2,7 +2,8 @@
 
 internal import SwiftRaftPlatform
 
-/// A client's connections for calls that cannot share one: those that block, or change its state.
+/// A client's connections for calls that cannot share one: those that block, subscribe, or change
+/// its state.
 final class DedicatedConnections: Sendable {
     private struct State {
         var busy: [CommandSender] = []
@@ -29,10 +30,27 @@ final class DedicatedConnections: Sendable {
     /// Takes a connection in its initial state; hand it back with ``release(_:isReusable:)``.
     /// - Parameter shared: The client's shared connections, which know the members.
     func take(beside shared: ClientLoop) throws(ClientError) -> CommandSender {
-        let status = shared.status
-        let endpoints = Array(
-            status.endpoints[status.preferred...] + status.endpoints[..<status.preferred])
-        return try state.withLock { state in
+        let endpoints = shared.status.endpointsByPreference
+        return try add { idle throws(ClientError) in
+            if let sender = idle.popLast() { return sender }
+            return CommandSender(try ClientLoop.start(endpoints, options, tls, nil))
+        }
+    }
+
+    /// Opens a connection for a subscription. Release it as not reusable.
+    func open(_ endpoints: [String], for inbox: PushInbox) throws(ClientError) -> CommandSender {
+        try add { _ throws(ClientError) in
+            CommandSender(try ClientLoop.start(endpoints, options, tls, nil, pushes: inbox))
+        }
+    }
+
+    var isClosed: Bool { state.withLock { $0.isClosed } }
+
+    /// Adds a busy connection, if the limit allows one.
+    private func add(
+        _ make: @Sendable (_ idle: inout [CommandSender]) throws(ClientError) -> CommandSender
+    ) throws(ClientError) -> CommandSender {
+        try state.withLock { state in
             Result { () throws(ClientError) in
                 if state.isClosed { throw ClientLoop.isClosed }
                 guard state.busy.count < Self.maximumBusy else {
@@ -40,12 +58,7 @@ final class DedicatedConnections: Sendable {
                         "all \(Self.maximumBusy) dedicated connections are in use; retry later"
                     throw ClientError.notExecuted(endpoint: "", message: message)
                 }
-                let sender: CommandSender
-                if let idle = state.idle.popLast() {
-                    sender = idle
-                } else {
-                    sender = CommandSender(try ClientLoop.start(endpoints, options, tls, nil))
-                }
+                let sender = try make(&state.idle)
                 state.busy.append(sender)
                 return sender
             }

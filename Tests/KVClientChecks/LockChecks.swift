@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVClient
+
+/// Locks and their fencing tokens.
+struct LockChecks {
+    let client: KVClient
+
+    func run() async throws {
+        try await aFormerHolderCanDoNothing()
+        try await holdersExcludeEachOther()
+        try await aLockIsExtendedUntilItIsLost()
+    }
+
+    private func aFormerHolderCanDoNothing() async throws {
+        guard let first = try await client.lock("a", ttl: .seconds(500)) else {
+            return fail("no lock")
+        }
+        expect(try await client.lock("a", ttl: .seconds(500))?.fencingToken, nil)
+        await expectError("held by another") {
+            try await client.withLock("a", wait: .zero) { _ in }
+        }
+        expect(try await first.transaction(KV.incr("n")).get(), 1)
+        expect(try await first.extend(ttl: .milliseconds(50)), true)
+        guard let second = try await client.lock("a", ttl: .seconds(500), wait: .seconds(30)) else {
+            return fail("the lock did not expire")
+        }
+        expect(second.fencingToken > first.fencingToken, true)
+        expect(try await first.extend(ttl: .seconds(1)), false)
+        expect(try await first.release(), false)
+        await expectError("was lost") { try await first.transaction(KV.incr("n")) }
+        expect(try await client.get("n", as: Int.self), 1)
+        expect(try await second.release(), true)
+    }
+
+    private func holdersExcludeEachOther() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for _ in 0..<6 {
+                group.addTask {
+                    try await client.withLock("b") { lock in
+                        let tokens = try await client.get("tokens", as: [Int].self) ?? []
+                        try await client.set("tokens", to: tokens + [lock.fencingToken])
+                    }
+                }
+            }
+        }
+        let tokens = try await client.get("tokens", as: [Int].self) ?? []
+        expect(tokens.count, 6)
+        expect(tokens, Set(tokens).sorted())
+        await expectError("cancelled") {
+            try await client.withLock("b") { _ in throw ClientError.cancelled }
+        }
+        expect(try await client.exists(keys: ["b"]), 0)
+    }
+
+    private func aLockIsExtendedUntilItIsLost() async throws {
+        let changes = try await client.changes(prefix: "c", from: .now)
+        await expectError("lock 'c' was lost") {
+            try await client.withLock("c", ttl: .seconds(3)) { _ in
+                // The acquisition and one extension.
+                _ = try await changes.filter { $0.kind == .set }.prefix(2).collect()
+                try await client.del(keys: ["c"])
+                // Only cancellation ends this.
+                _ = try await client.blpop(keys: ["never"])
+            }
+        }
+    }
+}
