@@ -64,6 +64,12 @@ def binary(name):
     return str(path)
 
 
+def module_objects(folder):
+    """A module's object files, without those that an incremental build keeps for deleted sources."""
+    sources = (folder / "sources").read_text()
+    return [path for path in folder.rglob("*.o") if not path.name.endswith(".swift.o") or f"/{path.stem}" in sources]
+
+
 def compile_with_library(program, *sources, flags=()):
     """A program with the library as the release binaries have it: in seconds, as that is not compiled again."""
     built = Path(binary("raftsim")).parent
@@ -72,7 +78,7 @@ def compile_with_library(program, *sources, flags=()):
                for path in ("CChecksum", "Platform/CLinux")]
     done = subprocess.run(
         ["swiftc", "-swift-version", "6", "-I", built / "Modules", *flags, *sources,
-         *(path for module in modules for path in (built / f"{module}.build").rglob("*.o")),
+         *(path for module in modules for path in module_objects(built / f"{module}.build")),
          *(word for header in headers for word in ("-Xcc", header)), "-o", program],
         text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     expect(done.returncode == 0, f"{Path(program).name} does not compile:\n{done.stdout[-3000:]}")
