@@ -230,5 +230,10 @@ if Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
         .testTarget(
             name: "ArchiveTests", dependencies: ["Archive", "Raft", "RaftSimulation"],
             path: "Examples/Archive/Tests", swiftSettings: common),
+
+        // Not an executable here, because linking FoundationNetworking statically needs libcurl's development files.
+        .target(
+            name: "Scheduler", dependencies: ["Raft", "RaftTransport"],
+            path: "Examples/Scheduler/Sources", exclude: ["main.swift"], swiftSettings: common),
     ]
 }
