@@ -9,15 +9,15 @@ extension SimulationWorkload where Machine: ~Copyable {
     /// committed log: a command takes effect at most once, its outcome and output are true, and linearizable queries
     /// see all acknowledged commands.
     /// - Parameter next: Returns a client's next call. It must depend only on its arguments.
-    public init(remoteClients next: @escaping Next) {
-        self.init(front: { RemoteClientFront<Machine>(random: $0, next: next) })
+    public static func remoteClients(_ next: @escaping Next) -> Self {
+        Self(front: { RemoteClientFront<Machine>(random: $0, next: next) })
     }
 }
 
 extension Simulation where Machine: ~Copyable {
     /// Sets up clients that are separate processes and use `RaftClient` and `ClientService`.
     ///
-    /// They replace the clients that call members directly. See ``SimulationWorkload/init(remoteClients:)``.
+    /// They replace the clients that call members directly. See ``SimulationWorkload/remoteClients(_:)``.
     /// - Parameters:
     ///   - count: The number of clients.
     ///   - next: Returns the next call. It must depend only on its argument.
@@ -27,6 +27,6 @@ extension Simulation where Machine: ~Copyable {
     ) {
         profile.clients.count = count
         workload.makeFront =
-            SimulationWorkload<Machine>(remoteClients: { _, random in next(&random) }).makeFront
+            SimulationWorkload<Machine>.remoteClients { _, random in next(&random) }.makeFront
     }
 }
