@@ -16,6 +16,9 @@ struct NondeterminismCause {
     private static let sharingFix =
         "Keep all mutable state in stored properties that each instance owns."
 
+    /// The most collections that a diagnosis lists as possible causes.
+    private static let maximumSuspects = 8
+
     private var results: [Sample] { mismatch.results }
     private var root: String { mismatch.root(machine: machine) }
 
@@ -37,14 +40,19 @@ struct NondeterminismCause {
                     + "order.")
         }
         guard let difference else { return .unstableEncoding(of: root) }
-        return iterationOrder ?? trend(at: difference) ?? unexplained(difference)
+        return iterationOrder(choosing: \.alternatives)
+            ?? iterationOrder(choosing: \.numericAlternatives)
+            ?? trend(at: difference) ?? unexplained(difference)
     }
 
     /// Looks for a collection whose iteration order predicts the result of every instance.
-    private var iterationOrder: Diagnosis? {
+    /// - Parameter alternatives: The elements that two instances may have picked from it.
+    private func iterationOrder(
+        choosing alternatives: (ValueDifference) -> (left: String, right: String)?
+    ) -> Diagnosis? {
         let choices = results.compactMap { result in
             let partner = result.differs(from: results[0]) ? 0 : mismatch.other
-            return ValueDifference(result.tree, results[partner].tree)?.alternatives
+            return ValueDifference(result.tree, results[partner].tree).flatMap(alternatives)
         }
         guard choices.count == results.count else { return nil }
         for states in mismatch.states {
@@ -74,7 +82,7 @@ struct NondeterminismCause {
     /// Looks for a number that follows the order in which the instances ran.
     private func trend(at difference: ValueDifference) -> Diagnosis? {
         let values = results.compactMap { $0.tree[difference.path] }
-        let numbers = values.compactMap(Self.number)
+        let numbers = ValueTree.varyingNumbers(in: values)
         guard numbers.count == results.count else { return nil }
         let steps = zip(numbers, numbers.dropFirst()).map { $1 - $0 }
         let path = difference.path(from: root)
@@ -110,27 +118,36 @@ struct NondeterminismCause {
                 cause: "The order probably comes from a Set or Dictionary, which may be a "
                     + "temporary one, or from shuffled().", fix: Self.sortFix)
         }
-        let reordered = mismatch.states.flatMap { states in
-            states[0].unorderedPaths.filter { path in
-                let orders = [0, mismatch.other].map {
-                    states[$0][path]?.children.map(\.step) ?? []
-                }
-                return orders[0] != orders[1] && orders[0].sorted() == orders[1].sorted()
-            }
-        }
-        guard let path = reordered.first else {
+        let suspects = reorderedCollections
+        let fix = "\(Self.randomFix) \(Self.clockFix)"
+        guard !suspects.isEmpty else {
             return Diagnosis(
                 evidence: "\(spread) No Set or Dictionary in the state explains them.",
                 cause: "\(machine) probably uses system randomness, such as random(in:) or UUID(). "
-                    + "A temporary Set or Dictionary or a static variable can look the same.",
-                fix: Self.randomFix)
+                    + "A system clock, a temporary Set or Dictionary or a static variable can look "
+                    + "the same.", fix: fix)
         }
-        let name = machine + path.joined()
+        // A partial list could leave out the cause. So could one without the state before the entry.
+        let isComplete = mismatch.isExact && suspects.count <= Self.maximumSuspects
+        let names = isComplete ? suspects.joined(separator: ", ") : "some of their collections"
         return Diagnosis(
-            evidence: "\(spread) These two also iterate over \(name) in different orders.",
-            cause: "Either system randomness, or the iteration order of a Set or Dictionary such "
-                + "as \(name). The replays cannot tell which.",
-            fix: "\(Self.randomFix) \(Self.sortFix)")
+            evidence: "\(spread) These two also iterate over \(names) in different orders, which "
+                + "may be unrelated.",
+            cause: "Either system randomness, a system clock, or the iteration order of a Set or "
+                + "Dictionary. The replays cannot tell which.", fix: "\(fix) \(Self.sortFix)")
+    }
+
+    /// The sorted names of the collections that have the same elements in different orders in the
+    /// two instances that are compared.
+    private var reorderedCollections: [String] {
+        let other = mismatch.other
+        let paths = mismatch.states.flatMap { states in
+            states[0].unorderedPaths.filter { path in
+                let orders = [0, other].map { states[$0][path]?.children.map(\.step) ?? [] }
+                return orders[0] != orders[1] && orders[0].sorted() == orders[1].sorted()
+            }
+        }
+        return Set(paths.map { machine + $0.joined() }).sorted()
     }
 
     /// For replays that agree with each other, but not with the original run.
@@ -138,8 +155,9 @@ struct NondeterminismCause {
         _ first: Sample, replay: Sample, machine: String
     ) -> Diagnosis {
         let evidence = "Replays that run side by side agree, but differ from the original run."
-        if let difference = ValueDifference(first.tree, replay.tree),
-            let old = difference.left.flatMap(number), let new = difference.right.flatMap(number),
+        let values = ValueDifference(first.tree, replay.tree)?.values ?? []
+        let numbers = ValueTree.varyingNumbers(in: values)
+        if numbers.count == 2, let old = numbers.first, let new = numbers.last,
             isTimestamp(old), old < new, new < old * 1.01
         {
             return Diagnosis(
@@ -151,11 +169,6 @@ struct NondeterminismCause {
             cause: "\(machine) probably reads something outside itself that has changed since: a "
                 + "static or global variable, a shared object, a file or a clock.",
             fix: "\(sharingFix) \(clockFix)")
-    }
-
-    /// The value of a number, a `ClusterTime` or a `Duration`.
-    private static func number(_ value: ValueTree) -> Double? {
-        value.kind == .leaf ? Double(value.name.prefix { $0 != " " }) : nil
     }
 
     /// Whether a number is as large as the seconds since 1970 or 2001, in any smaller unit too.

@@ -11,6 +11,14 @@ struct ValueDifference {
     /// Whether the path leads through an array that has the same elements on both sides.
     private(set) var isReordering = false
 
+    /// The values at the path, without an absent one.
+    var values: [ValueTree] { [left, right].compactMap { $0 } }
+
+    /// The first numbers in which the two values differ, such as 3 and 5 for "seat 3" and "seat 5".
+    var numericAlternatives: (left: String, right: String)? {
+        ValueTree.varyingNumerals(in: values).map { ($0[0], $0[1]) }
+    }
+
     /// Returns nil if the values are equal.
     init?(_ left: ValueTree, _ right: ValueTree) {
         guard left.kind != .opaque, right.kind != .opaque else { return nil }

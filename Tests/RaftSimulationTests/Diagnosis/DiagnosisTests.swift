@@ -84,6 +84,26 @@ import Testing
         #expect(try check(Flawed.Stamps.self).1.cause == "Stamps probably reads a system clock.")
     }
 
+    @Test func `a system clock is recognized inside a string`() throws {
+        let (_, diagnosis) = try check(Flawed.Receipts.self)
+        #expect(diagnosis.cause == "Receipts probably reads a system clock.")
+    }
+
+    @Test func `a key inside a string is traced to its dictionary`() throws {
+        let (_, diagnosis) = try check(Flawed.Holds.self)
+        #expect(diagnosis.cause.contains("iteration order of the Dictionary Holds.holds"))
+    }
+
+    @Test(arguments: [(0, 0), (2, 2), (12, 0)])
+    func `an unexplained result names the clock, and all reordered collections or none`(
+        sets: Int, named: Int
+    ) throws {
+        let (_, diagnosis) = try Flawed.Dice.$count.withValue(sets) { try check(Flawed.Dice.self) }
+        #expect((0..<sets).count { diagnosis.evidence.contains("Dice.sets[\($0)]") } == named)
+        #expect(diagnosis.cause.contains("system clock") && !diagnosis.cause.contains("Dice.sets"))
+        #expect(diagnosis.fix.contains("context.now"))
+    }
+
     @Test func `a static counter is recognized`() throws {
         #expect(try check(Flawed.Tickets.self).1.cause.contains("share a counter"))
     }

@@ -87,6 +87,45 @@ enum Flawed {
         }
     }
 
+    /// Writes the system clock into a text, next to an unrelated set.
+    struct Receipts: StateMachine, Codable {
+        var free = Set(1...20)
+        var texts: [String] = []
+        init(_: Void) {}
+        mutating func apply(_: Request, _: ApplyContext) -> Bool {
+            let seconds = 1e9 + Double(SystemClock.monotonicNanoseconds()) / 1e9
+            texts.append("seat 7 for u1 at \(seconds).")
+            return true
+        }
+    }
+
+    /// Writes the keys of its timers into texts in dictionary order, next to an unrelated set.
+    struct Holds: StateMachine, Codable {
+        var free = Set(1...20)
+        var holds: [Int: ClusterTime] = [:]
+        var texts: [String] = []
+        init(_: Void) {}
+        mutating func apply(_: Request, _ context: ApplyContext) -> Bool {
+            for seat in 21...26 { holds[seat] = context.now + .milliseconds(1) }
+            return true
+        }
+        var nextDeadline: ClusterTime? { holds.values.min() }
+        mutating func advance(to now: ClusterTime) {
+            for (seat, time) in holds where time <= now {
+                holds[seat] = nil
+                texts.append("hold \(seat) expired")
+            }
+        }
+    }
+
+    /// Returns a random number, and has `count` unrelated sets.
+    struct Dice: StateMachine, Codable {
+        @TaskLocal static var count = 0
+        var sets = (0..<Self.count).map { _ in Set(1...20) }
+        init(_: Void) {}
+        mutating func apply(_: Request, _: ApplyContext) -> Int { .random(in: 100...1_000_000) }
+    }
+
     /// Takes its ids from a static counter.
     struct Tickets: StateMachine, Codable {
         static let last = Atomic(0)
