@@ -41,8 +41,7 @@ public final class RaftClient<Machine: StateMachine & ~Copyable>: Sendable {
             throw RaftError(.invalidConfiguration, "invalid service address: \(error)")
         }
         timeout = options.timeout
-        driver = try ClientDriver(
-            addresses, secret: secret, tls: try tls?.context(), options: options)
+        driver = try ClientDriver(addresses, secret: secret, tls: tls, options: options)
     }
 
     deinit { driver.close() }

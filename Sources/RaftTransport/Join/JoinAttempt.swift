@@ -27,7 +27,7 @@ struct JoinAttempt: Sendable {
         } catch let error as MembershipError {
             throw failure("\(error)", isFinal: error == .tooMany || error == .unusableAddress)
         } catch let error as TLSError {
-            throw failure("\(error)", isFinal: error.cause != .lost)
+            throw failure(TCPInquiry.explain(error), isFinal: error.cause != .lost)
         } catch {
             throw failure("\(error)")
         }
@@ -44,6 +44,11 @@ struct JoinAttempt: Sendable {
             to: try SocketAddress(parsing: contact), at: contact, tls,
             timeoutMilliseconds: Self.handshakeMilliseconds)
         defer { socket.close() }
+        // In TLS 1.3, the rejection of a certificate arrives only with the first read.
+        do { return try exchange(on: socket) } catch { throw socket.failure ?? error }
+    }
+
+    private func exchange(on socket: Socket) throws -> Result<Invitation, MembershipError> {
         var random = SplitMix64(seed: SystemRandom.uint64())
         let hello = Handshake.encode(Hello(request, challenge: Challenge(drawnFrom: &random)))
         _ = try socket.write(hello)

@@ -45,6 +45,8 @@ public enum TCPInquiry {
         let answer: [UInt8]
         do {
             answer = try exchange(hello, with: location, at: address, tls, milliseconds)
+        } catch let error as TLSError {
+            throw failure(address, explain(error))
         } catch {
             throw failure(address, "\(error)")
         }
@@ -69,6 +71,12 @@ public enum TCPInquiry {
         }
     }
 
+    /// Describes why TLS with a member failed, and what to do if it rejected the certificate.
+    static func explain(_ error: TLSError) -> String {
+        "TLS failed: \(error)"
+            + (error.cause == .refusal ? "; use a valid certificate from the cluster's CA" : "")
+    }
+
     private static func failure(_ address: String, _ why: String) -> RaftError {
         RaftError(.transport, "cannot reach a member at \(address): \(why)")
     }
@@ -78,10 +86,18 @@ public enum TCPInquiry {
         _ hello: [UInt8], with address: SocketAddress, at place: String, _ tls: TLSContext?,
         _ milliseconds: Int
     ) throws -> [UInt8] {
-        var answer: [UInt8] = []
         let socket = try Socket.connected(
             to: address, at: place, tls, timeoutMilliseconds: milliseconds)
         defer { socket.close() }
+        do { return try exchange(hello, on: socket, milliseconds) } catch {
+            throw socket.failure ?? error
+        }
+    }
+
+    private static func exchange(
+        _ hello: [UInt8], on socket: Socket, _ milliseconds: Int
+    ) throws -> [UInt8] {
+        var answer: [UInt8] = []
         _ = try socket.write(hello)
         let began = SystemClock.monotonicNanoseconds()
         var left: Int {

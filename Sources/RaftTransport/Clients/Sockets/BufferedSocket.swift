@@ -7,6 +7,8 @@ struct SocketFailure: Error {
     let reason: String
     /// True if TLS failed in a way that a retry will not change.
     var isRefusal = false
+    /// True if the other side rejected this side's certificate, or the lack of one.
+    var isAboutCertificate = false
 
     init(_ reason: String) { self.reason = reason }
 
@@ -15,6 +17,7 @@ struct SocketFailure: Error {
     init(_ error: TLSError) {
         reason = "TLS failed: \(error)"
         isRefusal = error.cause != .lost
+        isAboutCertificate = error.cause == .refusal
     }
 }
 

@@ -21,6 +21,7 @@ final class ClientDriver: TurnTaker, @unchecked Sendable {
     private let shared = Locked(Shared())
     private let loop: EventLoop
     private let tls: TLSContext?
+    private let hasCertificate: Bool
     private var engine: ClientEngine
     private var dialer: ServiceDialer?
     private var socket: BufferedSocket?
@@ -28,12 +29,13 @@ final class ClientDriver: TurnTaker, @unchecked Sendable {
     private var resolvers: [String: Resolver] = [:]
 
     init(
-        _ addresses: [String], secret: ClientSecret?, tls: TLSContext?, options: RaftClientOptions
+        _ addresses: [String], secret: ClientSecret?, tls: TLSOptions?, options: RaftClientOptions
     ) throws(RaftError) {
+        self.tls = try tls?.context()
+        hasCertificate = tls?.certificateFile != nil
         do throws(SystemError) { loop = try EventLoop(name: "raft-client") } catch {
             throw RaftError(.transport, "cannot create an event loop: \(error)")
         }
-        self.tls = tls
         engine = ClientEngine(addresses: addresses, secret: secret, options: options) {
             SystemRandom.uint64()
         }
@@ -134,7 +136,12 @@ final class ClientDriver: TurnTaker, @unchecked Sendable {
         switch event {
         case .success(let bytes): engine.received(bytes, at: now)
         case .failure(let failure):
-            engine.disconnected(failure.reason, isRefusal: failure.isRefusal, at: now)
+            let reason =
+                failure.isAboutCertificate && !hasCertificate
+                ? "the server requires a certificate, and this client has none; check that this is "
+                    + "the client port and not the peer port, or set certificateFile in TLSOptions"
+                : failure.reason
+            engine.disconnected(reason, isRefusal: failure.isRefusal, at: now)
         }
     }
 
