@@ -7,7 +7,7 @@
 /// try Backup.restore(file: "monday.backup", into: POSIXFileSystem(directory: "new-data"))
 /// ```
 /// The value describes the file and does not hold its data. See <doc:BackupAndRecovery>.
-public struct Backup: Hashable, Sendable {
+public struct Backup: Hashable, Sendable, CustomStringConvertible {
     // The file is an unchanged snapshot file. A new data directory holds it under the name `path`.
 
     /// The cluster from which the backup was taken.
@@ -26,6 +26,10 @@ public struct Backup: Hashable, Sendable {
     public var byteCount: Int { snapshot.byteCount }
     /// The CRC-32C checksum that is stored at the end of the file.
     public var checksum: UInt32 { snapshot.checksum }
+    /// The cluster, the index, the time in milliseconds since 1970, and the size, on one line.
+    public var description: String {
+        "Backup(cluster: \(cluster), index: \(index), time: \(time), bytes: \(byteCount))"
+    }
 
     /// The snapshot metadata.
     package let origin: Origin

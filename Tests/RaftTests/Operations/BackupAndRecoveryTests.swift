@@ -48,6 +48,16 @@ import Testing
         #expect(backup.byteCount > 5 << 19)
     }
 
+    @Test func `a printed backup shows its cluster, index, time and size`() async throws {
+        let running = try await cluster.bootstrap("1").nodes[0]
+        let backup = try await running.node.backup(to: file)
+        let expected =
+            "Backup(cluster: \(backup.cluster), index: \(backup.index.rawValue), "
+            + "time: \(backup.time.milliseconds), bytes: \(backup.byteCount))"
+        #expect("\(backup)" == expected)
+        try await running.stop()
+    }
+
     @Test func `a failed backup leaves the earlier file, and a stale one needs no majority`()
         async throws
     {
