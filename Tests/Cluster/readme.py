@@ -64,6 +64,14 @@ def check_examples(folder):
     run_example("readme-examples", folder, r"seed=7 .*trace_hash")
 
 
+def setup_scripts(article):
+    """The shell blocks that create an article's secrets and certificates. They build on those of Security.md."""
+    blocks = re.findall(r"^```sh\n(.*?)^```", article.read_text(), re.DOTALL | re.MULTILINE)
+    scripts = [block for block in blocks if "openssl " in block or ".secret" in block]
+    security = article.with_name("Security.md")
+    return setup_scripts(security) + scripts if scripts and article != security else scripts
+
+
 def check_articles(folder):
     """The code of an article, put together, is a program that prints what its comments say."""
     for article in sorted((environment.REPOSITORY / "Sources/Raft/Raft.docc").glob("*.md")):
@@ -76,7 +84,7 @@ def check_articles(folder):
             check_manifest(home, blocks.pop(0))
         if not blocks:
             continue
-        for script in re.findall(r"^```sh\n(.*?openssl .*?)^```", article.read_text(), re.DOTALL | re.MULTILINE):
+        for script in setup_scripts(article):
             subprocess.run(["sh", "-ec", script], cwd=home, capture_output=True, check=True, timeout=60)
         source, program = home / "main.swift", home / article.stem
         source.write_text("\n".join(blocks))

@@ -52,7 +52,8 @@ public struct NodeStatus: Sendable, Hashable {
     public var machineVersion: MachineVersion?
     /// The machine versions that this program supports.
     public var machineVersions: ClosedRange<MachineVersion> = .first ... .first
-    /// The latest configuration known to this member, or `nil` if it is not part of a group yet.
+    /// The latest configuration known to this member, or `nil` while the node is starting or
+    /// waiting for a lost state, and after it has stopped.
     public var configuration: Configuration?
     /// The index of the entry that established the configuration.
     public var configuredAt = LogIndex.zero
