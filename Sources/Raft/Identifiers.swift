@@ -95,6 +95,8 @@ extension LogIndex: Codable {
 }
 
 /// The id of the Raft group that an entry or message belongs to. A node serves exactly one group.
+///
+/// To run many groups in one process, see ``RaftHost``.
 public struct GroupID: Hashable, Comparable, Sendable {
     /// The number of the group.
     public let rawValue: UInt64

@@ -6,11 +6,14 @@ extension EventLoop {
     /// Watches a descriptor, level triggered; the handler is kept until `unregister`.
     ///
     /// Throws if the descriptor is registered already (`EEXIST`) or cannot be watched: regular files
-    /// cannot (`EPERM`).
+    /// cannot (`EPERM`). A pooled loop watches none (`EOPNOTSUPP`).
     public func register(
         _ fd: FileDescriptor, interest: Interest, handler: any IOHandler
     ) throws(SystemError) -> Registration {
         checkThread()
+        guard poolTask == nil else {
+            throw SystemError(call: "epoll_ctl", errno: EOPNOTSUPP, subject: name)
+        }
         let registration = handlers.insert(handler, descriptor: fd, interest: interest)
         do throws(SystemError) {
             try control(EPOLL_CTL_ADD, registration, interest)

@@ -4,19 +4,22 @@ internal import Glibc
 internal import Synchronization
 
 extension EventLoop {
-    /// Runs the loop on a thread of its own; once.
+    /// Runs the loop on a thread of its own, or on its pool; once.
     /// - Parameter onStopped: runs on that thread when the loop has ended.
     public func start(onStopped: @escaping @Sendable () -> Void = {}) {
         whenStopped(onStopped)
-        Thread.spawn(name: name) { self.run() }
+        guard let poolTask else { return Thread.spawn(name: name) { self.run() } }
+        markStarted()
+        thread.store(EventLoop.betweenPooledTurns, ordering: .releasing)
+        poolTask.start { self.runPooledTurn() }
     }
 
     /// Runs the loop on the calling thread until `stop()`; once.
     ///
     /// At the end all turn takers and handlers are forgotten, registrations end, descriptors stay open.
     public func run() {
-        let wasStarted = wasStarted.exchange(true, ordering: .acquiringAndReleasing)
-        precondition(!wasStarted, "event loop \(name) can run only once")
+        precondition(poolTask == nil, "event loop \(name) can run only on its pool")
+        markStarted()
         thread.store(UInt(pthread_self()), ordering: .releasing)
         // The first turn comes at once: turn takers learn the time and say when they want to be called.
         var wait = Wait.none
@@ -27,6 +30,42 @@ extension EventLoop {
             runPerformed()
             wait = runTurnTakers()
         }
+        finish()
+    }
+
+    /// The value of `thread` while a started pooled loop is not in a turn. No thread has this id.
+    private static var betweenPooledTurns: UInt { 1 }
+
+    private func runPooledTurn() -> PoolTask.Next {
+        thread.store(UInt(pthread_self()), ordering: .releasing)
+        guard !isStopping.load(ordering: .acquiring) else {
+            finish()
+            return .finished
+        }
+        refreshNow()
+        if let since = idleSince.take() { idleNanoseconds &+= now - since }
+        turnCount &+= 1
+        runPerformed()
+        let wait = runTurnTakers()
+        thread.store(EventLoop.betweenPooledTurns, ordering: .releasing)
+        if isStopping.load(ordering: .acquiring) { return .again }
+        switch wait {
+        case .none: return .again
+        case .until(let deadline):
+            idleSince = SystemClock.monotonicNanoseconds()
+            return .at(deadline)
+        case .forEver:
+            idleSince = SystemClock.monotonicNanoseconds()
+            return .idle
+        }
+    }
+
+    private func markStarted() {
+        let wasStarted = wasStarted.exchange(true, ordering: .acquiringAndReleasing)
+        precondition(!wasStarted, "event loop \(name) can run only once")
+    }
+
+    private func finish() {
         turnTakers.removeAll()
         handlers.removeAll()
         thread.store(0, ordering: .releasing)

@@ -24,6 +24,7 @@ extension EventLoop {
             wantsAnotherTurn = true
             return
         }
+        if let poolTask { return poolTask.schedule() }
         let old = state.exchange(WakeState.notified.rawValue, ordering: .acquiringAndReleasing)
         guard old == WakeState.asleep.rawValue else { return }
         var one: UInt64 = 1

@@ -12,6 +12,9 @@ internal import Synchronization
 /// Only `wake`, `perform`, `stop`, `join`, `isCurrent` and `whenStopped` may be called from any
 /// thread. The rest belongs to the loop's thread; before the loop runs, to the thread that sets it up.
 /// In steady state the loop allocates nothing.
+///
+/// A pooled loop has no thread and watches no descriptors. Each of its turns runs on any thread of a
+/// `ThreadPool`, which is "the loop's thread" for that turn.
 public final class EventLoop: @unchecked Sendable {
     /// When in a turn a turn taker is called.
     public enum Phase: Int, CaseIterable, Sendable {
@@ -38,6 +41,10 @@ public final class EventLoop: @unchecked Sendable {
     static let maximumEvents = 512
     static let wakeToken = UInt64.max
 
+    /// The task that runs the turns of a pooled loop, whose two descriptors are invalid.
+    let poolTask: PoolTask?
+    /// When the last turn of a pooled loop ended, if it left nothing to do.
+    var idleSince: UInt64?
     let epoll: FileDescriptor
     let wakeEvent: FileDescriptor
     let events: UnsafeMutablePointer<epoll_event>
@@ -83,14 +90,26 @@ public final class EventLoop: @unchecked Sendable {
             throw error
         }
         self.name = name
+        self.poolTask = nil
         self.epoll = epoll
         self.wakeEvent = wakeEvent
         self.events = .allocate(capacity: EventLoop.maximumEvents)
         self.now = SystemClock.monotonicNanoseconds()
     }
 
+    /// Creates a pooled loop that does not run until `start()`. The pool must have a timer.
+    package init(name: String, pool: ThreadPool) {
+        self.name = name
+        poolTask = PoolTask(pool: pool)
+        epoll = FileDescriptor(rawValue: -1)
+        wakeEvent = FileDescriptor(rawValue: -1)
+        events = .allocate(capacity: 1)
+        now = SystemClock.monotonicNanoseconds()
+    }
+
     deinit {
         events.deallocate()
+        guard poolTask == nil else { return }
         wakeEvent.close()
         epoll.close()
     }

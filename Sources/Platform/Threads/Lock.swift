@@ -55,7 +55,11 @@ struct Condition: ~Copyable, @unchecked Sendable {
     init() {
         condition = .allocate(capacity: 1)
         condition.initialize(to: pthread_cond_t())
-        let code = pthread_cond_init(condition, nil)
+        var attributes = pthread_condattr_t()
+        pthread_condattr_init(&attributes)
+        defer { pthread_condattr_destroy(&attributes) }
+        pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
+        let code = pthread_cond_init(condition, &attributes)
         precondition(code == 0, "pthread_cond_init: \(SystemError.name(of: code))")
     }
 
@@ -69,6 +73,18 @@ struct Condition: ~Copyable, @unchecked Sendable {
     borrowing func wait(_ lock: borrowing Lock) {
         let code = pthread_cond_wait(condition, lock.mutex)
         precondition(code == 0, "pthread_cond_wait: \(SystemError.name(of: code))")
+    }
+
+    /// As `wait(_:)`, but also returns after a timeout, which is cut to an hour.
+    borrowing func wait(_ lock: borrowing Lock, nanoseconds: UInt64) {
+        var end = timespec()
+        clock_gettime(CLOCK_MONOTONIC, &end)
+        let total = end.tv_nsec + Int(min(nanoseconds, 3_600_000_000_000))
+        end.tv_sec += total / 1_000_000_000
+        end.tv_nsec = total % 1_000_000_000
+        let code = pthread_cond_timedwait(condition, lock.mutex, &end)
+        precondition(
+            code == 0 || code == ETIMEDOUT, "pthread_cond_timedwait: \(SystemError.name(of: code))")
     }
 
     borrowing func signal() { pthread_cond_signal(condition) }

@@ -40,6 +40,10 @@ public struct CoreOptions: Sendable, Hashable {
     /// The maximum number of reads that may wait for leadership to be confirmed.
     public var waitingReads = 16_384
 
+    /// Whether heartbeats are due at multiples of their interval, so that those of all groups in a
+    /// process coincide.
+    package var alignsHeartbeats = false
+
     /// Creates the default options.
     public init() {}
 
@@ -49,6 +53,13 @@ public struct CoreOptions: Sendable, Hashable {
         electionTimeoutMinimum = minimum
         electionTimeoutMaximum = minimum * 2
         heartbeatInterval = Interval(nanoseconds: minimum.nanoseconds / 5)
+    }
+
+    /// Returns when the heartbeat after one at `now` is due: at most one interval later.
+    func heartbeatDeadline(after now: MonotonicTime) -> MonotonicTime {
+        guard alignsHeartbeats else { return now + heartbeatInterval }
+        let interval = heartbeatInterval.nanoseconds
+        return now + Interval(nanoseconds: interval - now.nanoseconds % interval)
     }
 
     /// How long a lease lasts from when the heartbeat was sent that won it, by the leader's clock: while that may be slow and

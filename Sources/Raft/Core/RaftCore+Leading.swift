@@ -8,7 +8,7 @@ extension RaftCore {
         leader = id
         campaign = nil
         leaderContact = nil
-        leadership = Leadership(heartbeatDeadline: now + options.heartbeatInterval)
+        leadership = Leadership(heartbeatDeadline: options.heartbeatDeadline(after: now))
         admitMembers(next: log.lastIndex.next, at: now)
         // The first entry of the term: only with it do older entries count as committed (§3.6.2).
         let index = log.lastIndex.next
@@ -62,7 +62,7 @@ extension RaftCore {
             self.leadership?.progress[position].heartbeatIntervalPassed()
         }
         // Not whenever reads have it say so: they would put off all that is done here.
-        self.leadership?.heartbeatDeadline = now + options.heartbeatInterval
+        self.leadership?.heartbeatDeadline = options.heartbeatDeadline(after: now)
         broadcastHeartbeat(at: now, into: &effects)
     }
 

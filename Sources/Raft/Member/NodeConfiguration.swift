@@ -38,6 +38,8 @@ public struct NodeConfiguration: Sendable {
     ///
     /// By default, recording starts when you first ask for applied commands.
     public var recordsCommandsFromStart = false
+    /// The size of the log segment that each start creates and fills with zeros.
+    var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes
     /// What was wrong with the arguments of an initializer that cannot throw.
     private var invalidArguments: String?
 
@@ -164,7 +166,7 @@ extension WriteAheadLog.Options {
     /// What a node's configuration says of its log.
     init(_ configuration: NodeConfiguration) {
         segmentBytes = configuration.segmentBytes
-        firstSegmentBytes = min(firstSegmentBytes, configuration.segmentBytes)
+        firstSegmentBytes = min(configuration.firstSegmentBytes, configuration.segmentBytes)
         windowBytes = configuration.options.windowBytes
     }
 }

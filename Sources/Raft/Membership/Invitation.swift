@@ -49,6 +49,37 @@ public struct Invitation: Sendable, Hashable {
         self.origin = origin
     }
 
+    /// Creates the invitation for one initial member of a new group, which then needs no bootstrap.
+    ///
+    /// An ordinary bootstrap waits for all initial members. Members that accept these invitations
+    /// elect a leader as soon as a majority of them runs. Pass the same arguments for every member,
+    /// except for `member`.
+    ///
+    /// - Warning: Accept each member's invitation only once, ever. Nothing detects a member that
+    ///   lost its data and accepted again, and such a member can vote twice and lose writes.
+    /// - Parameters:
+    ///   - member: The member to invite.
+    ///   - members: All initial members. They are all voters.
+    ///   - group: The id of the group.
+    ///   - cluster: A random id. No earlier group with the same group id may have used it.
+    ///   - machineVersion: The machine version to start in. All members must support it.
+    /// - Throws: `.invalidConfiguration` if `members` is not a valid list that includes `member`.
+    public init(
+        initialMember member: MemberID, of members: [Peer], group: GroupID, cluster: ClusterID,
+        machineVersion: MachineVersion = .first
+    ) throws(RaftError) {
+        let problem =
+            members.isEmpty
+            ? "the list of initial members is empty"
+            : NodeConfiguration(member: member, initialMembers: members).problem
+        if let problem { throw RaftError(.invalidConfiguration, problem) }
+        self.init(
+            identity: Identity(cluster: cluster, group: group, member: member),
+            origin: Origin(
+                members: members.sorted { $0.id < $1.id },
+                versions: Versions(machine: machineVersion)))
+    }
+
     /// The id that the group assigned to the new member.
     public var member: MemberID { identity.member }
 
@@ -79,7 +110,10 @@ public struct Invitation: Sendable, Hashable {
         var founding = Founding(identity, from: origin)
         // First that it is taken, then the log: a start that finds no log has lost it.
         try founding.store(in: fileSystem)
-        try Storage.makeLog(of: founding, in: fileSystem)
+        var options = WriteAheadLog.Options()
+        // Many groups may be created at once, and the first start replaces this segment anyway.
+        if origin.last == .zero { options.firstSegmentBytes = 64 << 10 }
+        try Storage.makeLog(of: founding, options: options, in: fileSystem)
         founding.isEstablished = true
         try founding.store(in: fileSystem)
     }

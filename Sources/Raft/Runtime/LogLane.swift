@@ -10,16 +10,17 @@ final class LogLane: Sendable {
     typealias Done = LogWriter.Done
     typealias RecoveryRequest = LogWriter.RecoveryRequest
 
-    private let worker: Worker<Job>
+    private let worker: any BatchWorker<Job>
     /// Belongs to the lane's thread; the lock around it is never contended.
     private let writer: Locked<LogWriter>
     private let times: Locked<DurationHistogram>
 
-    /// Starts the thread. The directory is locked and its identity loaded before anything else.
+    /// Starts the thread, unless there are `pools` to run on. The directory is locked and its identity loaded before anything else.
     /// - Parameter report: Called on the lane's thread.
     init(
         fileSystem: any FileSystem, configuration: NodeConfiguration,
-        restore: Restoration, copyGuard: CopyGuard, report: @escaping @Sendable (Done) -> Void
+        restore: Restoration, copyGuard: CopyGuard, pools: DiskPools?,
+        report: @escaping @Sendable (Done) -> Void
     ) {
         let writer = Locked(
             LogWriter(
@@ -28,11 +29,17 @@ final class LogLane: Sendable {
         self.writer = writer
         let times = Locked(DurationHistogram())
         self.times = times
-        worker = Worker(name: "raft-log", capacity: 1 << 16) { batch in
+        let body: @Sendable (inout [Job]) -> Void = { batch in
             let start = SystemClock.monotonicNanoseconds()
             writer.withLock { $0.run(batch, report) }
             let end = SystemClock.monotonicNanoseconds()
             times.withLock { $0.add(Interval(nanoseconds: end - start)) }
+        }
+        if let pools {
+            worker = PooledWorker(
+                pool: pools.log, capacity: 1 << 16, offload: { pools.offload($0) }, body: body)
+        } else {
+            worker = Worker(name: "raft-log", capacity: 1 << 16, body: body)
         }
     }
 

@@ -25,7 +25,7 @@ extension NodeLane where Machine: ~Copyable {
         case .openReader(let identity):
             let reader = LogReader(
                 fileSystem: fileSystem, identity: identity, options: logOptions)
-            readerLane = ReaderLane(reader) { done in self.report(.reader(done)) }
+            readerLane = ReaderLane(reader, pools: diskPools) { done in self.report(.reader(done)) }
         case .begin(let origin, let state): begin(origin, state)
         case .discardState: discardState()
         case .rest(let state): applier.rest(on: state)

@@ -45,6 +45,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     let transport: any Transport
     let fileSystem: any FileSystem
     let loop: EventLoop
+    /// The threads that a hosted node shares for its disk work; nil if the node starts its own.
+    let diskPools: DiskPools?
     let observe: @Sendable (NodeEvent) -> Void
     let environment: Machine.Environment
 
@@ -129,11 +131,13 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     init(
         _ configuration: NodeConfiguration, environment: Machine.Environment,
         transport: any Transport, fileSystem: any FileSystem, loop: EventLoop,
+        diskPools: DiskPools?,
         observe: @escaping @Sendable (NodeEvent) -> Void
     ) {
         self.transport = transport
         self.fileSystem = fileSystem
         self.loop = loop
+        self.diskPools = diskPools
         self.observe = observe
         applier = Applier(environment)
         self.environment = environment
@@ -209,7 +213,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             announce: { [transport] in transport.announce($0) })
         logLane = LogLane(
             fileSystem: fileSystem, configuration: member.configuration,
-            restore: Applier<Machine>.restoration(environment), copyGuard: copyGuard
+            restore: Applier<Machine>.restoration(environment), copyGuard: copyGuard,
+            pools: diskPools
         ) { done in
             self.report(.log(done))
         }

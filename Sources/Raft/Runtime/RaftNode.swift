@@ -36,6 +36,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     let lane: NodeLane<Machine>
     private let loop: EventLoop
     private let ownsLoop: Bool
+    /// The node's share of a ``RaftHost``, if it has one.
+    private let slot: HostSlot?
     private let acceptsJoinRequests: Bool
     private let hasRun = Locked(false)
     let news = NodeNews()
@@ -50,7 +52,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ///     now or later, and it keeps running after the node stops.
     ///   - observe: Called on the event loop with events to log.
     /// - Throws: `.invalidConfiguration`, or `.inputOutput` if an event loop cannot be created.
-    public init(
+    public convenience init(
         _ configuration: NodeConfiguration, environment: Machine.Environment,
         transport: any Transport, fileSystem: any FileSystem, loop: EventLoop? = nil,
         observe: @escaping @Sendable (NodeEvent) -> Void = { _ in }
@@ -58,24 +60,41 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         if let problem = configuration.problem {
             throw RaftError(.invalidConfiguration, problem)
         }
+        let nodeLoop: EventLoop
+        do throws(SystemError) {
+            if let loop { nodeLoop = loop } else { nodeLoop = try EventLoop(name: "raft-node") }
+        } catch {
+            throw RaftError(.inputOutput, "\(error)")
+        }
+        self.init(
+            valid: configuration, environment: environment, transport: transport,
+            fileSystem: fileSystem, loop: nodeLoop, ownsLoop: loop == nil, slot: nil,
+            observe: observe)
+    }
+
+    init(
+        valid configuration: NodeConfiguration, environment: Machine.Environment,
+        transport: any Transport, fileSystem: any FileSystem, loop: EventLoop, ownsLoop: Bool,
+        slot: HostSlot?, observe: @escaping @Sendable (NodeEvent) -> Void
+    ) {
         member = configuration.member
         acceptsJoinRequests = configuration.acceptsJoinRequests
-        ownsLoop = loop == nil
-        if let loop {
-            self.loop = loop
-        } else {
-            do throws(SystemError) { self.loop = try EventLoop(name: "raft-node") } catch {
-                throw RaftError(.inputOutput, "\(error)")
-            }
-        }
+        self.loop = loop
+        self.ownsLoop = ownsLoop
+        self.slot = slot
         lane = NodeLane(
             configuration, environment: environment, transport: transport,
-            fileSystem: fileSystem, loop: self.loop
+            fileSystem: fileSystem, loop: loop, diskPools: slot?.diskPools
         ) { [news] event in
             news.tell(event)
             observe(event)
         }
     }
+
+    /// The event loop that runs this node and its callbacks.
+    ///
+    /// Unless you supplied the loop, it starts with ``run()`` and stops when that method returns.
+    public var eventLoop: RaftEventLoop { loop }
 
     /// Recovers the node's state and serves requests until ``stop()`` or task cancellation.
     ///
@@ -104,6 +123,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
             stop()
         }
         if ownsLoop { loop.stop() }
+        slot?.release()
         news.end(outcome.map { .failure($0) } ?? .success(()))
         if let outcome { throw outcome }
     }
@@ -247,8 +267,11 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         return lane.applier.stateFailure == nil
     }
 
-    /// The transport that connects this member to its peers.
-    package var transport: any Transport { lane.transport }
+    /// The transport that connects this member to its peers: that of its host, if it has one.
+    package var transport: any Transport {
+        (lane.transport as? PrimaryTransport)?.base ?? (lane.transport as? GroupTransport)?.base
+            ?? lane.transport
+    }
 
     func patience(
         _ timeout: Interval?, _ call: (any RevocableCall)? = nil

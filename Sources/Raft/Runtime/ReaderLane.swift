@@ -4,15 +4,22 @@ internal import SwiftRaftPlatform
 
 /// The thread that reads old entries back, makes spare segments and handles snapshots, beside everything that is urgent.
 final class ReaderLane: Sendable {
-    private let worker: Worker<LogReader.Job>
+    private let worker: any BatchWorker<LogReader.Job>
 
-    /// Starts the thread.
+    /// Starts the thread, unless there are `pools` to run on.
     /// - Parameter report: Called on the lane's thread.
-    init(_ reader: LogReader, report: @escaping @Sendable (LogReader.Done) -> Void) {
+    init(
+        _ reader: LogReader, pools: DiskPools?, report: @escaping @Sendable (LogReader.Done) -> Void
+    ) {
         // Belongs to the lane's thread; the lock around it is never contended.
         let reader = Locked(reader)
-        worker = Worker(name: "raft-reader", capacity: 1 << 10) { batch in
+        let body: @Sendable (inout [LogReader.Job]) -> Void = { batch in
             for job in batch { if let done = reader.withLock({ $0.run(job) }) { report(done) } }
+        }
+        if let pools {
+            worker = PooledWorker(pool: pools.background, capacity: 1 << 10, body: body)
+        } else {
+            worker = Worker(name: "raft-reader", capacity: 1 << 10, body: body)
         }
     }
 

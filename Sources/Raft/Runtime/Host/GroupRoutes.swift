@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Maps the other members of one hosted group to their hosts.
+struct GroupRoutes {
+    struct Route {
+        let member: MemberID
+        let host: MemberID
+        /// False for a member that the configuration does not list, but that must be answered.
+        var isListed: Bool
+        /// False until the member is heard from, and again after it says that it has stopped.
+        var isRunning = false
+    }
+
+    /// The most unlisted members to remember. The oldest is forgotten first.
+    private static let maximumUnlisted = 16
+
+    private(set) var routes: [Route] = []
+
+    /// Returns the host id in a member's address, or `nil` if the address is not one.
+    static func host(at address: String) -> MemberID? {
+        UInt64(address).flatMap { MemberID($0) }.flatMap { $0.description == address ? $0 : nil }
+    }
+
+    /// Describes a member whose address is not a host id.
+    static func invalidAddress(of peer: Peer) -> String {
+        "invalid address '\(peer.address)' of member \(peer.id): "
+            + "expected the id of its host, a number from 1 to 65535"
+    }
+
+    func host(of member: MemberID) -> MemberID? { routes.first { $0.member == member }?.host }
+
+    /// Replaces the listed members. Those that are no longer listed can still be answered.
+    /// - Returns: The peers whose addresses are not host ids.
+    mutating func list(_ peers: [Peer]) -> [Peer] {
+        for index in routes.indices { routes[index].isListed = false }
+        var invalid: [Peer] = []
+        for peer in peers {
+            guard let host = Self.host(at: peer.address) else {
+                invalid.append(peer)
+                continue
+            }
+            let isRunning = routes.contains {
+                $0.member == peer.id && $0.host == host && $0.isRunning
+            }
+            routes.removeAll { $0.member == peer.id }
+            routes.append(Route(member: peer.id, host: host, isListed: true, isRunning: isRunning))
+        }
+        forgetOldestUnlisted()
+        return invalid
+    }
+
+    /// Notes that a member has sent a message, or has said that it stopped.
+    /// - Returns: Whether it was known to be running before, or `nil` if it belongs on another host.
+    mutating func heard(_ member: MemberID, on host: MemberID, isRunning: Bool) -> Bool? {
+        guard let index = routes.firstIndex(where: { $0.member == member }) else {
+            routes.append(Route(member: member, host: host, isListed: false, isRunning: isRunning))
+            forgetOldestUnlisted()
+            return false
+        }
+        guard routes[index].host == host else { return nil }
+        defer { routes[index].isRunning = isRunning }
+        return routes[index].isRunning
+    }
+
+    private mutating func forgetOldestUnlisted() {
+        while routes.count(where: { !$0.isListed }) > Self.maximumUnlisted,
+            let oldest = routes.firstIndex(where: { !$0.isListed })
+        {
+            routes.remove(at: oldest)
+        }
+    }
+}

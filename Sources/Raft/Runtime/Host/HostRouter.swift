@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// Distributes the events of a host's transport to its groups and its packet handler. Thread-safe.
+final class HostRouter: Sendable {
+    private struct State {
+        var groups: [GroupID: GroupTransport] = [:]
+        /// The pool that runs the groups; nil until there is one.
+        var loops: ThreadPool?
+        var packetHandler: RaftHost.PacketHandler?
+    }
+
+    private let state = Locked(State())
+
+    /// Routes a group's records to its transport from now on.
+    /// - Throws: `.invalidConfiguration` if the group already has one.
+    func add(_ transport: GroupTransport, runningOn loops: ThreadPool) throws(RaftError) {
+        try state.withLock { state throws(RaftError) in
+            guard state.groups[transport.group] == nil else {
+                throw RaftError(
+                    .invalidConfiguration,
+                    "this host already has a node of group \(transport.group.rawValue); "
+                        + "stop that node and wait for its run() to return")
+            }
+            state.groups[transport.group] = transport
+            state.loops = loops
+        }
+    }
+
+    func remove(_ group: GroupID) { _ = state.withLock { $0.groups.removeValue(forKey: group) } }
+
+    func setPacketHandler(_ handler: RaftHost.PacketHandler?) {
+        state.withLock { $0.packetHandler = handler }
+    }
+
+    /// Handles a batch of events on the transport's delivery thread.
+    /// - Returns: The events for the primary node, which are all but the envelopes.
+    func route(_ events: [TransportEvent], from base: any Transport) -> [TransportEvent] {
+        let concernsHost = events.contains { event in
+            if case .received(let frame) = event { HostEnvelope.isEnvelope(frame) } else { true }
+        }
+        guard concernsHost else { return events }
+
+        let state = state.withLock { $0 }
+        var primary: [TransportEvent] = []
+        var inputs: [(group: GroupTransport, host: MemberID, input: GroupTransport.Input)] = []
+        func tellGroups(_ input: GroupTransport.Input, about host: MemberID) {
+            // unordered: the groups are independent
+            for group in state.groups.values { inputs.append((group, host, input)) }
+        }
+        for event in events {
+            switch event {
+            case .received(let frame) where HostEnvelope.isEnvelope(frame):
+                do throws(DecodingFailure) {
+                    switch try HostEnvelope(frame) {
+                    case .packet(let packet): state.packetHandler?(frame.peer, packet)
+                    case .records(let records):
+                        for record in records {
+                            guard let group = state.groups[record.group] else { continue }
+                            inputs.append((group, frame.peer, .record(record)))
+                        }
+                    }
+                } catch {
+                    base.refuse(frame, because: "\(error)")
+                }
+                continue
+            case .connected(let host, let channel): tellGroups(.connected(channel), about: host)
+            case .disconnected(let host): tellGroups(.disconnected, about: host)
+            case .received, .refused: break
+            }
+            primary.append(event)
+        }
+        if !inputs.isEmpty {
+            // The groups then run in one burst, and their replies share an envelope too.
+            state.loops?.deferringWakeUps {
+                for (group, host, input) in inputs { group.take(input, from: host) }
+            }
+        }
+        return primary
+    }
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// All threads of a ``RaftHost``. They end when the host and its nodes have released this object.
+final class HostThreads: Sendable {
+    /// Runs the groups' event loops.
+    let loops: ThreadPool
+    let disk = DiskPools()
+
+    /// Starts the threads.
+    init(loopThreads: Int) {
+        loops = ThreadPool(name: "raft-host", threads: loopThreads, hasTimer: true)
+    }
+
+    deinit {
+        loops.stop()
+        disk.log.stop()
+        disk.background.stop()
+    }
+}
+
+/// The threads that do the disk work of all hosted groups.
+struct DiskPools: Sendable {
+    /// Writes and syncs logs. These threads mostly wait, and there are enough for syncs to overlap.
+    let log = ThreadPool(name: "raft-log", threads: 8)
+    /// Reads old entries, prepares segments, and writes and loads snapshots.
+    let background = ThreadPool(name: "raft-reader", threads: 4)
+
+    /// Returns the background pool for a batch of log jobs that may load a snapshot.
+    ///
+    /// Otherwise a few such batches would stall every log, and a leader with a stalled log resigns.
+    func offload(_ batch: [LogWriter.Job]) -> ThreadPool? {
+        let isSlow = batch.contains { job in
+            switch job {
+            case .load, .recover, .store: true
+            case .perform, .mark, .spare, .tryAgain: false
+            }
+        }
+        return isSlow ? background : nil
+    }
+}
