@@ -80,19 +80,22 @@ let package = Package(
         // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
         .target(name: "SwiftRaftRDB", path: "Sources/RedisRDB", swiftSettings: strict),
 
+        // The hash slots of Redis Cluster, for the store and its client.
+        .target(name: "SwiftRaftSlots", path: "Sources/KeySlots", swiftSettings: strict),
+
         // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.
         .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
         .target(
             name: "KVStateMachine",
             dependencies: [
                 "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftDoubleText", "SwiftRaftLua",
-                "Raft", "SwiftRaftRDB",
+                "Raft", "SwiftRaftRDB", "SwiftRaftSlots",
             ],
             swiftSettings: strict),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
         .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
         .target(
-            name: "KVServer", dependencies: ["Raft", "RESP", "KVStateMachine"],
+            name: "KVServer", dependencies: ["Raft", "RESP", "KVStateMachine", "SwiftRaftSlots"],
             swiftSettings: strict + unchecked),
         .target(
             name: "KVWeb",

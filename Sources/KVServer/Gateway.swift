@@ -19,6 +19,8 @@ package final class Gateway {
     package let backEnd: BackEnd
     package let frontEnds: [FrontEnd]
     private let queues: (any BatchQueues)?
+    /// nil until ``allowSharding(_:_:)``.
+    private var agent: NodeAgent?
     /// The front end on this thread; nil if there are I/O threads.
     private let inlineFrontEnd: FrontEnd?
     private var requests: [RequestBatch] = []
@@ -43,11 +45,40 @@ package final class Gateway {
         inlineFrontEnd = queues == nil ? frontEnds[0] : nil
     }
 
+    /// Lets the member be a node of a sharded cluster. Call it before the first iteration of any thread.
+    /// - Parameter services: The caller keeps it alive.
+    package func allowSharding(_ services: any NodeServices, _ options: NodeOptions) {
+        let agent = NodeAgent(backEnd, services, options, frontEnds: frontEnds.count)
+        for frontEnd in frontEnds { frontEnd.attach(to: agent.switchboard, seed: agent.nextSeed()) }
+        self.agent = agent
+    }
+
+    /// Takes a packet from ``NodeServices/send(packet:to:)`` on another node. An iteration has to follow.
+    package func receive(packet: [UInt8], from node: MemberID, now: MonotonicTime) {
+        backEnd.member.advanceTime(to: now)
+        agent?.receive(packet: packet, from: node)
+    }
+
+    /// How this node routes requests; nil unless the cluster is sharded.
+    package var routing: RoutingTable? { backEnd.view.routing }
+
+    /// The state of this node's replicas, the directory's first.
+    package var groupReports: [GroupReport] { agent?.switchboard.reports ?? [] }
+
+    /// Has this node's replicas of data groups hand over their leadership, before the process shuts down.
+    package func retireGroups() { agent?.retire() }
+
+    /// The agent, unless it has nothing to do because the cluster is not sharded.
+    @inline(__always)
+    private var activeAgent: NodeAgent? { agent?.isActive == true ? agent : nil }
+
     /// Takes the requests that have arrived and hands them to the node. Call it before the node works.
     package func collect(now: MonotonicTime) {
         backEnd.beginIteration(now: now)
         inlineFrontEnd?.beginIteration(now: now)
         receiveRequests()
+        if activeAgent != nil { inlineFrontEnd?.sendToGroups() }
+        agent?.service.receive()
         // Reads that a lease has answered leave at once.
         if backEnd.readInline() { sendReplies() }
         // Copying long commands has used up this iteration, so the node gets them in the next.
@@ -56,18 +87,28 @@ package final class Gateway {
 
     /// Sends the replies, and starts the requests that waited for them. Call it after the node has worked.
     package func flush() {
+        let agent: NodeAgent? = activeAgent
+        if let agent {
+            agent.resume()
+            agent.shareSettings()
+            backEnd.serveIfReady()
+        }
         backEnd.resumeClients()
+        agent?.service.sendReplies()
         sendReplies()
+        agent?.transmit()
         backEnd.submit(includingWrites: true)
     }
 
     /// True if the next iteration must follow without sleeping.
-    package var hasWork: Bool { backEnd.hasWork || inlineFrontEnd?.hasWork == true }
+    package var hasWork: Bool { backEnd.hasWork || inlineFrontEnd?.hasWork == true || activeAgent?.hasWork == true }
 
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {
-        guard let other = inlineFrontEnd?.nextDeadline else { return backEnd.nextDeadline }
-        return min(other, backEnd.nextDeadline ?? other)
+        var next: MonotonicTime? = backEnd.nextDeadline
+        if let other = inlineFrontEnd?.nextDeadline { next = min(other, next ?? other) }
+        if let other = activeAgent?.nextDeadline { next = min(other, next ?? other) }
+        return next
     }
 
     private func receiveRequests() {

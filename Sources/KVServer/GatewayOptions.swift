@@ -55,6 +55,7 @@ package struct GatewayOptions: Sendable {
     package var maximumIdleMilliseconds: UInt64 = 30_000
 
     package var dataset = DatasetOptions()
+    package var moves = MoveLimits()
 
     /// The default user's password; nil if it needs none.
     package var password: PasswordHash?
@@ -83,7 +84,7 @@ package struct GatewayOptions: Sendable {
 }
 
 /// The limit on the data, and what happens when it is reached.
-package struct DatasetOptions: Sendable {
+package struct DatasetOptions: Equatable, Sendable {
     /// The limit on ``KVStore/Statistics/datasetBytes`` (`maxmemory`); nil for none. The smallest limit of all members
     /// applies to the whole cluster.
     package var maximumBytes: Int?

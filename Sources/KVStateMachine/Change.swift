@@ -11,6 +11,8 @@ package struct Change {
         case expired
         /// The database has other keys than before.
         case replaced
+        /// Slots have arrived from another group, and their keys follow as `set`. See ``Change/arrival``.
+        case arrived
     }
 
     /// What a command with a `FIELDS` clause has done to the fields, apart from setting their values.
@@ -91,7 +93,7 @@ package struct Change {
         )
         guard database == nil || its == database else { return nil }
         let key = unsafe reader.withBytes(in: keyRange) { unsafe Array($0) }
-        guard kind == .replaced || key.starts(with: prefix) else { return nil }
+        guard kind == .replaced || kind == .arrived || key.starts(with: prefix) else { return nil }
         self.database = its
         self.key = key
         value = hasValue ? unsafe reader.withBytes(in: valueRange) { unsafe Array($0) } : nil
@@ -135,6 +137,25 @@ package struct Change {
         } catch {
             preconditionFailure("the changes of an entry: \(error)")
         }
+    }
+
+    /// The group that slots have arrived from, and the entry of its log that released them.
+    package var arrival: (source: GroupNumber, releasedAt: LogIndex)? {
+        var reader: ByteReader = ByteReader(key)
+        guard kind == .arrived, let source = try? reader.read(UInt16.self),
+            let index = try? reader.read(UInt64.self)
+        else { return nil }
+        return (source, LogIndex(index))
+    }
+
+    /// A change that another node has reported.
+    package init(_ kind: Kind, key: [UInt8], value: [UInt8]?, deadline: Int64?) {
+        self.kind = kind
+        cause = .time
+        database = 0
+        self.key = key
+        self.value = value
+        self.deadline = deadline
     }
 
     /// A key as it is.

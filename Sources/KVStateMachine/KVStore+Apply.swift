@@ -4,7 +4,7 @@ public import Raft
 
 extension KVStore {
     /// The machine versions that this program can run.
-    public static var machineVersions: ClosedRange<MachineVersion> { .first...redis8Version }
+    public static var machineVersions: ClosedRange<MachineVersion> { .first...shardingVersion }
 
     /// The machine version that charges commands and scripts for all their work, and that corrects some replies and error texts.
     ///
@@ -27,6 +27,10 @@ extension KVStore {
     public mutating func apply(
         _ command: consuming KVCommand, _ context: ApplyContext
     ) -> KVReply {
+        if let sharding {
+            var reply: KVReply? = begin(command, context, in: sharding)
+            while true { if let reply { return reply } else { reply = proceed(.max) } }
+        }
         news.begin(command)
         arrive(at: context)
         let reply = command.withCall(at: now) { call in carryOut(&call) }
@@ -36,7 +40,7 @@ extension KVStore {
     @inline(__always)
     mutating func arrive(at context: ApplyContext) {
         if clusterTime < context.now { advance(to: context.now) }
-        index = context.index
+        index = LogIndex(context.index.rawValue &+ revisionOffset)
         version = context.version
     }
 

@@ -17,6 +17,7 @@ extension KVStore {
     static var librariesInFormat: UInt8 { 8 }
     private static var limitInFormat: UInt8 { 16 }
     private static var memberLimitsInFormat: UInt8 { 32 }
+    static var shardingInFormat: UInt8 { 64 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -57,6 +58,7 @@ extension KVStore {
         var outline: [[UInt8]] = []
         var writer = ByteWriter()
         var format: UInt8 = dataLimit == 0 ? Self.format : Self.format + Self.limitInFormat
+        if sharding != nil { format += Self.shardingInFormat }
         if !memberLimits.isEmpty { format += Self.memberLimitsInFormat }
         writer.write(
             format + (scripts.isEmpty ? 0 : Self.scriptsInFormat)
@@ -81,6 +83,10 @@ extension KVStore {
         if !libraries.all.isEmpty { libraries.write(to: &writer) }
         if dataLimit != 0 { writer.write(Int64(dataLimit)) }
         if !memberLimits.isEmpty { memberLimits.write(to: &writer) }
+        if let sharding {
+            writer.write(revisionOffset)
+            sharding.write(to: &writer)
+        }
         writer.write(stateHash ?? 0)
         return outline + [writer.bytes]
     }
@@ -89,7 +95,7 @@ extension KVStore {
     ///
     /// | bytes | |
     /// | --- | --- |
-    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit, 32 more for members' limits |
+    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit, 32 more for members' limits, 64 more if the store is sharded |
     /// | 8 | cluster time |
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
@@ -101,6 +107,7 @@ extension KVStore {
     /// | … | the libraries of functions, if there are any (``FunctionLibraries/write(to:)``) |
     /// | 8 | the limit on data, if there is one |
     /// | … | the members' limits, if there are any (``MemberLimits/write(to:)``) |
+    /// | … | in a sharded store, the revision offset in 8 and the rest (``ShardState/write(to:)``) |
     /// | 8 | the state's hash |
     ///
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the
@@ -137,6 +144,10 @@ extension KVStore {
         if parts & Self.memberLimitsInFormat != 0 {
             memberLimits = try MemberLimits(restoring: &reader)
         }
+        if parts & Self.shardingInFormat != 0 {
+            revisionOffset = try reader.read()
+            finishRestoring(try ShardState(restoring: &reader))
+        }
         let hash = try reader.read(UInt64.self)
         guard hash == stateHash else {
             throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)
@@ -152,7 +163,7 @@ extension KVStore {
         let format = try reader.read(UInt8.self)
         let newest =
             Self.format + Self.scriptsInFormat + Self.secretInFormat + Self.usersInFormat
-            + Self.librariesInFormat + Self.limitInFormat + Self.memberLimitsInFormat
+            + Self.librariesInFormat + Self.limitInFormat + Self.memberLimitsInFormat + Self.shardingInFormat
         guard (Self.format...newest).contains(format) else {
             throw DecodingFailure("capture format \(Self.format), not \(format)", at: start)
         }
@@ -185,6 +196,19 @@ extension KVStore {
     private struct RestoredKey {
         let place: KeyPlace
         let range: Range<Int>
+    }
+
+    /// Adds one key of an incoming move.
+    mutating func stageKey(from reader: inout ByteReader) throws(DecodingFailure) {
+        var ahead: ByteReader = reader
+        _ = try ahead.skip(try ahead.read(UInt8.self) & 1 == 0 ? 4 : 12)
+        let key: Range<Int> = try ahead.readCountedRange()
+        let isNew: Bool = unsafe ahead.withBytes(in: key) { bytes in
+            let key: Key = unsafe Key(ByteView(bytes))
+            return shards[key.hash].find(key) == nil
+        }
+        guard isNew else { throw DecodingFailure("a key that is not staged yet", at: key.lowerBound) }
+        _ = try restoreKey(from: &reader, after: nil)
     }
 
     /// Adds one key, which must come after `last`.

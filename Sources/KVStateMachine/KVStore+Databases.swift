@@ -91,8 +91,9 @@ extension KVStore {
         }
         let held = withDatabase(database) { $0.ownStatistics }
         guard held.keys > 0 else { return }
-        news.note(.replaced, in: database)
+        if sharding == nil || database == 0 { news.note(.replaced, in: database) }
         var removed = Shards(secret, in: allocator)
+        if sharding != nil { removed.startSlotIndex() }
         changeDatabase(database) { swap(&removed, &$0.shards) }
         // Little goes at once: else what waits could grow faster than it is freed.
         if held.allocatedBytes > Self.bytesFreedAtOnce || removed.isCaptured
@@ -116,9 +117,12 @@ extension KVStore {
         }
     }
 
+    /// The databases that clients can use.
+    var visibleDatabases: Range<UInt8> { 0..<(sharding == nil ? UInt8(Self.databaseCount) : 1) }
+
     /// What each database holds that holds anything, by number.
     package var keyspace: [(database: Int, keys: Int, keysWithDeadline: Int)] {
-        (0..<UInt8(Self.databaseCount)).compactMap { number in
+        visibleDatabases.compactMap { number in
             withDatabase(number) { store in
                 let count = store.count
                 return count == 0

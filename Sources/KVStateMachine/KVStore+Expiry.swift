@@ -15,18 +15,22 @@ extension KVStore {
             purge(due.entry, due.shard)
             left -= 1
         }
-        for other in databases { other?.store.advance(to: clusterTime) }
+        for other in expiringDatabases { other?.store.advance(to: clusterTime) }
         if number == 0 { purgeFields() }
     }
 
     /// When the next key or hash field expires; now, if more were due than one call purges.
     public var nextDeadline: ClusterTime? {
         var next = ownDeadline
-        for other in databases {
+        for other in expiringDatabases {
             if let its = other?.store.ownDeadline { next = min(next ?? its, its) }
         }
         return next
     }
+
+    /// The other databases in which time passes. The keys of an incoming move must stay as the source has sent them.
+    @inline(__always)
+    var expiringDatabases: [Database?] { sharding == nil ? databases : [] }
 
     private var ownDeadline: ClusterTime? {
         var next: Int64? = shards.nextExpiry?.deadline

@@ -11,13 +11,13 @@ extension KVStore {
 
     /// Purges at most ``purgeBound`` fields of each database. To be called on database 0, once for each entry.
     mutating func purgeFields() {
-        guard hasDueFields || databases.contains(where: { $0?.store.hasDueFields ?? false }) else {
+        guard hasDueFields || expiringDatabases.contains(where: { $0?.store.hasDueFields ?? false }) else {
             return
         }
         // The hashes need a higher revision than any that a client has seen. The store is not told the index of an entry
         // without commands, but that index is at least the next one.
         index = index.next
-        for number in 0..<UInt8(max(1, databases.count))
+        for number in 0..<UInt8(max(1, expiringDatabases.count))
         where withDatabase(number, { $0.hasDueFields }) {
             changeDatabase(number) { $0.purgeOwnFields() }
         }

@@ -8,6 +8,12 @@ extension KVStore {
     public mutating func begin(
         _ command: consuming KVCommand, _ context: ApplyContext
     ) -> KVReply? {
+        if let sharding { return begin(command, context, in: sharding) }
+        return beginAdmitted(command, context)
+    }
+
+    @inline(__always)
+    mutating func beginAdmitted(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply? {
         news.begin(command)
         guard command.isLong(context.steps) else {
             arrive(at: context)
@@ -25,11 +31,17 @@ extension KVStore {
         }
         arrive(at: context)
         begun = BegunCommand(command)
-        return proceed(context.steps)
+        return continueCommand(context.steps)
     }
 
     /// Does some of what is left over, and carries out the next part of the command that was begun, if there is one.
     public mutating func proceed(_ steps: Int) -> KVReply? {
+        guard let reply = continueCommand(steps) else { return nil }
+        if let sharding { finish(with: reply, in: sharding) }
+        return reply
+    }
+
+    private mutating func continueCommand(_ steps: Int) -> KVReply? {
         guard freeSome(steps), var command = begun.take() else { return nil }
         guard let reply = command.carryOutPart(steps, on: &self) else {
             begun = command

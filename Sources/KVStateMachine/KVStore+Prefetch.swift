@@ -39,6 +39,11 @@ extension KVStore {
     @inline(__always)
     private static func visitKeys(of bytes: ByteView, _ body: (ByteView) -> Bool) {
         var offset = KVCommand.numberBytes
+        var bytes: ByteView = bytes
+        if bytes.count > 16, bytes.load(UInt16.self, at: 0) == SlotEnvelope.number {
+            let start: Int = offset + Int(bytes.load(UInt32.self, at: offset)) + 2 * CommandCall.lengthBytes
+            bytes = bytes[min(start, bytes.count)..<bytes.count]
+        }
         guard bytes.count > offset,
             let command = CommandID(logged: bytes.load(UInt16.self, at: 0)), command.database == 0
         else { return }

@@ -126,7 +126,7 @@ extension KVStore {
     public var stateHash: UInt64? {
         var sum = ownDigest &+ scripts.digest &+ libraries.digest &+ users.digest &+ secret.digest
         sum &+= UInt64(truncatingIfNeeded: dataLimit) &* 0x9E37_79B9_7F4A_7C15
-        sum &+= memberLimits.digest
+        sum &+= memberLimits.digest &+ (sharding?.digest ?? 0) &+ revisionOffset
         for number in databases.indices {
             // Odd factors, which differ, tell databases apart.
             sum &+= (databases[number]?.store.ownDigest ?? 0) &* UInt64(2 * number + 1)

@@ -33,7 +33,13 @@ public struct KVStore: StateMachine, ~Copyable {
     /// The time of the newest entry that was applied.
     public internal(set) var clusterTime = ClusterTime.zero
     /// The newest entry with a command that was applied, plus one for each later entry that has purged fields.
+    ///
+    /// It includes ``revisionOffset``.
     var index = LogIndex.zero
+    /// What is added to log indexes, so that revisions are above those of the keys that have arrived from other groups.
+    var revisionOffset: UInt64 = 0
+    /// nil unless the store is part of a sharded cluster. Only database 0 has it.
+    var sharding: ShardState?
     /// What decides where keys stand in their shards.
     private(set) var secret = PlaceSecret.none
     var shards: Shards
@@ -117,6 +123,7 @@ public struct KVStore: StateMachine, ~Copyable {
         news = store.news
         clusterTime = store.clusterTime
         index = store.index
+        if store.sharding != nil { shards.startSlotIndex() }
     }
 
     /// The machine version that knows secrets.
@@ -130,6 +137,13 @@ public struct KVStore: StateMachine, ~Copyable {
     /// Has a store that is empty place its keys by a secret.
     mutating func keep(_ secret: PlaceSecret) {
         precondition(index == .zero && databases.isEmpty, "a secret after entry \(index)")
+        replaceSecret(by: secret)
+    }
+
+    /// The same for a store that has applied commands, none of which has left a key.
+    mutating func replaceSecret(by secret: PlaceSecret) {
+        databases = []
+        scriptMachine = nil
         self.secret = secret
         shards = Shards(secret, in: allocator)
         vacant = Database(KVStore(beside: self))

@@ -103,6 +103,14 @@ package final class News {
         return refusals
     }
 
+    /// Notes that slots have arrived; see ``Change/arrival``.
+    func noteArrival(from source: GroupNumber, releasedAt index: UInt64) {
+        var writer: ByteWriter = ByteWriter()
+        writer.write(source)
+        writer.write(index)
+        unsafe writer.bytes.withUnsafeBytes { note(.arrived, unsafe ByteView($0), in: 0) }
+    }
+
     /// Notes what has become of a key.
     /// - Parameters:
     ///   - entry: What it is now, if it still exists.

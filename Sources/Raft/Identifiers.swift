@@ -159,3 +159,24 @@ public struct StreamID: Hashable, Comparable, Sendable {
     /// Orders streams by raw value.
     public static func < (a: StreamID, b: StreamID) -> Bool { a.rawValue < b.rawValue }
 }
+
+extension MemberID: Codable {
+    /// Decodes the id from a number.
+    /// - Throws: If the number is not a valid id.
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        let number = try container.decode(UInt64.self)
+        guard let id = MemberID(number) else {
+            throw DecodingError.dataCorruptedError(
+                in: container, debugDescription: "\(number) is not a member id")
+        }
+        self = id
+    }
+
+    /// Encodes the id as a number.
+    /// - Throws: Any error of the encoder.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.singleValueContainer()
+        try container.encode(UInt64(rawValue))
+    }
+}

@@ -9,21 +9,29 @@ package import Raft
 /// one iteration, from all connections, become one proposal and one read. It does no I/O and reads no clock.
 package final class BackEnd {
     let member: MemberState
-    private let clients: ClientTable
+    let clients: ClientTable
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
     private let reads: ReadBatcher
     let writes: WriteBatcher
-    private let dataLimit: DataLimit
+    let dataLimit: DataLimit
     private let evictor: Evictor
-    private let pubSub: PubSub
-    private let watchers: Watchers
-    private let blocked: BlockedClients
+    let pubSub: PubSub
+    let watchers: Watchers
+    let blocked: BlockedClients
     private let tracking: KeyTracking
     private let operations: OperatorRequests
     private let admin: AdminRequests
     private let exports: Exports
     private let runner: RequestRunner
+    let admission: WriteAdmission
+    /// Set if the back end can serve slots of a sharded cluster.
+    weak var service: GroupService?
+    /// Set in the directory's back end.
+    weak var agent: NodeAgent?
+    /// True once the member has applied everything that was committed before it started.
+    private(set) var hasCaughtUp = false
+    private var hasServed = false
     /// When the status is next refreshed, in milliseconds; never before the member serves.
     private var nextStatusAt = UInt64.max
 
@@ -43,7 +51,7 @@ package final class BackEnd {
         writes = WriteBatcher(member, memory, inFlight, pubSub)
         dataLimit = DataLimit(member, writes)
         evictor = Evictor(member, dataLimit, writes)
-        let admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
+        admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
         watchers = Watchers(member, reads)
         exports = Exports(member, reads)
         blocked = BlockedClients(member, reads, admission, writes)
@@ -78,9 +86,18 @@ package final class BackEnd {
     package func startServing() {
         member.node.status { [self] status in
             observe(status)
-            member.changeView { $0.isServing = $0.diversion == nil }
+            hasCaughtUp = true
             nextStatusAt = member.now
+            serveIfReady()
+            service?.observe(status)
         }
+    }
+
+    /// Accepts data commands, unless a new cluster is still creating its groups.
+    func serveIfReady() {
+        guard hasCaughtUp, !hasServed, agent?.awaitsInitialGroups != true else { return }
+        hasServed = true
+        member.changeView { $0.isServing = $0.diversion == nil }
     }
 
     /// Gets the node's status. Call it when the leader, the membership or the machine version changes.
@@ -152,6 +169,9 @@ package final class BackEnd {
         let isNext = index == member.appliedIndex.next && store.news.isWatched
         member.appliedIndex = index
         let messages = store.news.takeMessages()
+        let service: GroupService? = store.isSharded ? service : nil
+        service?.applied(store, isNext: isNext, messages)
+        if service != nil { agent?.applied(store, at: index, isNext: isNext) }
         guard isNext else { return restartEvents(from: store) }
         var isInParts = false
         while let changes = store.news.takeChanges() {
@@ -160,6 +180,7 @@ package final class BackEnd {
             watchers.record(changes, at: index)
             tracking.record(changes)
             pubSub.publishKeyEvents(changes.bytes)
+            service?.relayKeyEvents(changes.bytes)
         }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.
@@ -184,6 +205,7 @@ package final class BackEnd {
         dataLimit.reconcile(status)
         evictor.enforceLimit()
         exports.observe(status)
+        service?.observe(status)
     }
 
     // MARK: Figures
@@ -258,6 +280,11 @@ package final class BackEnd {
             client.stopEvents()
             blocked.cancel(client)
             tracking.remove(client)
+            if client.outbox.isLink {
+                // A link can break before its front end has said what ends.
+                watchers.remove(client)
+                pubSub.removeFromShardChannels(client)
+            }
             operations.monitors.remove(client)
             exports.cancel(client)
             memory.forget(client)
@@ -265,6 +292,7 @@ package final class BackEnd {
         case .backlog(let backlog): client.learn(backlog)
         case .wantsMemory(let bytes): memory.reserveInput(bytes, for: client)
         case .loanReturned(let loan): memory.loans.end(loan, of: client)
+        case .subscribed(let topic, let names): pubSub.list(client, in: topic, names)
         case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
         case .stoppedWatching: watchers.remove(client)
         case .tracking(let notice): tracking.receive(notice, from: client)
@@ -275,6 +303,12 @@ package final class BackEnd {
         case .monitored(let line): operations.monitors.send(line)
         case .stoppedMonitoring: operations.monitors.remove(client)
         }
+    }
+
+    /// Disconnects the clients of a link, and forgets it.
+    func closeLink(_ index: Int) {
+        for slot in clients.slots(of: index) { receive(.disconnected, index, slot) }
+        clients.closeLink(index)
     }
 
     /// Starts one read in a way that lets the node answer it at once.

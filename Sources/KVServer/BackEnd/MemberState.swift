@@ -13,6 +13,8 @@ final class MemberState {
     /// The last entry whose changes and messages have been processed.
     var appliedIndex = LogIndex.zero
     var locate: (() -> [MemberPlace])?
+    /// Set in the directory's back end, if the cluster can be sharded.
+    weak var groups: GroupAdmin?
 
     /// The latest status of the node; nil before the first.
     private(set) var status: NodeStatus?
@@ -55,6 +57,8 @@ final class MemberState {
         clusterTime = node.clusterTime.milliseconds
         refusesGrowth = node.refusesGrowth
     }
+
+    func advanceTime(to now: MonotonicTime) { time = max(time, now) }
 
     func changeView(_ change: (inout MemberView) -> Void) {
         change(&view)

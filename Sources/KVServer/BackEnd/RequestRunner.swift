@@ -64,7 +64,7 @@ final class RequestRunner {
     )
         -> Step
     {
-        let ticket = Ticket(client: client, reply: request.reply, version: request.version)
+        let ticket = Ticket(client: client, reply: request.reply, version: request.version, route: request.route)
         switch request.body {
         case .read(let command, let consistency):
             return unsafe read(command, bytes, consistency, ticket)
@@ -116,6 +116,7 @@ final class RequestRunner {
             guard mayRead(client) else { return .wait }
             let byteCount = keys.reduce(0) { $0 + $1.count }
             reads.add(for: ticket, consistency, byteCount: byteCount) { store in
+                guard store.serves(ticket.route) else { return ticket.redirect() }
                 let revisions = keys.map { key in
                     unsafe key.withUnsafeBytes { unsafe store.revision(of: $0, in: database) }
                 }

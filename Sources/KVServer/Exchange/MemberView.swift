@@ -27,6 +27,9 @@ struct MemberView {
     var pause: ClientPause?
     /// True while clients track keys and the member cannot confirm that its state is current; see ``ContactMonitor``.
     var isCutOff = false
+    /// Both are nil unless the cluster is sharded.
+    var routing: RoutingTable?
+    var definitions: Definitions?
 
     /// The user of connections that have not authenticated; nil if they have to.
     var anonymousUser: User? {

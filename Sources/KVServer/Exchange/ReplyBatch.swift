@@ -65,6 +65,8 @@ enum Reply {
     /// The text of an error.
     case refused([UInt8])
     case revisions([UInt64])
+    /// The group does not serve the request's route, and has not executed it. A blocking read comes back as it has waited.
+    case redirected([UInt8])
 }
 
 /// A string value that is sent straight from the store.

@@ -9,6 +9,7 @@ struct Request {
     /// The number of the reply in the connection's ``ReplyQueue``.
     let reply: UInt32
     let version: ProtocolVersion
+    var route: SlotRoute = .none
     /// The range of the request's bytes in the payload.
     var bytes: Range<Int>
     let body: Body
@@ -91,6 +92,15 @@ enum CommandIdentity {
     case blocking(SessionStamp)
     case named(CommandToken)
 
+    /// The same for a sharded store, which keeps the records itself.
+    var retryIdentity: RetryIdentity {
+        switch self {
+        case .none: .none
+        case .numbered(let stamp), .blocking(let stamp): .session(stamp)
+        case .named(let token): .token(token)
+        }
+    }
+
     /// Whether a blocking command waits. With an identity a command has one outcome, and nil is an outcome.
     var mayWait: Bool {
         switch self {
@@ -149,6 +159,7 @@ enum AdminRequest {
     case leader(LeaderQuestion, ClientView)
     case clusterInfo, nodeID
     case listMembers
+    case groups(GroupRequest)
     case changeMembers([MembershipChange])
     case transferLeadership(to: MemberID?)
     case takeSnapshot

@@ -9,7 +9,8 @@ package final class RequestBatch: @unchecked Sendable {
     /// False if the batch has only statistics and acknowledgements, which can wait until the back end wakes up anyway.
     package internal(set) var isUrgent = false
 
-    let frontEnd: Int
+    /// For a batch on a link, the receiver sets this to the link's index in its ``ClientTable``.
+    var frontEnd: Int
     var header = BatchSequence.Header()
     /// The order of everything in the batch.
     var entries: [Entry] = []
@@ -20,6 +21,11 @@ package final class RequestBatch: @unchecked Sendable {
     var statistics = GatewayStatistics()
     var commands = CommandReport()
     var usage = FrontEndUsage()
+    /// On a link: the directory's log index of the ``Definitions`` that the front end has seen.
+    var directoryIndex: UInt64 = 0
+
+    /// The number of requests in the payload, including those that went to a group instead.
+    var requestCount: Int { max(entries.count, Int(statistics.commandsProcessed)) }
 
     /// One item of the batch: a request, or a placeholder for a message. It is a plain value, so that the common
     /// requests cost no reference counting.
@@ -59,6 +65,8 @@ enum Notice {
     case wantsMemory(Int)
     /// The front end has finished sending a ``LentBytes``.
     case loanReturned(UInt64)
+    /// Lists a subscription whose messages come from a group.
+    case subscribed(Topic, [[UInt8]])
     case unsubscribed(Topic, [[UInt8]])
     case stoppedWatching
     indirect case tracking(TrackingNotice)

@@ -31,6 +31,8 @@ final class Connection {
     var tokens = TokenQuota()
     var modes = ConnectionModes()
     var exportOptions: ExportOptions = ExportOptions()
+    /// nil unless the cluster is sharded.
+    var router: ConnectionRouter?
     /// The reply that has an effect on this connection, if one is owed.
     private(set) var awaited: AwaitedReply?
     /// True if the connection takes no more commands, and closes when its replies are sent.
@@ -123,6 +125,10 @@ final class Connection {
         }
         let request = Request(
             reply: number, version: version, bytes: start..<end, body: body, ownedBytes: ownedBytes)
+        if let router, router.next.target != .directory {
+            route(request, details, through: router)
+            return number
+        }
         input.queued.add(request.byteCount, to: context.outbox.sequence)
         if let details {
             context.outbox.send(.request(slot: id.index, request, details))
@@ -130,6 +136,14 @@ final class Connection {
             context.outbox.send(request, slot: id.index)
         }
         return number
+    }
+
+    /// Sends a request to a group. A short one also stays in the outbox's payload, where the slow log finds it.
+    @inline(never)
+    private func route(_ request: Request, _ details: RequestDetails?, through router: ConnectionRouter) {
+        let bytes: [UInt8] = Array(context.outbox.payload.bytes[request.bytes])
+        if bytes.count > RequestHistory.longestRequest { context.outbox.payload.bytes.removeSubrange(request.bytes) }
+        router.send(request, details, bytes)
     }
 
     /// Sends a request without payload.
@@ -162,7 +176,16 @@ final class Connection {
             then: transaction.isCapturingReply ? .insertIntoTransaction : effect)
     }
 
-    func notify(_ notice: Notice) { context.outbox.send(.notice(slot: id.index, notice)) }
+    func notify(_ notice: Notice) {
+        context.outbox.send(.notice(slot: id.index, notice))
+        router?.repeatToGroups(notice)
+    }
+
+    /// Gives up the awaited reply, for which the client gets nothing.
+    func cancel(_ number: UInt32) {
+        _ = takeAwaited()
+        replies.complete(number) { _ in }
+    }
 
     /// Sends a notice that a client can cause at any rate. It counts against the connection's share of the queue.
     func log(_ notice: Notice, byteCount: Int) {
@@ -201,7 +224,7 @@ final class Connection {
             + modes.byteCount + (awaited?.effect.byteCount ?? 0)
         charge(
             FrontEndUsage(
-                heldBytes: input.unread.heldBytes + replies.heldBytes + collected,
+                heldBytes: input.unread.heldBytes + replies.heldBytes + collected + (router?.byteCount ?? 0),
                 collectedBytes: collected))
     }
 

@@ -20,6 +20,8 @@ struct ConnectionTransaction {
     private(set) var byteCount = 0
     /// The database that `SELECT` has chosen inside the transaction.
     var database: UInt8?
+    /// In a sharded cluster, the slot of the watched keys and of the commands so far.
+    var slot: UInt16?
     /// True while a command runs whose reply belongs into the reply to `EXEC`.
     var isCapturingReply = false
 

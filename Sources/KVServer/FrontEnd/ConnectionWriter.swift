@@ -25,6 +25,7 @@ struct ConnectionWriter {
         if connection.isClosing, connection.replies.isEmpty { return close(connection) }
         connection.updateUsage()
         report(backlog, of: connection)
+        connection.router?.reportBacklog()
         let interest = interest(of: connection)
         if interest != connection.socket.interest {
             connection.socket.interest = interest

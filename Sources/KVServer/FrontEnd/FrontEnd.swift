@@ -14,6 +14,8 @@ package final class FrontEnd {
     /// The port that a connection came in on.
     package enum Kind {
         case client, sentinel
+        /// For clients that know nothing of slots. In an unsharded cluster it is the same as `client`.
+        case proxy
         /// Every HTTP request shows its password, and behind a proxy many users share a connection. So the connection ends
         /// as soon as that password is no longer valid, whereas a Redis client stays logged in.
         case http
@@ -41,6 +43,15 @@ package final class FrontEnd {
         beginIteration(now: now)
     }
 
+    /// Lets the front end reach the groups once the cluster is sharded.
+    func attach(to switchboard: Switchboard, seed: UInt64) {
+        context.links = GroupLinks(context, connections, switchboard, frontEnd: number, seed: seed)
+    }
+
+    /// The links; nil unless the cluster is sharded.
+    @inline(__always)
+    private var links: GroupLinks? { context.view.routing == nil ? nil : context.links }
+
     /// Sets the time. Call it in every iteration before anything else.
     package func beginIteration(now: MonotonicTime) {
         context.now = now.nanoseconds / 1_000_000
@@ -62,6 +73,10 @@ package final class FrontEnd {
         connection.info.socket = socket
         connection.info.view.isOnSentinelPort = kind == .sentinel
         connection.login.endsWithPassword = kind == .http
+        if let links {
+            connection.info.view.isClusterClient = kind == .client || kind == .sentinel
+            connection.router = ConnectionRouter(connection, links, forwards: !connection.info.view.isClusterClient)
+        }
         return connection.id
     }
 
@@ -98,6 +113,7 @@ package final class FrontEnd {
     package func run(through queues: some BatchQueues) {
         // The back end can work on these while this thread writes to sockets.
         if context.outbox.isUrgent, let batch = takeRequests() { queues.send(batch) }
+        sendToGroups()
         takeReplies(from: queues)
         flush()
         if let batch = takeRequests() { queues.send(batch) }
@@ -115,12 +131,12 @@ package final class FrontEnd {
     }
 
     /// True if the next iteration must follow without sleeping.
-    package var hasWork: Bool { context.flushQueue.hasWork || context.outbox.isUrgent }
+    package var hasWork: Bool { context.flushQueue.hasWork || context.outbox.isUrgent || links?.hasWork == true }
 
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
-            context.heldInvalidations.nextCheck ?? .max,
+            context.heldInvalidations.nextCheck ?? .max, links?.nextRetry ?? .max,
             context.load.isShortOfMemory ? slowClients.nextCheck : .max,
             context.view.observation.idleSeconds > 0 ? idleTimeout.nextCheck : .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
@@ -130,6 +146,9 @@ package final class FrontEnd {
     package var isIdle: Bool {
         connections.all.allSatisfy { $0.replies.isEmpty && !$0.input.isStalled }
     }
+
+    /// Sends the urgent requests for the groups of a sharded cluster.
+    func sendToGroups() { links?.send(isFlushed: false) }
 
     func takeRequests() -> RequestBatch? {
         guard let batch = context.outbox.takeBatch() else { return nil }
@@ -163,6 +182,7 @@ package final class FrontEnd {
     /// Sends the replies that are ready, resumes stalled connections, and closes those that have ended.
     func flush() {
         guard let sink else { return }
+        links?.receive()
         if context.load.isShortOfMemory {
             slowClients.evictStalled(connections, context)
         }
@@ -176,6 +196,7 @@ package final class FrontEnd {
         }
         if !context.redirecting.isEmpty { forwardRedirects() }
         context.outbox.acknowledge()
+        links?.send(isFlushed: true)
     }
 
     private func flushOverdueCaches() {

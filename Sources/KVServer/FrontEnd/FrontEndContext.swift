@@ -11,6 +11,8 @@ final class FrontEndContext {
     let commands = CommandTable()
     let meter = CommandMeter()
     var outbox: RequestOutbox
+    /// nil if the cluster cannot become sharded.
+    var links: GroupLinks?
     var flushQueue = FlushQueue()
     /// The connections whose redirected invalidations wait for a reply.
     var redirecting: [ConnectionID] = []

@@ -65,7 +65,7 @@ struct ReplyRouter {
             connection.notify(.loanReturned(value.id))
             connection.replies.complete(number) { _ in }
         case .lent(let value): connection.replies.complete(number, value)
-        case .short, .output, .failed, .refused, .revisions:
+        case .short, .output, .failed, .refused, .revisions, .redirected:
             let slot = connection.replies.slot(number)
             connection.replies.complete(number) {
                 unsafe write(reply, payload, inserted, for: slot, to: &$0)
@@ -99,6 +99,10 @@ struct ReplyRouter {
         case .refused(let text):
             countFailure(text, slot)
             writer.error(text, to: &out)
+        case .redirected:
+            // A router takes all others.
+            countFailure(KVError.notRouted.text, slot)
+            writer.error(KVError.notRouted.text, to: &out)
         case .revisions(let revisions):
             for revision in revisions { writer.integer(Int64(bitPattern: revision), to: &out) }
         }
@@ -137,9 +141,14 @@ struct ReplyRouter {
             if case .failed(.executed) = reply { connection.database = database }
         case .confirmSubscriptions(let confirmations):
             connection.subscriptions.changeConfirmed()
+            // A group has not subscribed the connection, which already counts the channels.
+            if case .short = reply {} else {
+                connection.beginClosing()
+                break
+            }
             return connection.replies.complete(number, adopting: confirmations)
         case .watchChanges:
-            let isRefused = if case .refused = reply { true } else { false }
+            let isRefused = if case .short = reply { false } else { true }
             connection.subscriptions.watchConfirmed(!isRefused)
         case .track(let settings): if case .short = reply { connection.startTracking(settings) }
         case .blocking, .changeLoad, .export: break
@@ -190,6 +199,11 @@ struct ReplyRouter {
                 for connection in connections.all { connection.calls.needsObserver = true }
             }
             AccessControl.review(connections, from: old, to: view)
+            if let table = view.routing, old.routing?.routesLike(table) != true {
+                context.links?.routesChanged()
+                // Their databases, transactions and subscriptions belong to an unsharded cluster.
+                if old.routing == nil { for connection in connections.all { connection.beginClosing() } }
+            }
             guard view.pause != old.pause else { return }
             for connection in connections.all where connection.input.isStalled {
                 connection.input.isSuspended = false
@@ -209,7 +223,7 @@ struct ReplyRouter {
 
 extension ReplyWriter {
     /// Appends an event of `KV.WATCH`: its name, the revision, the key, the value and the expiry time.
-    fileprivate func append(_ event: ChangeEvent, to out: inout [UInt8]) {
+    func append(_ event: ChangeEvent, to out: inout [UInt8]) {
         beginPush(6, to: &out)
         bulk("change", to: &out)
         bulk(event.name.description, to: &out)

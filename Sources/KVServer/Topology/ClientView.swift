@@ -8,11 +8,16 @@
 struct ClientView {
     /// True if the connection came in on the Sentinel port.
     var isOnSentinelPort = false
+    /// True if the cluster is sharded and the client has to route by itself.
+    var isClusterClient = false
     private var hasSentSentinel = false
     private var isDataClient = false
 
     /// True if the client treats this member as nothing but a Sentinel.
     var expectsSentinel: Bool { hasSentSentinel && !isDataClient }
+
+    /// The `redis_mode` that the client sees.
+    var mode: String { isClusterClient ? "cluster" : expectsSentinel ? "sentinel" : "standalone" }
 
     /// True if a catch-all pattern such as `*` includes Sentinel's events. An application that listens to all of its own
     /// channels must not receive them.

@@ -47,7 +47,9 @@ struct Topology {
     var quorum: Int { members.count / 2 + 1 }
 
     /// A member's node id: 40 hexadecimal digits, as in Redis.
-    func name(of member: MemberID) -> String {
+    func name(of member: MemberID) -> String { Self.name(of: member, in: cluster) }
+
+    static func name(of member: MemberID, in cluster: ClusterID?) -> String {
         let number = String(member.rawValue, radix: 16)
         return (cluster?.description ?? String(repeating: "0", count: 32))
             + String(repeating: "0", count: 8 - number.count) + number

@@ -87,6 +87,13 @@ struct KeyUse: Sendable {
         }
     }()
 
+    /// True if a command has one key, which is its first argument.
+    static func isFirstArgumentOnly(_ command: CommandID) -> Bool {
+        let uses: [KeyUse] = ofCommand[Int(command.place)]
+        if uses.count == 1, case .range(1, 1, _) = uses[0].places { return true }
+        return false
+    }
+
     /// The keys of a command by their places from 1 on, and what it does with each.
     static func all(
         of command: CommandID, _ arguments: [ByteView]

@@ -122,7 +122,8 @@ package import Raft
 
     /// The most bytes that the argument at an index, from 1 on, may have.
     func limit(ofArgument index: Int) -> Int {
-        if kind == .transaction { return KVStore.maximumCommandBytes }
+        if kind == .transaction || spec.number == SlotEnvelope.number {
+ return KVStore.maximumCommandBytes }
         return spec.keys.contains(index) ? KVStore.maximumKeyBytes : KVStore.maximumValueBytes
     }
 }

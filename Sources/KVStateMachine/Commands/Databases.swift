@@ -31,7 +31,7 @@ extension CommandSpec {
             return .ok
         }.spanning,
         flush(27, "flushall", "Delete every key") { store, _ in
-            for number in 0..<UInt8(KVStore.databaseCount) { store.removeAll(in: number) }
+            for number in store.visibleDatabases { store.removeAll(in: number) }
         },
         flush(28, "flushdb", "Delete every key of the database") { store, database in
             store.removeAll(in: database)

@@ -13,6 +13,8 @@ package enum GatewayCommand: Equatable, Sendable {
     // The member.
     case command, config, info, time, hash, age, snapshot, moveLeader, member
     case operations(OperatorCommand)
+    /// The groups and slots of a sharded cluster.
+    case group
     /// Who may use it, and what for.
     case acl
     // Messages.
@@ -216,6 +218,23 @@ extension CommandSpec {
                 PROMOTE member
                 DEMOTE member
                 MOVE member address
+                """,
+            complexity: subcommand),
+        gateway(
+            .group, "kv.group", -2, [.noscript, .admin], .server, since: "1.0.0",
+            "List or change the groups and slots of a sharded cluster",
+            syntax: """
+                LIST
+                STATUS
+                ADD count [REPLICAS count] [CONFIRM] [DRYRUN]
+                REMOVE group [DRYRUN]
+                MOVE first-slot last-slot group [DRYRUN]
+                REBALANCE [REPLICAS count] [DRYRUN]
+                DRAIN node [DRYRUN]
+                UNDRAIN node [DRYRUN]
+                CANCEL
+                PAUSE milliseconds
+                SELECT group
                 """,
             complexity: subcommand),
         gateway(

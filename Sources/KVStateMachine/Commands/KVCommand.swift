@@ -86,6 +86,19 @@ public struct KVCommand: Sendable {
         return try result.get()
     }
 
+    /// Wraps bytes that are known to be a command.
+    init(checked reader: ByteReader) { self.reader = reader }
+
+    /// What the command carries; nil unless it is `KV.SLOT`.
+    var envelope: SlotEnvelope? {
+        var rest: ByteReader = reader
+        guard (try? rest.read(UInt16.self)) == SlotEnvelope.number else { return nil }
+        return try? SlotEnvelope(from: &rest)
+    }
+
+    /// A checksum of the command's bytes, which is never 0.
+    var digest: UInt64 { withView { ValueDigest($0).rawValue | 1 } }
+
     /// Makes one command of those of a transaction.
     package init(_ transaction: Transaction) {
         var writer = ByteWriter()
@@ -178,6 +191,15 @@ extension KVCommand: WireCodable {
             throw DecodingFailure(
                 "arguments of '\(command.name)'", at: self.reader.position + Self.numberBytes)
         }
+        if command.spec.number == SlotEnvelope.number { try checkContents() }
+    }
+
+    @inline(never)
+    private func checkContents() throws(DecodingFailure) {
+        guard var contents = envelope?.contents, KVCommand(checked: contents).envelope == nil else {
+            throw DecodingFailure("one command for a slot", at: reader.position)
+        }
+        _ = try KVCommand(from: &contents)
     }
 
     /// Writes the command's bytes.

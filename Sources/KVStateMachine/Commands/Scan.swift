@@ -112,39 +112,45 @@ extension KVStore {
         var left = options.count
         var found: [KVAnswer] = []
         var bytes = 0
-        var next: UInt64 = 0
-        var last: KeyPlace?
         var work = 0
-        let start = KeyPlace(rawValue: options.cursor)
-        for shard in start.shard..<Shards.count where next == 0 {
-            shards[shard].visit(from: max(start, KeyPlace(firstOfShard: shard))) { place, entry in
-                // A cursor can't tell keys at the same place apart: they come together.
-                if left <= 0, place != last {
-                    next = place.rawValue
-                    return false
-                }
-                last = place
+        let next: UInt64 = visitKeys(from: options.cursor) { entry in
                 left -= 1
                 guard !entry.isDue(at: now), options.type.map({ $0 == entry.type }) ?? true,
                     options.pattern?.matches(entry.key, &work) ?? true
                 else {
-                    if work >= Self.longestComparison { left = 0 }
-                    return true
+                    return left > 0 && work < Self.longestComparison
                 }
                 found.append(.value(entry.key))
                 bytes += entry.key.count
-                if found.count >= options.limit || bytes >= Self.longestScan
-                    || work >= Self.longestComparison
-                {
-                    left = 0
-                }
-                return true
-            }
+                return left > 0 && found.count < options.limit && bytes < Self.longestScan
+                    && work < Self.longestComparison
         }
         lookups.pass(options.count)
         lookups.pass(bytes: work)
         guard work <= GlobPattern.mostWork else { return .reply(.error(.patternTooLong)) }
         return .array([.reply(.bytes(Array(String(next).utf8))), .array(found)])
+    }
+
+    /// Visits keys from a cursor on, until `body` has returned false and the next key has another cursor.
+    /// - Returns: The cursor from which to continue; 0 at the end.
+    private func visitKeys(from cursor: UInt64, _ body: (Entry) -> Bool) -> UInt64 {
+        if sharding != nil { return SlotCursor(rawValue: cursor).map { visitSlots(from: $0, body) } ?? 0 }
+        var (next, wantsMore): (UInt64, Bool) = (0, true)
+        var last: KeyPlace?
+        let start = KeyPlace(rawValue: cursor)
+        for shard in start.shard..<Shards.count where next == 0 {
+            shards[shard].visit(from: max(start, KeyPlace(firstOfShard: shard))) { place, entry in
+                // A cursor can't tell keys at the same place apart: they come together.
+                if !wantsMore, place != last {
+                    next = place.rawValue
+                    return false
+                }
+                last = place
+                if !body(entry) { wantsMore = false }
+                return true
+            }
+        }
+        return next
     }
 
     /// Some of the elements of a collection with names, by the hashes of these; all if they are few.

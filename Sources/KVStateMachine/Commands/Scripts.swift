@@ -52,6 +52,7 @@ extension CommandSpec {
                 return .array(replies)
             case .flush:
                 store.scripts = ScriptCache()
+                store.sharding?.scriptFlushes += 1
                 return .ok
             }
         }.spanning,
@@ -216,6 +217,7 @@ extension KVStore {
         switch command.spec.action {
         case .gateway(.operations), .gateway(.replconf), .gateway(.sync), .gateway(.psync):
             return version >= Self.redis8Version
+        case .gateway(.group): return version >= Self.shardingVersion
         case .gateway, .read, .write, .longWrite, .transaction:
             return command.spec.version <= max(version, Self.scriptVersion)
         }

@@ -47,6 +47,8 @@ extension KVStore {
         for (database, key, chosenAt) in request.victims {
             lookups.pass(bytes: 16 + key.bytes.count)
             guard chosenAt > 0, revision(of: key, in: database) == chosenAt else { continue }
+            // The copy of a frozen key would come back.
+            if let sharding, database != 0 || !sharding.slots.serves(key.bytes.slot) { continue }
             changeDatabase(database) { store in
                 // A later command of the same entry can remove the TTL without changing the revision.
                 guard let position = store.find(key),

@@ -37,7 +37,7 @@ package struct EvictionSample {
         let size = min(population, victims * samplesPerVictim)
 
         var sample = EvictionSample(policy: policy)
-        for number in 0..<UInt8(KVStore.databaseCount) {
+        for number in store.visibleDatabases {
             store.withDatabase(number) { database in
                 for shard in database.shards.indices {
                     sample.add(

@@ -30,6 +30,8 @@ struct ScriptCache {
     private let limit: Int
     /// The sum over all scripts; 0 if there is none.
     private(set) var digest: UInt64 = 0
+    /// The same without the order of use.
+    private(set) var textsDigest: UInt64 = 0
 
     /// The most bytes of all texts, each with ``overhead``.
     static let mostBytes = 4 << 20
@@ -41,6 +43,9 @@ struct ScriptCache {
 
     var isEmpty: Bool { scriptOfName.isEmpty }
     var count: Int { scriptOfName.count }
+
+    /// The texts by their names.
+    var texts: [String: [UInt8]] { scriptOfName.mapValues(\.text) }
 
     /// - Parameter name: The SHA-1 of the text in hexadecimal digits, small ones.
     func contains(_ name: String) -> Bool { scriptOfName[name] != nil }
@@ -86,6 +91,7 @@ struct ScriptCache {
         scriptOfName[compiled.digest] = script
         nameOfText[text] = compiled.digest
         size += script.size
+        textsDigest &+= textDigest
         digest &+= script.digest
         while size > limit,
             let oldest = scriptOfName.min(by: { $0.value.lastUse < $1.value.lastUse })
@@ -98,6 +104,7 @@ struct ScriptCache {
         guard let script = scriptOfName.removeValue(forKey: name) else { return }
         nameOfText[script.text] = nil
         size -= script.size
+        textsDigest &-= script.textDigest
         digest &-= script.digest
     }
 }

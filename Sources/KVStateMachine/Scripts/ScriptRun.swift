@@ -280,9 +280,9 @@ struct ScriptRun: LongWork {
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
         command.database = database
-        return carryOut(
-            try KVCommand(command, words, isRedis8: isRedis8), isRead: spec.kind == .read,
-            on: &store)
+        let encoded: KVCommand = try KVCommand(command, words, isRedis8: isRedis8)
+        try store.checkSlot(ofScriptCall: encoded)
+        return carryOut(encoded, isRead: spec.kind == .read, on: &store)
     }
 
     private mutating func carryOut(
@@ -336,7 +336,7 @@ struct ScriptRun: LongWork {
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
             .snapshot, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
-            .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser:
+            .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group:
             throw .notInScript
         }
     }

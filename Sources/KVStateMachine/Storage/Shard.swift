@@ -34,6 +34,8 @@ struct Shard: ~Copyable {
     /// Shared by all shards of a database.
     private let expiringHashes: ExpiringHashes
     let allocator: SlabAllocator
+    /// Shared by all shards of a database; nil unless the store is sharded.
+    var slotIndex: SlotIndex?
 
     /// Makes a shard that takes `count` keys without growing.
     init(
@@ -184,6 +186,7 @@ struct Shard: ~Copyable {
         let entry = position.entry
         subtract(entry, hash)
         deadlines.forget(entry)
+        if slotIndex != nil { index(entry, hash, isPresent: false) }
         table.remove(at: position)
         release(entry, hash)
     }
@@ -193,6 +196,7 @@ struct Shard: ~Copyable {
         let entry = changeableEntry(at: position, hash)
         subtract(entry, hash)
         deadlines.remove(entry)
+        if slotIndex != nil { index(entry, hash, isPresent: false) }
         table.remove(at: position)
         return entry
     }
@@ -203,7 +207,18 @@ struct Shard: ~Copyable {
         entry.epoch = epoch
         table.insert(entry, hash: hash)
         if let deadline { deadlines.set(entry, to: deadline) }
+        if slotIndex != nil { index(entry, hash, isPresent: true) }
         add(entry, hash)
+    }
+
+    @inline(never)
+    private func index(_ entry: Entry, _ hash: KeyHash, isPresent: Bool) {
+        let place: KeyPlace = table.secret.place(of: Key(bytes: entry.key, hash: hash))
+        if isPresent {
+            slotIndex?.insert(entry.key, at: place)
+        } else {
+            slotIndex?.remove(entry.key, at: place)
+        }
     }
 
     /// Moves an entry if the current compaction pass drains its slab.

@@ -126,6 +126,15 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     ///     secret.
     mutating func take(secret: UInt64, in version: MachineVersion)
 
+    /// Whether the member should call ``take(_:)`` after the current entry's commands. The default is `false`.
+    var wantsCachedOutputs: Bool { get }
+
+    /// Provides a copy of the outputs that the group keeps for retries.
+    ///
+    /// Afterwards ``wantsCachedOutputs`` must be `false`.
+    /// - Parameter outputs: The outputs, which are the same on all members.
+    mutating func take(_ outputs: CachedOutputs)
+
     /// Advances time before the commands of each entry. For a tick, this is the only call.
     /// - Parameter now: The entry's cluster time, which never decreases between calls.
     mutating func advance(to now: ClusterTime)

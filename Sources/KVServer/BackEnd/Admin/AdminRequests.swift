@@ -49,7 +49,12 @@ final class AdminRequests {
         case .clusterInfo: cluster.describeCluster(ticket)
         case .nodeID: cluster.identify(ticket)
         case .listMembers: cluster.listMembers(ticket)
-        case .changeMembers(let changes): cluster.changeMembers(changes, ticket)
+        case .groups(let request):
+            guard let groups = member.groups else { return ticket.refuse("ERR this server cannot be sharded") }
+            groups.start(request, ticket)
+        case .changeMembers(let changes):
+            if let error = member.groups?.refusal(of: changes) { return ticket.refuse(error) }
+            cluster.changeMembers(member.groups?.adjusted(changes) ?? changes, ticket)
         case .transferLeadership(let successor): cluster.transferLeadership(to: successor, ticket)
         case .takeSnapshot:
             member.node.takeSnapshot()
@@ -165,7 +170,7 @@ final class AdminRequests {
         case .appendOnly: "yes"
         case .appendSync: "always"
         case .save: ""
-        case .databases: String(KVStore.databaseCount)
+        case .databases: String(member.view.routing == nil ? KVStore.databaseCount : 1)
         case .maximumClients: String(member.view.maximumClients)
         case .maximumMemory: String(dataLimit.effective ?? 0)
         case .clientMemory: String(member.options.clientMemory)
@@ -174,7 +179,8 @@ final class AdminRequests {
         case .port: String(member.options.process.port)
         case .maximumValue: String(KVStore.maximumValueBytes)
         case .timeout: String(member.view.observation.idleSeconds)
-        case .clusterEnabled, .replicaReadOnly, .slaveReadOnly: "no"
+        case .clusterEnabled: member.view.routing == nil ? "no" : "yes"
+        case .replicaReadOnly, .slaveReadOnly: "no"
         case .ioThreads: String(max(1, member.options.process.ioThreads))
         case .slowThreshold, .commandLogThreshold: String(member.view.observation.slowMicroseconds)
         case .slowLogLength, .commandLogLength: String(member.diagnostics.slowLog.limit)

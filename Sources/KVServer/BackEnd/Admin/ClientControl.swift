@@ -31,7 +31,7 @@ final class ClientControl {
             clients.broadcast(.survey(number: surveys.nextNumber, survey))
             surveys.append(
                 PendingSurvey(
-                    action: survey.action, ticket: ticket, missingFrontEnds: clients.outboxes.count)
+                    action: survey.action, ticket: ticket, missingFrontEnds: clients.frontEndCount)
             )
         case .pause(let pause, let milliseconds):
             // A second pause can only lengthen the first, or suspend more commands.

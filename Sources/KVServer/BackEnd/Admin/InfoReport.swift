@@ -44,7 +44,7 @@ struct InfoReport {
         case .server: serverLines(view)
         case .clients: clientLines
         case .memory:
-            memoryLines(store.statistics)
+            memoryLines(member.groups?.statistics(ofLeadersOnly: false) ?? store.statistics)
                 + [("number_of_cached_scripts", String(store.scriptCount))]
         // Clients wait until `loading` is 0. A member serves only when its state is complete.
         case .persistence:
@@ -54,7 +54,7 @@ struct InfoReport {
                 ("aof_enabled", "1"),
             ] + saves.infoLines
         case .stats:
-            statisticsLines(store.statistics)
+            statisticsLines(member.groups?.statistics(ofLeadersOnly: true) ?? store.statistics)
                 + [("expired_subkeys", String(store.expiredFieldCount))]
         case .replication: member.replicationRole(for: view).infoLines
         case .cpu: cpuLines
@@ -62,7 +62,7 @@ struct InfoReport {
         case .commandstats: member.diagnostics.statistics.commandLines
         case .errorstats: member.diagnostics.statistics.errorLines
         case .latencystats: member.diagnostics.statistics.latencyLines
-        case .cluster: [("cluster_enabled", "0")]
+        case .cluster: [("cluster_enabled", view.isClusterClient ? "1" : "0")]
         case .keyspace: keyspaceLines(store)
         case .raft: raftLines(clusterTime: store.clusterTime)
         }
@@ -73,7 +73,7 @@ struct InfoReport {
         let process = member.options.process
         return [
             ("redis_version", member.view.redisVersion),
-            ("redis_mode", view.expectsSentinel ? "sentinel" : "standalone"),
+            ("redis_mode", view.mode),
             ("kvd_version", process.version), ("arch_bits", "64"),
             ("process_id", String(process.id)), ("run_id", process.runID),
             ("tcp_port", String(process.port)), ("kvd_sentinel_port", String(process.sentinelPort)),
@@ -157,6 +157,9 @@ struct InfoReport {
     private func keyspaceLines(
         _ store: borrowing KVStore
     ) -> [(name: String, value: String)] {
+        if let led = member.groups?.statistics(ofLeadersOnly: true) {
+            return led.keys == 0 ? [] : [("db0", "keys=\(led.keys),expires=\(led.keysWithDeadline),avg_ttl=0")]
+        }
         var lines: [(name: String, value: String)] = []
         for space in store.keyspace {
             let hashes: Int = store.fieldExpiryStatistics(in: UInt8(space.database)).hashes

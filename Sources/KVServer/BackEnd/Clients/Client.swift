@@ -205,6 +205,7 @@ struct Ticket {
     let client: Client
     let reply: UInt32
     let version: ProtocolVersion
+    var route: SlotRoute = .none
 
     /// The size from which a reply gets a buffer of its own.
     private static var longReplyBytes: Int { 16 << 10 }
@@ -242,8 +243,12 @@ struct Ticket {
         if case .integer(let value) = output {
             return client.send(.integer(value), number: reply, byteCount: 0)
         }
+        if output.isRedirect { return redirect() }
         send(.output(output), byteCount: byteCount)
     }
+
+    /// See ``Reply/redirected(_:)``.
+    func redirect(_ bytes: [UInt8] = []) { send(.redirected(bytes)) }
 
     func refuse(_ text: [UInt8]) { send(.refused(text)) }
 

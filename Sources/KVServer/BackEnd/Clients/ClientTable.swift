@@ -4,12 +4,18 @@ internal import Raft
 
 /// Owns the back end's ``Client`` for every connection, and a ``ReplyOutbox`` for every front end.
 final class ClientTable {
-    let outboxes: [ReplyOutbox]
+    /// Those of this node's front ends, and then those of links.
+    private(set) var outboxes: [ReplyOutbox]
+    let frontEndCount: Int
     /// By front end and slot.
     private var slots: [[Client?]]
     private let scheduler = ClientScheduler()
+    private var closedLinks: [Int] = []
+    /// The ids of a link's clients come from another counter, and may be in use.
+    private var lastLinkedClient: UInt64 = 1 << 62
 
     init(frontEnds: Int) {
+        frontEndCount = frontEnds
         outboxes = (0..<frontEnds).map { ReplyOutbox(frontEnd: $0) }
         slots = Array(repeating: [], count: frontEnds)
     }
@@ -36,8 +42,29 @@ final class ClientTable {
 
     func add(_ connection: ConnectionID, _ clientID: UInt64, at frontEnd: Int) {
         let slot = Int(connection.index)
-        if slot == slots[frontEnd].count { slots[frontEnd].append(nil) }
-        slots[frontEnd][slot] = Client(connection, id: clientID, outboxes[frontEnd], scheduler)
+        while slots[frontEnd].count <= slot { slots[frontEnd].append(nil) }
+        lastLinkedClient += 1
+        slots[frontEnd][slot] = Client(
+            connection, id: frontEnd < frontEndCount ? clientID : lastLinkedClient, outboxes[frontEnd], scheduler)
+    }
+
+    /// Adds a front end at the other end of a link, and returns its index.
+    func openLink() -> Int {
+        if let index = closedLinks.popLast() { return index }
+        outboxes.append(ReplyOutbox(frontEnd: outboxes.count, isLink: true))
+        slots.append([])
+        return outboxes.count - 1
+    }
+
+    /// The slots of a front end's connections.
+    func slots(of frontEnd: Int) -> [UInt32] { slots[frontEnd].compactMap { $0?.connection.index } }
+
+    /// Forgets a link whose clients have been removed.
+    func closeLink(_ index: Int) {
+        outboxes[index].discard()
+        outboxes[index] = ReplyOutbox(frontEnd: index, isLink: true)
+        slots[index] = []
+        closedLinks.append(index)
     }
 
     func remove(_ client: Client) {
@@ -50,7 +77,11 @@ final class ClientTable {
     }
 
     func broadcast(_ message: Broadcast) {
-        for outbox in outboxes { outbox.send(.broadcast(message), byteCount: 0) }
+        for outbox in outboxes[..<frontEndCount] { outbox.send(.broadcast(message), byteCount: 0) }
+        guard case .messagesLost = message else { return }
+        for outbox in outboxes[frontEndCount...] where !closedLinks.contains(outbox.frontEnd) {
+            outbox.send(.broadcast(message), byteCount: 0)
+        }
     }
 
     /// Returns the next open client that was scheduled.

@@ -3,6 +3,10 @@
 /// Owns the batch that the back end is filling for one front end, and counts the memory of that front end's clients.
 final class ReplyOutbox {
     let frontEnd: Int
+    /// True if the front end is at the other end of a link, and so perhaps on another node.
+    let isLink: Bool
+    /// See ``RequestBatch/directoryIndex``, and the time in milliseconds when it last rose.
+    var directoryIndex: (value: UInt64, since: UInt64) = (0, 0)
     private(set) var sequence = BatchSequence()
     /// What the front end last reported.
     private(set) var usage = FrontEndUsage()
@@ -18,7 +22,8 @@ final class ReplyOutbox {
 
     private static var keptBytes: Int { 1 << 20 }
 
-    init(frontEnd: Int) {
+    init(frontEnd: Int, isLink: Bool = false) {
+        self.isLink = isLink
         self.frontEnd = frontEnd
         batch = ReplyBatch(frontEnd: frontEnd)
     }

@@ -18,6 +18,10 @@ final class BlockedClients {
     /// The commands in the stage `waiting`, by deadline.
     private var timeouts: [BlockedCommand] = []
     private var nextNumber: UInt64 = 0
+    /// True if the group's slots have changed since the waiting commands were checked.
+    var haveSlotsChanged = false
+    /// True if clients are to wait on another replica, because this one is about to stop.
+    var isLeaving = false
 
     init(
         _ member: MemberState, _ reads: ReadBatcher, _ admission: WriteAdmission,
@@ -128,6 +132,7 @@ final class BlockedClients {
 
     /// Wakes as many clients as there are elements, and ends the waits that have timed out.
     func wakeClients() {
+        if haveSlotsChanged || isLeaving { redirectWaiting() }
         queues.advance(toClusterTime: member.clusterTime)
         while queues.hasChanges {
             for queue in queues.takeChanged() { wake(queue) }
@@ -147,6 +152,19 @@ final class BlockedClients {
         }
     }
 
+    @inline(never)
+    private func redirectWaiting() {
+        haveSlotsChanged = false
+        member.node.withStore { store in
+            for blocked in timeouts where isLeaving || !store.serves(blocked.ticket.route) { redirect(blocked) }
+        }
+    }
+
+    private func redirect(_ blocked: BlockedCommand) {
+        end(blocked)
+        blocked.ticket.redirect(blocked.isRead ? blocked.bytes : [])
+    }
+
     private func wake(_ queue: KeyQueues.KeyQueue) {
         var left = queue.count
         for blocked in queue.commands where blocked.type == queue.type {
@@ -164,6 +182,7 @@ final class BlockedClients {
         let client = blocked.ticket.client
         reads.add(for: blocked.ticket, consistency) { [self] store in
             guard commands[client.id] === blocked else { return }
+            guard store.serves(blocked.ticket.route) else { return redirect(blocked) }
             if blocked.isRead, blocked.stage == .checking { resolveLastIDs(of: blocked, in: store) }
             for key in blocked.keys { queues.check(key, in: store) }
             guard queues.hasSomething(for: blocked) else { return wait(blocked) }

@@ -19,6 +19,8 @@ final class PubSub {
     private let reads: ReadBatcher
     /// The number of receivers of each message of the last applied entry.
     private var receivers: [Int64] = []
+    /// The shard channels of the clients of links, by client id.
+    private var linkedNames: [UInt64: Set<[UInt8]>] = [:]
 
     init(_ member: MemberState, _ memory: ClientMemory, _ reads: ReadBatcher) {
         self.member = member
@@ -31,15 +33,39 @@ final class PubSub {
         let begin = { [self] in
             if ticket.client.wantsEvents {
                 for name in names { subscribers[topic].add(ticket.client, to: name) }
+                if ticket.client.outbox.isLink { linkedNames[ticket.client.id, default: []].formUnion(names) }
             }
             ticket.confirm()
         }
         // Without a leader nothing is published, so a client that subscribes then misses nothing.
-        reads.add(for: ticket, .linearizable, run: { _ in begin() }, fail: { _ in begin() })
+        reads.add(for: ticket, .linearizable) { store in
+            if ticket.route.isRouted, !store.serves(ticket.route) { ticket.redirect() } else { begin() }
+        } fail: { _ in
+            begin()
+        }
+    }
+
+    /// See ``Notice/subscribed(_:_:)``.
+    func list(_ client: Client, in topic: Topic, _ names: [[UInt8]]) {
+        for name in names { subscribers[topic].add(client, to: name) }
+    }
+
+    /// True if a client may get keyspace events.
+    var wantsKeyEvents: Bool {
+        subscribers.channels.keyEventNames + subscribers.patterns.keyEventNames > 0
+            || keyEvents != nil && subscribers.patterns.count > 0
     }
 
     func remove(_ client: Client, from topic: Topic, _ names: [[UInt8]]) {
+        var names: [[UInt8]] = names
+        // All of a connection's links are told, whichever has the subscription.
+        if client.outbox.isLink { names = names.filter { linkedNames[client.id]?.remove($0) != nil } }
         for name in names { subscribers[topic].remove(client, from: name) }
+    }
+
+    func removeFromShardChannels(_ client: Client) {
+        // unordered: all are removed
+        for name in linkedNames.removeValue(forKey: client.id) ?? [] { subscribers.shardChannels.remove(client, from: name) }
     }
 
     /// Sends the messages of the entry that has just been applied.
@@ -75,8 +101,7 @@ final class PubSub {
     /// Until `notify-keyspace-events` is set, all events are sent, but only to clients that have named such channels. So a
     /// client that has set it on another member misses nothing here, and one that listens to `*` gets nothing unexpected.
     func publishKeyEvents(_ changes: [UInt8]) {
-        let names = subscribers.channels.keyEventNames + subscribers.patterns.keyEventNames
-        guard names > 0 || keyEvents != nil && subscribers.patterns.count > 0 else { return }
+        guard wantsKeyEvents else { return }
         let wanted = keyEvents ?? .all
         let isForAll = keyEvents != nil
         let includes: ([UInt8]) -> Bool = { isForAll || KeyEvents.areMeant(by: $0) }

@@ -15,6 +15,8 @@ final class Watchers {
     /// Sorted by client id.
     private var watchers: [Watcher] = []
     private var hasNewChanges = false
+    /// See ``GroupSlots/lastRelease``.
+    var lastRelease: UInt64 = 0 { didSet { hasNewChanges = true } }
 
     /// Owns one `KV.WATCH` client's key filter, position in the history and initial sync progress.
     private final class Watcher {
@@ -29,6 +31,8 @@ final class Watchers {
         var sync: KeyCursor?
         /// True while a read for the initial sync is pending.
         var isReading = false
+        /// The last release of slots that a ``MergedWatch`` has been told of.
+        var reportedRelease: UInt64 = 0
 
         init(_ client: Client, _ request: WatchRequest, at position: ChangePosition) {
             self.client = client
@@ -98,7 +102,7 @@ final class Watchers {
         case .now: send("ready", at: watcher.position, to: watcher)
         case .after(let position, let text):
             let isKnown =
-                text == position.text(in: member.status?.cluster)
+                text == position.text(in: cluster(for: client))
                 && position.index <= member.appliedIndex && history.reaches(back: position)
             if isKnown { watcher.position = position } else { beginSync(watcher) }
         }
@@ -141,7 +145,7 @@ final class Watchers {
                 position, change in
                 if change.kind == .replaced {
                     beginSync(watcher)
-                } else if let sync = watcher.sync {
+                } else if let sync = watcher.sync, change.kind != .arrived {
                     // The sync will send the other keys as they are then.
                     if sync.hasPassed(change.key) { send(change.kind.name, change, to: watcher) }
                 } else {
@@ -150,6 +154,16 @@ final class Watchers {
                 return hasRoom(watcher)
             }
         watcher.position = watcher.isBehind ? seen : max(seen, latest)
+        // Another group's stream may be waiting for this one to pass the release.
+        if watcher.reportedRelease < lastRelease, !watcher.isBehind, watcher.sync == nil, watcher.client.outbox.isLink {
+            watcher.reportedRelease = lastRelease
+            send("progress", at: watcher.position, to: watcher)
+        }
+    }
+
+    /// The cluster that a client's revisions name. A ``MergedWatch`` names it by itself.
+    private func cluster(for client: Client) -> ClusterID? {
+        client.outbox.isLink ? nil : member.status?.cluster
     }
 
     private func continueSync(_ watcher: Watcher, from store: borrowing KVStore) {
@@ -174,7 +188,7 @@ final class Watchers {
         to watcher: Watcher
     ) {
         let event = ChangeEvent(
-            name: name, revision: position?.text(in: member.status?.cluster), change: change)
+            name: name, revision: position?.text(in: cluster(for: watcher.client)), change: change)
         watcher.client.send(.change(event), byteCount: event.byteCount)
     }
 }
@@ -187,6 +201,7 @@ extension Change.Kind {
         case .deleted: "deleted"
         case .expired: "expired"
         case .replaced: "begin"
+        case .arrived: "arrived"
         }
     }
 }

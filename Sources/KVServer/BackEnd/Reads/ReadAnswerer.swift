@@ -10,6 +10,7 @@ struct HeldRead {
     let arguments: [UInt8]
     let reply: UInt32
     let version: ProtocolVersion
+    let route: SlotRoute
 
     /// The approximate memory of one.
     static var typicalBytes: Int { 96 }
@@ -46,7 +47,7 @@ final class ReadAnswerer {
         client.reads.held.append(
             HeldRead(
                 command: command, arguments: unsafe Array(arguments), reply: ticket.reply,
-                version: ticket.version))
+                version: ticket.version, route: ticket.route))
         client.schedule()
     }
 
@@ -54,7 +55,7 @@ final class ReadAnswerer {
     func answerHeldReads(of client: Client, from store: borrowing KVStore) {
         client.reads.isRetrying = false
         let first = client.reads.held.firstIndex { read in
-            let ticket = Ticket(client: client, reply: read.reply, version: read.version)
+            let ticket = Ticket(client: client, reply: read.reply, version: read.version, route: read.route)
             return unsafe !read.arguments.withUnsafeBytes {
                 unsafe answer(read.command, $0, ticket, from: store)
             }
@@ -109,6 +110,11 @@ final class ReadAnswerer {
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
         from store: borrowing KVStore
     ) -> Bool {
+        if !store.serves(ticket.route), unsafe ticket.route.isRouted || KVStore.usesKeys(command, arguments) {
+            ticket.redirect()
+            finish(ticket)
+            return true
+        }
         let output = ticket.client.outputBytes
         guard output < maximumOutputBytes else { return false }
         if command.isLong(arguments.count, steps: LongRead.keysPerSlice) {
@@ -124,7 +130,7 @@ final class ReadAnswerer {
             send(answer, byteCount: byteCount, ticket)
             return true
         }
-        if case .value(let value) = answer, 8 * value.count > assuredBytes,
+        if case .value(let value) = answer, 8 * value.count > assuredBytes, !ticket.client.outbox.isLink,
             let value = unsafe store.lend(command, arguments, count: value.count)
         {
             ticket.send(.lent(memory.loans.lend(value, to: ticket.client)))

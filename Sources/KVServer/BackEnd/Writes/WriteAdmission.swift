@@ -8,6 +8,8 @@ internal import Raft
 /// A command's reply is created when the log is applied, whether or not its client reads it. So the memory for the reply is
 /// estimated and reserved before the command is proposed.
 final class WriteAdmission {
+    /// nil unless the back end belongs to a data group.
+    var definitions: DefinitionSync?
     private let member: MemberState
     private let memory: ClientMemory
     private let inFlight: InFlightLimit
@@ -84,6 +86,7 @@ final class WriteAdmission {
     ) -> Step? {
         let client = ticket.client
         if command.hasScripts {
+            if unsafe definitions?.prepare(command.id, bytes, for: client) == .wait { return .wait }
             reservation.scriptTime = member.node.inspect { $0.expectedScriptTime }
             guard writes.scripts.admits(reservation.scriptTime, of: client) else { return .wait }
         }

@@ -99,7 +99,9 @@ final class WriteBatcher {
     ) {
         // The log adds a header, and a session stamp or a token.
         let overhead = details == nil ? 24 : 96
-        if let details {
+        if ticket.route.isRouted {
+            unsafe encode(bytes, header: header, as: details?.identity, for: ticket.route)
+        } else if let details {
             unsafe encode(bytes, header: header, as: details.identity)
         } else {
             batch.append { unsafe Self.write(bytes, header: header, to: &$0) }
@@ -134,6 +136,16 @@ final class WriteBatcher {
         case .none: batch.append(encoding: write)
         case .numbered(let stamp), .blocking(let stamp): batch.append(as: stamp, encoding: write)
         case .named(let token): batch.append(as: token, encoding: write)
+        }
+    }
+
+    @inline(never)
+    private func encode(
+        _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity?, for route: SlotRoute
+    ) {
+        batch.append { writer in
+            SlotEnvelope.writeHead(route, identity?.retryIdentity ?? .none, commandBytes: bytes.count, to: &writer)
+            unsafe Self.write(bytes, header: header, to: &writer)
         }
     }
 

@@ -74,6 +74,7 @@ enum ConnectionCommands {
         let id = Int64(connection.info.id)
         let isMaster = connection.info.view.seesMaster(onLeader: connection.context.view.isLeader)
         let version = connection.context.view.redisVersion
+        let mode: String = connection.info.view.isClusterClient ? "cluster" : "standalone"
         return connection.answer { writer, out in
             writer.beginMap(7, to: &out)
             for word in ["server", "redis", "version", version, "proto"] {
@@ -82,7 +83,7 @@ enum ConnectionCommands {
             writer.integer(Int64(writer.version.rawValue), to: &out)
             writer.bulk("id", to: &out)
             writer.integer(id, to: &out)
-            for word in ["mode", "standalone", "role", isMaster ? "master" : "replica", "modules"] {
+            for word in ["mode", mode, "role", isMaster ? "master" : "replica", "modules"] {
                 writer.bulk(word, to: &out)
             }
             writer.beginArray(0, to: &out)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import RESP
+internal import SwiftRaftSlots
 
 /// Validates the commands by which Sentinel and Cluster clients find a member. It owns nothing.
 enum DiscoveryCommands {
@@ -24,6 +26,7 @@ enum DiscoveryCommands {
 
     /// `CLUSTER INFO | SLOTS | SHARDS | NODES | MYID | KEYSLOT key`
     static func cluster(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        if let router = connection.router, let step = shardedCluster(arguments, on: connection, router) { return step }
         switch (arguments.string(at: 1).lowercased(), arguments.count) {
         case ("keyslot", 3):
             let slot = KeySlot.of(arguments.bytes(at: 2))
@@ -40,6 +43,26 @@ enum DiscoveryCommands {
         case ("info", 2): return connection.ask(.clusterInfo)
         case ("myid", 2): return connection.ask(.nodeID)
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "CLUSTER"))
+        }
+    }
+
+    /// - Returns: nil if the subcommand is the same without sharding.
+    private static func shardedCluster(
+        _ arguments: RequestArguments, on connection: Connection, _ router: ConnectionRouter
+    ) -> Step? {
+        guard let table = connection.context.view.routing else { return nil }
+        // A client that can talk to a Redis Cluster would otherwise leave the proxy port.
+        if router.forwards, !arguments.matches(1, "KEYSLOT") {
+            return connection.refuse("ERR This instance has cluster support disabled")
+        }
+        switch (arguments.string(at: 1).lowercased(), arguments.count) {
+        case ("slots", 2): return connection.answer { $0.append(ClusterTopology(table).slots, to: &$1) }
+        case ("shards", 2): return connection.answer { $0.append(ClusterTopology(table).shards, to: &$1) }
+        case ("nodes", 2): return connection.answer { $0.verbatim(ClusterTopology(table).lines, to: &$1) }
+        case ("info", 2): return connection.answer { $0.verbatim(ClusterTopology(table).info, to: &$1) }
+        case ("countkeysinslot", 3), ("getkeysinslot", 4):
+            return SlotDispatcher.listSlot(arguments, on: connection, router)
+        case _: return nil
         }
     }
 

@@ -91,10 +91,14 @@ enum Dispatcher {
         connection.info.lastCommand = id
         connection.calls.current = id.place
         if command.isContainer {
+            connection.router?.next.target = .directory
             connection.calls.current = CallObserver.identify(id, arguments).index
             if !connection.transaction.isQueuing, ContainerCommands.handles(id, arguments) {
                 return ContainerCommands.run(id, arguments, on: connection)
             }
+        }
+        if let router = connection.router, let step = SlotDispatcher.prepare(id, arguments, on: connection, router) {
+            return step
         }
         if connection.transaction.isQueuing,
             let step = TransactionCommands.queue(id, arguments, on: connection)
@@ -189,6 +193,7 @@ enum Dispatcher {
         case .snapshot: return MemberCommands.snapshot(arguments, on: connection)
         case .moveLeader: return MemberCommands.moveLeader(id, arguments, on: connection)
         case .member: return MemberCommands.member(arguments, on: connection)
+        case .group: return GroupCommands.group(arguments, on: connection)
         case .sentinel: return DiscoveryCommands.sentinel(arguments, on: connection)
         case .cluster: return DiscoveryCommands.cluster(arguments, on: connection)
         case .replconf: return ExportCommands.configure(arguments, on: connection)

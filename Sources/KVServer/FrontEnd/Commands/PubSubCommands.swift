@@ -17,6 +17,8 @@ enum PubSubCommands {
         let (added, reply) = connection.subscriptions.add(
             arguments.all(from: 1), to: topic, ReplyWriter(version: connection.version))
         connection.updateUsage()
+        // The directory's back end counts the subscribers of all groups for `PUBSUB`.
+        if case .slot = connection.router?.next.target { connection.notify(.subscribed(topic, added)) }
         return connection.send(.subscribe(topic, added), then: .confirmSubscriptions(reply))
     }
 
@@ -37,6 +39,7 @@ enum PubSubCommands {
     static func watchChanges(_ arguments: RequestArguments, on connection: Connection) -> Step {
         guard connection.replies.isSettled else { return .wait }
         var request = WatchRequest(database: connection.database)
+        var revision: String?
         for index in stride(from: 1, to: arguments.count, by: 2) {
             let isPrefix = arguments.matches(index, "PREFIX")
             guard isPrefix || arguments.matches(index, "SINCE"), index + 1 < arguments.count else {
@@ -45,9 +48,12 @@ enum PubSubCommands {
             if isPrefix {
                 request.prefix = arguments.bytes(at: index + 1)
             } else if arguments.matches(index + 1, "NOW") {
-                request.start = .now
+                (request.start, revision) = (.now, "NOW")
+            } else if MergedWatch.isRevision(arguments.string(at: index + 1)) {
+                (request.start, revision) = (.beginning, arguments.string(at: index + 1))
             } else {
                 let text = arguments.string(at: index + 1)
+                revision = text
                 guard let position = ChangePosition(text) else {
                     return connection.refuse(ErrorText.revision(arguments, index + 1))
                 }
@@ -56,6 +62,9 @@ enum PubSubCommands {
             guard unsafe arguments[index + 1].count <= KVStore.maximumKeyBytes else {
                 return connection.refuse(.tooLarge(limit: KVStore.maximumKeyBytes))
             }
+        }
+        if let router = connection.router {
+            return MergedWatch.start(prefix: request.prefix, since: revision, router)
         }
         connection.subscriptions.beginWatching(request.prefix)
         return connection.send(.watchChanges(request), then: .watchChanges)

@@ -49,7 +49,7 @@ final class CommandMeter {
     /// Moves the report into a batch that is about to be sent.
     func complete(_ batch: RequestBatch) {
         swap(&batch.commands, &report)
-        history.append(batch.payload.bytes, requestCount: batch.entries.count)
+        history.append(batch.payload.bytes, requestCount: batch.requestCount)
     }
 
     // MARK: Replies

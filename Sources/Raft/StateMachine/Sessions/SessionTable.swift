@@ -81,6 +81,9 @@ package struct SessionTable: Sendable {
     /// How many clients' sessions there are.
     package var count: Int { slotOfSession.count }
 
+    /// Sorted by id.
+    var openSessions: [Session] { slots.compactMap { $0 }.sorted { $0.id < $1.id } }
+
     /// A number that differs between tables that differ, nearly certainly.
     /// - Complexity: O(members)
     @inline(__always)

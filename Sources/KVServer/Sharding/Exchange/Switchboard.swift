@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVStateMachine
+package import Raft
+internal import Synchronization
+
+/// What a local replica of a group has last said about itself.
+package struct GroupReport: Sendable {
+    package let group: GroupNumber
+    package var isServing: Bool = false
+    /// The node of the leader that the replica knows.
+    package var leader: MemberID?
+    package var status: NodeStatus?
+    package var statistics: KVStore.Statistics = KVStore.Statistics()
+    /// What the group's back end has counted, such as keyspace hits and rounds of writes.
+    package var requests: GatewayStatistics = GatewayStatistics()
+    /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
+    package var moves: MoveStatistics = MoveStatistics()
+}
+
+/// Delivers messages between the threads of one node, and holds the little that they share. It is thread-safe.
+final class Switchboard: Sendable {
+    let node: MemberID
+    let frontEnds: [Inbox<FrontEndMessage>]
+    let agent: Inbox<AgentMessage>
+    /// True while clients of this node listen to keyspace notifications.
+    let wantsKeyEvents: Atomic<Bool> = Atomic(false)
+    /// The directory's log index up to which ``definitions`` are current.
+    let directoryIndex: Atomic<UInt64> = Atomic(0)
+    let definitions: Mutex<Definitions?> = Mutex(nil)
+    private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> = Mutex([:])
+
+    init(node: MemberID, frontEnds: [Inbox<FrontEndMessage>], agent: Inbox<AgentMessage>) {
+        self.node = node
+        self.frontEnds = frontEnds
+        self.agent = agent
+    }
+
+    // MARK: Local replicas
+
+    func register(_ inbox: Inbox<GroupMessage>, for group: GroupNumber) {
+        groups.withLock { $0[group] = (inbox, GroupReport(group: group)) }
+    }
+
+    /// Nothing is added to the group's inbox after this returns.
+    func unregister(_ group: GroupNumber) { groups.withLock { $0[group] = nil } }
+
+    func publish(_ report: GroupReport) { groups.withLock { $0[report.group]?.report = report } }
+
+    /// Sorted by group.
+    var reports: [GroupReport] {
+        groups.withLock { $0.values.map(\.report).sorted { $0.group < $1.group } }  // unordered: sorted
+    }
+
+    /// - Returns: False if the group has no replica on this node.
+    @discardableResult
+    func tell(_ group: GroupNumber, _ message: GroupMessage, isUrgent: Bool = true) -> Bool {
+        groups.withLock { $0[group]?.inbox.add(message, isUrgent: isUrgent) != nil }
+    }
+
+    func tellAllGroups(_ message: GroupMessage, isUrgent: Bool = true) {
+        groups.withLock { groups in
+            for group in groups.keys.sorted() { groups[group]?.inbox.add(message, isUrgent: isUrgent) }
+        }
+    }
+
+    // MARK: Messages
+
+    func send(_ message: NodeMessage, to node: MemberID) {
+        guard node != self.node else { return deliver(message) }
+        var writer: ByteWriter = ByteWriter()
+        message.write(to: &writer)
+        agent.add(.transmit(writer.bytes, to: node))
+    }
+
+    /// Hands a message to its receiver on this node. A request for a group that is not here is refused.
+    func deliver(_ message: NodeMessage) {
+        switch message {
+        case .requests(let link, let group, let batch):
+            let isFirst: Bool = batch.header.number == 1
+            if !tell(group, .requests(link, batch), isUrgent: batch.isUrgent) {
+                send(.broken(link, wasRefused: isFirst), to: link.node)
+            }
+        case .close(let link, let group): tell(group, .close(link))
+        case .replies(let link, let batch): frontEnd(of: link)?.add(.replies(link, batch))
+        case .broken(let link, let wasRefused):
+            frontEnd(of: link)?.add(.broken(link, wasRefused: wasRefused))
+        case .call(let id, let group, let command):
+            if !tell(group, .call(id, command)) { send(.result(id, nil), to: id.node) }
+        case .result(let id, let reply): tell(id.caller, .result(id, reply))
+        }
+    }
+
+    func announceLoss(of node: MemberID) {
+        for inbox in frontEnds { inbox.add(.nodeLost(node)) }
+        tellAllGroups(.nodeLost(node))
+    }
+
+    /// nil if the link is from an earlier run of this node, which had more threads.
+    private func frontEnd(of link: LinkID) -> Inbox<FrontEndMessage>? {
+        link.frontEnd < frontEnds.count ? frontEnds[Int(link.frontEnd)] : nil
+    }
+}

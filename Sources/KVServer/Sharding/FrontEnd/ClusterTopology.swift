@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// A sharded cluster as Redis Cluster clients see it. It owns nothing.
+///
+/// In Redis, a node is either a master or a replica. So a node that leads groups is the master of their slots, and any
+/// other node is listed as the replica of a master.
+struct ClusterTopology {
+    private struct Node {
+        let place: MemberPlace
+        var slots: [SlotRange] = []
+        var master: MemberID?
+    }
+
+    private let table: RoutingTable
+    private var nodes: [Node]
+
+    init(_ table: RoutingTable) {
+        self.table = table
+        nodes = table.places.map { Node(place: $0) }
+        var masters: [GroupNumber: MemberID] = [:]
+        for group in table.groups where group.digest != nil { masters[group.id] = table.master(of: group.id)?.id }
+        for run in table.map.owners.runs {
+            guard let index = nodes.firstIndex(where: { $0.place.id == masters[run.group] }) else { continue }
+            let continues: Bool = nodes[index].slots.last.map { $0.upperBound + 1 } == run.slots.lowerBound
+            let first: UInt16 = (continues ? nodes[index].slots.removeLast() : run.slots).lowerBound
+            nodes[index].slots.append(first...run.slots.upperBound)
+        }
+        let anyMaster: MemberID? = nodes.first { !$0.slots.isEmpty }?.place.id
+        for index in nodes.indices where nodes[index].slots.isEmpty {
+            let own = table.map.groups.first { masters[$0.id] != nil && $0.replica(on: nodes[index].place.id) != nil }
+            nodes[index].master = own.flatMap { masters[$0.id] } ?? anyMaster
+        }
+    }
+
+    /// `CLUSTER SLOTS`
+    var slots: KVReply {
+        let ranges = nodes.flatMap { node in node.slots.map { (slots: $0, node: node) } }
+        return .array(
+            ranges.sorted { $0.slots.lowerBound < $1.slots.lowerBound }.map { slots, master in
+                let members: [Node] = [master] + replicas(of: master).filter { !$0.place.isDown }
+                return .array(
+                    Self.bounds(slots)
+                        + members.map {
+                            .array([.text($0.place.host), .number($0.place.port), .text(name($0.place.id)), .array([])])
+                        })
+            })
+    }
+
+    /// `CLUSTER SHARDS`
+    var shards: KVReply {
+        .array(
+            nodes.filter { $0.master == nil }.map { master in
+                let members: [KVReply] = ([master] + replicas(of: master)).map { node in
+                    .map([
+                        "id": .text(name(node.place.id)), "port": .number(node.place.port),
+                        "ip": .text(node.place.host), "endpoint": .text(node.place.host),
+                        "role": .text(node.master == nil ? "master" : "replica"),
+                        "replication-offset": .integer(0),
+                        "health": .text(node.place.isDown ? "fail" : "online"),
+                    ])
+                }
+                return .map(["slots": .array(master.slots.flatMap(Self.bounds)), "nodes": .array(members)])
+            })
+    }
+
+    /// `CLUSTER NODES`
+    var lines: String {
+        nodes.map { node in
+            var flags: [String] = node.place.id == table.node ? ["myself"] : []
+            flags.append(node.master == nil ? "master" : "slave")
+            if node.place.isDown { flags.append("fail") }
+            let words: [String] = [
+                name(node.place.id), node.place.clientAddress.name + "@0", flags.joined(separator: ","),
+                node.master.map(name) ?? "-", "0 0 \(table.map.lastMove)",
+                node.place.isDown ? "disconnected" : "connected",
+            ]
+            return (words + node.slots.map(\.text)).joined(separator: " ") + "\n"
+        }.joined()
+    }
+
+    /// `CLUSTER INFO`
+    var info: String {
+        let lost: Int = table.groups.filter(\.replicas.isEmpty).reduce(0) { $0 + table.map.owners.count(of: $1.id) }
+        // Clients refuse a cluster in the state `fail` altogether, but the other groups still serve.
+        let fields: KeyValuePairs<String, String> = [
+            "enabled": "1", "state": lost == 16_384 ? "fail" : "ok", "slots_assigned": "16384",
+            "slots_ok": "\(16_384 - lost)", "slots_pfail": "0", "slots_fail": "\(lost)",
+            "known_nodes": "\(nodes.count)", "size": "\(nodes.count { !$0.slots.isEmpty })",
+            "current_epoch": "\(table.map.lastMove)", "my_epoch": "\(table.map.lastMove)",
+        ]
+        return fields.map { "cluster_\($0):\($1)\r\n" }.joined()
+    }
+
+    private func replicas(of master: Node) -> [Node] { nodes.filter { $0.master == master.place.id } }
+
+    private func name(_ node: MemberID) -> String { Topology.name(of: node, in: table.cluster) }
+
+    private static func bounds(_ slots: SlotRange) -> [KVReply] {
+        [.number(slots.lowerBound), .number(slots.upperBound)]
+    }
+}
+
+extension SlotRange {
+    /// `first-last`, or one number.
+    var text: String { count == 1 ? "\(lowerBound)" : "\(lowerBound)-\(upperBound)" }
+}
+
+extension KVReply {
+    static func text(_ text: String) -> KVReply { .bytes(Array(text.utf8)) }
+
+    static func number(_ number: some BinaryInteger) -> KVReply { .integer(Int64(clamping: number)) }
+
+    static func map(_ fields: KeyValuePairs<String, KVReply>) -> KVReply {
+        .grouped(fields.flatMap { [.text($0), $1] }, .map)
+    }
+}

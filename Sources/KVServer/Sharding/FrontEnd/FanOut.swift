@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Owns the replies of several groups to `DBSIZE`, `KEYS`, `RANDOMKEY` or a flush, and combines them.
+final class FanOut {
+    let request: RoutedRequest
+    private var missingCount: Int
+    /// The encoded replies to a read.
+    private var parts: [[UInt8]] = []
+    private var failure: Reply?
+    private var isRedirected: Bool = false
+
+    init(_ request: RoutedRequest, partCount: Int) {
+        self.request = request
+        missingCount = partCount
+    }
+
+    func makePart() -> RoutedRequest {
+        // A flush has no slot whose retry records could move with it, so it has no identity.
+        let part: RoutedRequest = RoutedRequest(
+            reply: request.reply, version: request.version, body: request.body, details: nil,
+            bytes: request.bytes, target: request.target, isForwarded: true)
+        part.fanOut = self
+        return part
+    }
+
+    /// - Returns: True if that was the last reply.
+    func add(_ reply: Reply, _ payload: UnsafeRawBufferPointer) -> Bool {
+        switch reply {
+        case .short(.encoded(let range)): parts.append(unsafe Array(payload[range]))
+        case .buffer(let bytes): parts.append(bytes)
+        case .short: parts.append([])
+        case .redirected: isRedirected = true
+        case .lent, .output, .failed, .refused, .revisions: failure = reply
+        }
+        missingCount -= 1
+        return missingCount == 0
+    }
+
+    /// The combined reply; nil if the request has to be sent again because slots have moved.
+    /// - Parameter number: Any number, which chooses among the replies to `RANDOMKEY`.
+    func reply(choosingBy number: UInt64) -> Reply? {
+        guard case .read(let command, _) = request.body else {
+            guard failure != nil else { return isRedirected ? nil : .short(.ok) }
+            // Some groups may have been flushed.
+            return parts.isEmpty ? failure : .failed(.outcomeUnknown)
+        }
+        if failure != nil || isRedirected { return failure }
+        return .buffer(Self.combine(parts, of: command, version: request.version, choosingBy: number))
+    }
+
+    static func combine(
+        _ parts: [[UInt8]], of command: CommandID, version: ProtocolVersion, choosingBy number: UInt64
+    ) -> [UInt8] {
+        let writer: ReplyWriter = ReplyWriter(version: version)
+        var out: [UInt8] = []
+        // Each reply starts with a type, a number and a line break.
+        let heads: [ArraySlice<UInt8>] = parts.map { $0.prefix { $0 != UInt8(ascii: "\r") } }
+        let counts: [Int] = heads.map { Int(String(decoding: $0.dropFirst(), as: UTF8.self)) ?? -1 }
+        switch command.name {
+        case "dbsize": writer.integer(Int64(counts.reduce(0, +)), to: &out)
+        case "keys":
+            writer.beginArray(counts.reduce(0, +), to: &out)
+            for (part, head) in zip(parts, heads) { out += part.dropFirst(head.count + 2) }
+        case _:
+            let keys: [[UInt8]] = zip(parts, counts).filter { $0.1 >= 0 }.map(\.0)
+            if keys.isEmpty { writer.null(to: &out) } else { out = keys[Int(number % UInt64(keys.count))] }
+        }
+        return out
+    }
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import SwiftRaftSlots
+
+/// A subcommand of `KV.GROUP` that the ``GroupAdmin`` answers.
+enum GroupRequest {
+    /// A change of the plan.
+    enum Change {
+        case add(count: Int)
+        case remove(GroupNumber)
+        case move(SlotRange, to: GroupNumber)
+        case rebalance
+        case drain(MemberID, Bool)
+        case cancel
+    }
+
+    struct Options {
+        var replicaCount: Int?
+        var isConfirmed: Bool = false
+        var isDryRun: Bool = false
+    }
+
+    case list, status
+    case change(Change, Options)
+    case pause(milliseconds: Int64)
+}
+
+/// Validates `KV.GROUP`. It owns nothing.
+enum GroupCommands {
+    /// The longest pause of moves, so that a backup that has died does not stop them for good.
+    private static var longestPause: UInt64 { 600_000 }
+
+    static func group(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        let word: String = arguments.string(at: 1).lowercased()
+        let counts: [String: Int] = [
+            "list": 0, "status": 0, "add": 1, "remove": 1, "move": 3, "rebalance": 0, "drain": 1,
+            "undrain": 1, "cancel": 0, "pause": 1, "select": 1,
+        ]
+        guard let count = counts[word] else {
+            return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.GROUP"))
+        }
+        guard arguments.count >= 2 + count else { return connection.refuse(ErrorText.wrongArity("kv.group|" + word)) }
+        let numbers: [UInt64] = (2..<2 + count).compactMap(arguments.unsigned)
+        guard numbers.count == count else { return connection.refuse(.notAnInteger) }
+        guard let options = options(of: word, arguments, from: 2 + count) else { return connection.refuse(.syntax) }
+        let group: GroupNumber = GroupNumber(clamping: numbers.last ?? 0)
+        let change: GroupRequest.Change
+        switch word {
+        case "list": return connection.ask(.groups(.list))
+        case "status": return connection.ask(.groups(.status))
+        case "select":
+            guard connection.context.view.routing?[group] != nil || group == .directory else {
+                return connection.refuse("ERR there is no group \(numbers[0]): see KV.GROUP LIST")
+            }
+            connection.router?.selectedGroup = group
+            return connection.answerOK()
+        case "pause":
+            guard numbers[0] <= longestPause else {
+                return connection.refuse("ERR invalid pause of \(numbers[0]) ms: expected at most \(longestPause)")
+            }
+            return connection.ask(.groups(.pause(milliseconds: Int64(numbers[0]))))
+        case "add": change = .add(count: Int(clamping: numbers[0]))
+        case "remove": change = .remove(group)
+        case "move":
+            guard numbers[0] <= numbers[1], numbers[1] < KeySlot.count else {
+                return connection.refuse(
+                    "ERR invalid slots \(numbers[0])-\(numbers[1]): expected a range within 0-16383")
+            }
+            change = .move(UInt16(numbers[0])...UInt16(numbers[1]), to: group)
+        case "drain", "undrain":
+            guard let node = MemberID(numbers[0]) else { return connection.refuse(ErrorText.memberID(arguments, 2)) }
+            change = .drain(node, word == "drain")
+        case "cancel": change = .cancel
+        case _: change = .rebalance
+        }
+        return connection.ask(.groups(.change(change, options)))
+    }
+
+    /// nil if there is one that the subcommand does not have.
+    private static func options(of word: String, _ arguments: RequestArguments, from start: Int) -> GroupRequest.Options? {
+        var (options, index): (GroupRequest.Options, Int) = (GroupRequest.Options(), start)
+        while index < arguments.count {
+            if arguments.matches(index, "DRYRUN"), !["list", "status", "pause", "select"].contains(word) {
+                options.isDryRun = true
+            } else if arguments.matches(index, "CONFIRM"), word == "add" {
+                options.isConfirmed = true
+            } else if arguments.matches(index, "REPLICAS"), word == "add" || word == "rebalance",
+                index + 1 < arguments.count, let count = arguments.unsigned(at: index + 1)
+            {
+                options.replicaCount = Int(clamping: count)
+                index += 1
+            } else {
+                return nil
+            }
+            index += 1
+        }
+        return options
+    }
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns the batch that a front end is filling for one replica of a group.
+final class GroupLink {
+    let id: LinkID
+    let group: GroupNumber
+    /// The node of the replica.
+    let node: MemberID
+    var outbox: RequestOutbox = RequestOutbox(frontEnd: 0)
+    /// The slots of the connections that the replica's back end knows.
+    var connections: Set<UInt32> = []
+    fileprivate var receivedBatches: UInt64 = 0
+
+    init(_ id: LinkID, group: GroupNumber, node: MemberID) {
+        self.id = id
+        self.group = group
+        self.node = node
+    }
+}
+
+/// Owns a front end's links to the groups, and passes what arrives on them to the connections' routers.
+final class GroupLinks {
+    private unowned let context: FrontEndContext
+    private unowned let connections: ConnectionTable
+    private let switchboard: Switchboard
+    private let frontEnd: UInt16
+    private var lastNumber: UInt64
+    private var links: [GroupLink] = []
+    /// By group number: the link that was used last.
+    private var recent: [GroupLink?] = []
+    /// How often a replica of each group has refused a link since the table changed. So many are passed over.
+    private var refusals: [GroupNumber: Int] = [:]
+    /// The connections that have requests to send again, and when to look at them, in milliseconds.
+    private var waiting: [ConnectionID] = []
+    private(set) var nextRetry: UInt64 = .max
+
+    /// The time after which a redirected request is sent again, if the table has not changed before.
+    static var retryMilliseconds: UInt64 { 20 }
+
+    init(
+        _ context: FrontEndContext, _ connections: ConnectionTable, _ switchboard: Switchboard,
+        frontEnd: Int, seed: UInt64
+    ) {
+        self.context = context
+        self.connections = connections
+        self.switchboard = switchboard
+        self.frontEnd = UInt16(frontEnd)
+        lastNumber = seed
+    }
+
+    var hasWork: Bool { links.contains { $0.outbox.isUrgent } }
+
+    /// The link for a group's requests; nil if no replica is reachable.
+    @inline(__always)
+    func link(to group: RoutingTable.Group) -> GroupLink? {
+        guard !group.replicas.isEmpty else { return nil }
+        let skipped: Int = refusals.isEmpty ? 0 : refusals[group.id, default: 0]
+        let node: MemberID = group.replicas[skipped % group.replicas.count]
+        if group.id < recent.count, let link = recent[Int(group.id)], link.node == node { return link }
+        return link(to: group.id, on: node)
+    }
+
+    func link(to group: GroupNumber, on node: MemberID) -> GroupLink {
+        let known: GroupLink? = links.first { $0.group == group && $0.node == node }
+        lastNumber &+= 1
+        let link: GroupLink =
+            known
+            ?? GroupLink(
+                LinkID(node: switchboard.node, frontEnd: frontEnd, number: lastNumber), group: group,
+                node: node)
+        if known == nil { links.append(link) }
+        while recent.count <= group { recent.append(nil) }
+        recent[Int(group)] = link
+        return link
+    }
+
+    /// Has ``ConnectionRouter/retry()`` called soon.
+    func scheduleRetry(of id: ConnectionID) {
+        waiting.append(id)
+        nextRetry = min(nextRetry, context.now + Self.retryMilliseconds)
+    }
+
+    /// Answers a request of a connection.
+    func complete(_ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID) {
+        let router = ReplyRouter(connections: connections, context: context, meter: context.meter)
+        if case .short(let short) = reply {
+            unsafe router.deliver(short, payload, number: number, to: id)
+        } else {
+            unsafe router.deliver(.reply(id, number: number, reply), payload)
+        }
+    }
+
+    // MARK: One iteration
+
+    /// Takes a table that routes differently.
+    func routesChanged() {
+        refusals = [:]
+        for connection in connections.all { connection.router?.routesChanged() }
+        if !waiting.isEmpty { nextRetry = 0 }
+    }
+
+    /// Processes what has arrived, and sends the requests again whose time has come.
+    func receive() {
+        let inbox: Inbox<FrontEndMessage> = switchboard.frontEnds[Int(frontEnd)]
+        guard !inbox.isEmpty || context.now >= nextRetry else { return }
+        context.meter.beginReplies(at: context.options.process.services.currentTime?())
+        defer { context.meter.endRun() }
+        for message in inbox.take() {
+            switch message {
+            case .replies(let id, let batch):
+                if let link = links.first(where: { $0.id == id }) { receive(batch, on: link) }
+            case .broken(let id, let wasRefused):
+                if let link = links.first(where: { $0.id == id }) { close(link, wasRefused: wasRefused) }
+            case .nodeLost(let node):
+                for link in links where link.node == node { close(link, wasRefused: false) }
+            }
+        }
+        guard context.now >= nextRetry else { return }
+        let due: [ConnectionID] = waiting
+        (waiting, nextRetry) = ([], .max)
+        for id in due { connections[id]?.router?.retry() }
+    }
+
+    /// Sends the batches.
+    /// - Parameter isFlushed: True if the connections have reported their backlog, so replies can be acknowledged.
+    func send(isFlushed: Bool) {
+        for link in links {
+            if isFlushed { link.outbox.acknowledge() }
+            guard isFlushed || link.outbox.isUrgent, let batch = link.outbox.takeBatch() else { continue }
+            batch.directoryIndex = context.view.definitions?.index.rawValue ?? 0
+            switchboard.send(.requests(link.id, link.group, batch), to: link.node)
+        }
+    }
+
+    private func receive(_ batch: ReplyBatch, on link: GroupLink) {
+        link.receivedBatches += 1
+        guard batch.header.number == link.receivedBatches else { return close(link, wasRefused: false) }
+        link.outbox.receive(batch.header)
+        unsafe batch.payload.withUnsafeBytes { payload in
+            var next: Int = 0
+            for entry in batch.entries {
+                switch entry {
+                case .reply(let id, let number, let reply):
+                    unsafe connections[id]?.router?.receive(.short(reply), payload, number: number)
+                case .message:
+                    unsafe receive(batch.messages[next], payload, on: link)
+                    next += 1
+                }
+            }
+        }
+    }
+
+    private func receive(_ message: ReplyBatch.Message, _ payload: UnsafeRawBufferPointer, on link: GroupLink) {
+        switch message {
+        case .reply(let id, let number, let reply):
+            unsafe connections[id]?.router?.receive(reply, payload, number: number)
+        case .event(let id, .change(let event)):
+            connections[id]?.router?.watch?.receive(event, on: link)
+        // A router limits its requests in flight by itself.
+        case .event(_, .pause): break
+        case .event:
+            unsafe ReplyRouter(connections: connections, context: context, meter: context.meter)
+                .deliver(message, payload)
+        case .broadcast:
+            for slot in link.connections.sorted() { connections[slot: slot]?.router?.messagesLost(on: link) }
+        }
+    }
+
+    private func close(_ link: GroupLink, wasRefused: Bool) {
+        links.removeAll { $0 === link }
+        if recent[Int(link.group)] === link { recent[Int(link.group)] = nil }
+        if wasRefused { refusals[link.group, default: 0] += 1 }
+        if link.node == switchboard.node || context.view.routing?.place(of: link.node)?.isDown == false {
+            switchboard.send(.close(link.id, link.group), to: link.node)
+        }
+        for slot in link.connections.sorted() {
+            connections[slot: slot]?.router?.closed(link, wasRefused: wasRefused)
+        }
+    }
+}

@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// Owns one connection's `KV.WATCH` in a sharded cluster: a stream of changes from each group, merged into one.
+///
+/// The changes of each key stay in order. When slots arrive in a group, its stream waits until the source's stream has
+/// passed their release. A revision lists the position in every stream, as in `1:57,2:31.4-9c01f3`.
+final class MergedWatch {
+    private final class Stream {
+        let group: GroupNumber
+        /// The last change that the client has been sent; nil until the stream is `ready`.
+        var position: ChangePosition?
+        /// nil while the stream has to be requested.
+        var link: GroupLink?
+        /// The number of the request that is not answered yet. Events before its reply belong to an earlier request.
+        var request: UInt32?
+        var expectsBegin: Bool = false
+        var events: Queue<ChangeEvent> = Queue()
+        var byteCount: Int = 0
+
+        init(_ group: GroupNumber, at position: ChangePosition?) {
+            self.group = group
+            self.position = position
+        }
+    }
+
+    private unowned let router: ConnectionRouter
+    private let prefix: [UInt8]
+    private let suffix: String
+    /// Sorted by group.
+    private var streams: [Stream] = []
+    /// How far the streams of removed groups had come.
+    private var ended: [GroupNumber: ChangePosition] = [:]
+    /// True until `ready`, if the watch starts without an initial sync.
+    private var startsNow: Bool = false
+    private var isReady: Bool = false
+    /// The number of the reply to `KV.WATCH`, until every group has confirmed.
+    private var reply: UInt32?
+
+    /// Starts a watch, and answers the command later.
+    /// - Parameter revision: The argument of `SINCE`, or nil.
+    static func start(prefix: [UInt8], since revision: String?, _ router: ConnectionRouter) -> Step {
+        let connection: Connection = router.connection
+        guard let table = connection.context.view.routing else { return .wait }
+        if let lost = table.groups.first(where: \.replicas.isEmpty) {
+            return connection.refuse(ErrorText.unreachable(lost.id))
+        }
+        connection.subscriptions.beginWatching(prefix)
+        let watch: MergedWatch = MergedWatch(router, prefix: prefix, table)
+        router.repeatToGroups(.stoppedWatching)
+        watch.startsNow = revision?.uppercased() == "NOW"
+        if let positions = revision.flatMap({ watch.positions(in: $0) }) {
+            watch.streams = positions.map { Stream($0.group, at: $0.position) }
+            watch.isReady = true
+        } else {
+            watch.streams = table.groups.filter { $0.id != .directory || $0.digest != nil }.map { Stream($0.id, at: nil) }
+        }
+        let number: UInt32 = connection.replies.owe(ReplyQueue.Slot(version: connection.version))
+        connection.expect(number, .watchChanges)
+        watch.reply = number
+        router.watch = watch
+        watch.connect()
+        return .done
+    }
+
+    /// True if a text has the form of a revision of a sharded cluster.
+    static func isRevision(_ text: String) -> Bool {
+        text.split(separator: ",").allSatisfy { parse($0) != nil } && !text.isEmpty
+    }
+
+    private init(_ router: ConnectionRouter, prefix: [UInt8], _ table: RoutingTable) {
+        self.router = router
+        self.prefix = prefix
+        suffix = String(ChangePosition(index: .zero).text(in: table.cluster).dropFirst())
+    }
+
+    private static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)? {
+        let parts: [Substring] = text.split(separator: ":")
+        guard parts.count == 2, let group = GroupNumber(parts[0]), let position = ChangePosition(String(parts[1]))
+        else { return nil }
+        return (group, position)
+    }
+
+    /// nil if the revision is from another cluster, or from before it was sharded.
+    private func positions(in revision: String) -> [(group: GroupNumber, position: ChangePosition)]? {
+        guard Self.isRevision(revision), revision.hasSuffix(suffix) else { return nil }
+        let found = revision.split(separator: ",").compactMap(Self.parse)
+        return zip(found, found.dropFirst()).allSatisfy { $0.group < $1.group } ? found : nil
+    }
+
+    func heldBytes(from link: GroupLink) -> Int { streams.first { $0.link === link }?.byteCount ?? 0 }
+
+    // MARK: Streams
+
+    /// Adds and removes streams as the table has changed, and requests those that have no link.
+    func connect() {
+        guard let table = router.connection.context.view.routing else { return }
+        for stream in streams where stream.group <= table.map.lastGroup && stream.group != .directory
+            && table.map.group(stream.group) == nil
+        {
+            ended[stream.group] = stream.position
+            streams.removeAll { $0 === stream }
+        }
+        // A new group starts empty, so its stream starts with its log.
+        for group in table.groups.dropFirst() where !streams.contains(where: { $0.group == group.id }) {
+            streams.append(Stream(group.id, at: ChangePosition(index: .zero)))
+        }
+        streams.sort { $0.group < $1.group }
+        for stream in streams where stream.link == nil {
+            if let link = table[stream.group].flatMap(router.links.link) {
+                request(stream, on: link)
+            } else {
+                router.scheduleRetry()
+            }
+        }
+        advance()
+    }
+
+    private func request(_ stream: Stream, on link: GroupLink) {
+        router.lastWatchRequest &+= 1
+        let number: UInt32 = router.lastWatchRequest | ~ConnectionRouter.numberMask
+        let start: WatchRequest.Start =
+            stream.position.map { .after($0, text: $0.text(in: nil)) } ?? (startsNow ? .now : .beginning)
+        (stream.link, stream.request) = (link, number)
+        (stream.events, stream.byteCount) = (Queue(), 0)
+        stream.expectsBegin = stream.position == nil && !startsNow
+        router.send(
+            Request(reply: number, version: .resp2, bytes: 0..<0, body: .other),
+            .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start))), on: link)
+    }
+
+    /// Answers `KV.WATCH` if the watch ends before every group has confirmed it.
+    func stop() {
+        if let reply = reply.take() { router.connection.cancel(reply) }
+    }
+
+    func closed(_ link: GroupLink) {
+        if let stream = streams.first(where: { $0.link === link }) {
+            interrupt(stream, .refused(Array(ErrorText.unreachable(link.group).utf8)))
+        }
+    }
+
+    private func interrupt(_ stream: Stream, _ error: Reply) {
+        if let reply = reply.take() {
+            router.complete(reply, with: error)
+            return router.repeatToGroups(.stoppedWatching)
+        }
+        // It has sent a part of its initial sync, and not the changes of those keys.
+        let isPartial: Bool = stream.position == nil && stream.request == nil && !startsNow
+        (stream.link, stream.request) = (nil, nil)
+        (stream.events, stream.byteCount) = (Queue(), 0)
+        if isPartial { restart() }
+        router.scheduleRetry()
+    }
+
+    /// Starts again with an initial sync of all groups.
+    private func restart() {
+        (isReady, startsNow, ended) = (false, false, [:])
+        send(ChangeEvent(name: "begin"))
+        for stream in streams {
+            stream.position = nil
+            if let link = stream.link { request(stream, on: link) }
+        }
+    }
+
+    // MARK: Events
+
+    func receive(_ result: Reply, number: UInt32) {
+        guard let stream = streams.first(where: { $0.request == number }) else { return }
+        guard case .short = result else { return interrupt(stream, result) }
+        stream.request = nil
+        advance()
+    }
+
+    func receive(_ event: ChangeEvent, on link: GroupLink) {
+        guard let stream = streams.first(where: { $0.link === link }), stream.request == nil else { return }
+        stream.events.append(event)
+        stream.byteCount += event.byteCount
+        advance()
+    }
+
+    /// Sends the client what it may have now.
+    private func advance() {
+        router.connection.scheduleFlush()
+        if let number = reply {
+            guard streams.allSatisfy({ $0.link != nil && $0.request == nil }) else { return }
+            reply = nil
+            router.complete(number, with: .short(.ok))
+            if !isReady, !startsNow { send(ChangeEvent(name: "begin")) }
+        }
+        while let stream = streams.first(where: mayAdvance), let event = stream.events.popFirst() {
+            stream.byteCount -= event.byteCount
+            take(event, from: stream)
+        }
+        guard !isReady, streams.allSatisfy({ $0.position != nil }) else { return }
+        (isReady, startsNow) = (true, false)
+        send(ChangeEvent(name: "ready", revision: revision))
+        advance()
+    }
+
+    private func mayAdvance(_ stream: Stream) -> Bool {
+        guard let event = stream.events.first, !startsNow || stream.position == nil else { return false }
+        guard let (group, index) = event.change?.arrival,
+            let source = streams.first(where: { $0.group == group })
+        else { return true }
+        // A source that waits for an arrival itself has passed everything before that.
+        let waiting: ChangeEvent? = source.events.first.flatMap { $0.change?.arrival == nil ? nil : $0 }
+        let passed: ChangePosition? = waiting?.revision.flatMap { ChangePosition($0) } ?? source.position
+        return passed.map { $0 >= ChangePosition(index: index) } ?? false
+    }
+
+    private func take(_ event: ChangeEvent, from stream: Stream) {
+        let name: String = event.name.description
+        if name == "begin" {
+            if stream.expectsBegin { stream.expectsBegin = false } else { restart() }
+            return
+        }
+        if let (group, index) = event.change?.arrival, !streams.contains(where: { $0.group == group }),
+            ended[group].map({ $0 >= ChangePosition(index: index) }) != true
+        {
+            // The last changes of those keys were in a group that no longer exists.
+            return restart()
+        }
+        if stream.position != nil || name == "ready", let position = event.revision.flatMap({ ChangePosition($0) }) {
+            stream.position = position
+        }
+        guard name != "ready", name != "progress", name != "arrived" else { return }
+        send(ChangeEvent(name: event.name, revision: isReady ? revision : nil, change: event.change))
+    }
+
+    private var revision: String {
+        streams.map { "\($0.group):" + ($0.position?.text(in: nil) ?? "0") }.joined(separator: ",") + suffix
+    }
+
+    private func send(_ event: ChangeEvent) {
+        let connection: Connection = router.connection
+        guard connection.subscriptions.receivesChanges else { return }
+        connection.scheduleFlush()
+        connection.replies.push { ReplyWriter(version: connection.version).append(event, to: &$0) }
+    }
+}

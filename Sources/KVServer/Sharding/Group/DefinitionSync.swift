@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import Synchronization
+
+/// Proposes the directory's users, functions and scripts in a data group, ahead of a command that needs them.
+final class DefinitionSync {
+    /// When to resume the waiting clients, in milliseconds.
+    private(set) var nextCheck: UInt64 = .max
+    private let member: MemberState
+    private let writes: WriteBatcher
+    private let switchboard: Switchboard
+    /// The version and the scripts that are on their way through the log.
+    private var proposedVersion: UInt64?
+    private var proposedScripts: Set<String> = []
+    private var waiting: WaitList = WaitList()
+
+    /// How long a script waits for this node's directory to catch up with that of the client's node.
+    private static var timeout: UInt64 { 1000 }
+
+    init(_ member: MemberState, _ writes: WriteBatcher, _ switchboard: Switchboard) {
+        self.member = member
+        self.writes = writes
+        self.switchboard = switchboard
+    }
+
+    /// - Parameter bytes: A script, or a transaction with scripts, as it will stand in the log.
+    func prepare(_ command: CommandID, _ bytes: UnsafeRawBufferPointer, for client: Client) -> Step {
+        let wanted = client.outbox.directoryIndex
+        if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value,
+            member.now < wanted.since + Self.timeout
+        {
+            waiting.add(client)
+            nextCheck = min(nextCheck, member.now + 2)
+            return .wait
+        }
+        guard let definitions = switchboard.definitions.withLock({ $0 }) else { return .done }
+        let version: UInt64 = definitions.version
+        let isOutdated: Bool = member.node.inspect { $0.definitionsVersion } < version
+        if isOutdated, proposedVersion != version {
+            // The update may flush the scripts.
+            (proposedVersion, proposedScripts) = (version, [])
+            writes.append(own: definitions.update) { [weak self] _ in
+                if self?.proposedVersion == version { self?.proposedVersion = nil }
+            }
+        }
+        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
+        for name in unsafe Definitions.scriptNames(in: command, arguments) where !proposedScripts.contains(name) {
+            guard isOutdated || !member.node.inspect({ $0.hasScript(named: name) }),
+                let load = definitions.load(scriptNamed: name)
+            else { continue }
+            proposedScripts.insert(name)
+            writes.append(own: load) { [weak self] _ in self?.proposedScripts.remove(name) }
+        }
+        return .done
+    }
+
+    func resume() {
+        guard member.now >= nextCheck else { return }
+        nextCheck = .max
+        waiting.scheduleAll()
+    }
+}

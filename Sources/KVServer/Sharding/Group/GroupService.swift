@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import Synchronization
+
+/// Connects the back end of one local replica to the rest of a sharded cluster, and owns its links.
+///
+/// The directory has one too: it serves the slots that have not moved out yet, and takes the changes of the map.
+final class GroupService {
+    let group: GroupNumber
+    let calls: GroupCalls
+    private let backEnd: BackEnd
+    private let switchboard: Switchboard
+    private let inbox: Inbox<GroupMessage>
+    private let mover: SlotMover
+    private var steward: GroupSteward
+    /// In the order in which they were opened.
+    private var links: [Link] = []
+    private var report: GroupReport
+    /// The latest term in which this member has been the leader.
+    private var ledTerm: Term?
+    private var slotChanges: Int = -1
+    private var isRetiring: Bool = false
+    /// When to look at the status next, in milliseconds.
+    private var nextCheck: UInt64 = .max
+
+    private struct Link {
+        let id: LinkID
+        /// Its front end's index in the ``ClientTable``.
+        let index: Int
+        var receivedBatches: UInt64 = 0
+    }
+
+    init(
+        _ group: GroupNumber, _ backEnd: BackEnd, _ switchboard: Switchboard, seed: UInt64,
+        wake: @escaping @Sendable () -> Void
+    ) {
+        self.group = group
+        self.backEnd = backEnd
+        self.switchboard = switchboard
+        inbox = Inbox(wake: wake)
+        calls = GroupCalls(from: group, backEnd.member, switchboard, seed: seed)
+        mover = SlotMover(group, backEnd, calls)
+        steward = GroupSteward(group, backEnd, calls, switchboard)
+        report = GroupReport(group: group)
+        backEnd.service = self
+        switchboard.register(inbox, for: group)
+    }
+
+    var nextDeadline: MonotonicTime? {
+        let next: UInt64 = min(
+            nextCheck, calls.nextTimeout, mover.nextCheck, backEnd.admission.definitions?.nextCheck ?? .max)
+        return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
+    }
+
+    // MARK: One iteration
+
+    @inline(__always)
+    func receive() {
+        if !inbox.isEmpty { for message in inbox.take() { receive(message) } }
+    }
+
+    /// Continues the work whose time has come.
+    func resume() {
+        let now: UInt64 = backEnd.member.now
+        if now >= calls.nextTimeout { calls.expire() }
+        if now >= mover.nextCheck { mover.advance() }
+        backEnd.admission.definitions?.resume()
+        guard now >= nextCheck else { return }
+        nextCheck = .max
+        backEnd.refreshStatus()
+    }
+
+    func sendReplies() {
+        for link in links where backEnd.clients.outboxes[link.index].hasWork {
+            if let batch = backEnd.takeReplies(for: link.index) {
+                switchboard.send(.replies(link.id, batch), to: link.id.node)
+            }
+        }
+    }
+
+    func close() {
+        switchboard.unregister(group)
+        sendReplies()
+        for link in links { switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node) }
+        for message in inbox.take() {
+            if case .requests(let id, let batch) = message { switchboard.deliver(.requests(id, group, batch)) }
+            if case .call(let id, _) = message { switchboard.send(.result(id, nil), to: id.node) }
+        }
+        links = []
+        calls.discard()
+        mover.discard()
+    }
+
+    private func receive(_ message: GroupMessage) {
+        switch message {
+        case .requests(let id, let batch): receive(batch, on: id)
+        case .close(let id): closeLinks { $0 == id }
+        case .call(let id, let command): answer(id, command)
+        case .result(let id, let reply): calls.finish(id, with: reply)
+        case .nodeLost(let node):
+            closeLinks { $0.node == node }
+            calls.fail(to: node)
+        case .table(let table):
+            calls.table = table
+            let state = table.map.group(group)?.replica(on: table.node)?.state
+            backEnd.blocked.isLeaving = isRetiring || state == .leaving
+            if backEnd.member.view.isLeader { nextCheck = 0 }
+        case .limit(let options):
+            backEnd.dataLimit.own = options.maximumBytes
+            backEnd.dataLimit.policy = options.evictionPolicy
+        case .retire:
+            isRetiring = true
+            if backEnd.member.view.isLeader { backEnd.member.node.transferLeadership(to: nil) { _ in } }
+        }
+    }
+
+    private func receive(_ batch: RequestBatch, on id: LinkID) {
+        if batch.header.number == 1, backEnd.isServing, !links.contains(where: { $0.id == id }) {
+            links.append(Link(id: id, index: backEnd.clients.openLink()))
+        }
+        guard let index = links.firstIndex(where: { $0.id == id }),
+            batch.header.number == links[index].receivedBatches + 1
+        else {
+            let wasRefused: Bool = batch.header.number == 1 && !links.contains { $0.id == id }
+            closeLinks { $0 == id }
+            return switchboard.send(.broken(id, wasRefused: wasRefused), to: id.node)
+        }
+        links[index].receivedBatches += 1
+        batch.frontEnd = links[index].index
+        let outbox: ReplyOutbox = backEnd.clients.outboxes[batch.frontEnd]
+        if batch.directoryIndex > outbox.directoryIndex.value {
+            outbox.directoryIndex = (batch.directoryIndex, backEnd.member.now)
+        }
+        backEnd.receive(batch)
+    }
+
+    private func closeLinks(where isClosed: (LinkID) -> Bool) {
+        for link in links where isClosed(link.id) { backEnd.closeLink(link.index) }
+        links.removeAll { isClosed($0.id) }
+    }
+
+    private func answer(_ id: GroupCallID, _ command: KVCommand?) {
+        let finish: (KVReply?) -> Void = { [switchboard] in switchboard.send(.result(id, $0), to: id.node) }
+        guard backEnd.hasCaughtUp else { return finish(nil) }
+        guard let command else { return finish(.number(backEnd.member.node.inspect { $0.count })) }
+        backEnd.writes.append(own: command, completion: finish)
+    }
+
+    // MARK: Observing the replica
+
+    /// Observes a sharded store after every entry, and after a snapshot is installed.
+    func applied(_ store: borrowing KVStore, isNext: Bool, _ messages: [News.Message]) {
+        if !isNext { mover.discard() }
+        if !isNext || store.shardChanges.slots != slotChanges {
+            slotChanges = store.shardChanges.slots
+            backEnd.blocked.haveSlotsChanged = true
+            backEnd.watchers.lastRelease = store.slots?.lastRelease ?? 0
+        }
+        // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
+        guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
+        for message in messages where !message.isSharded {
+            if let command = try? KVCommand([Array("publish".utf8), message.channel, message.text]) {
+                calls.call(.directory, command) { _ in }
+            }
+        }
+    }
+
+    /// As in Redis Cluster, a node notifies its subscribers of the changes in the groups that it leads.
+    func relayKeyEvents(_ changes: [UInt8]) {
+        guard group != .directory, backEnd.member.view.isLeader,
+            switchboard.wantsKeyEvents.load(ordering: .relaxed)
+        else { return }
+        switchboard.agent.add(.keyEvents(changes))
+    }
+
+    func observe(_ status: NodeStatus) {
+        let isLeader: Bool = status.role == .leader
+        if isLeader { ledTerm = status.term }
+        let leader: MemberID? = group == .directory ? status.leader : status.leader.flatMap(status.node(of:))
+        let hasChanged: Bool = (report.leader, report.isServing) != (leader, backEnd.isServing)
+        (report.leader, report.isServing, report.status) = (leader, backEnd.isServing, status)
+        report.statistics = backEnd.member.node.inspect { $0.statistics }
+        (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
+        switchboard.publish(report)
+        if hasChanged { switchboard.agent.add(.replicaChanged) }
+        guard let table = calls.table else { return }
+        if isLeader, backEnd.hasCaughtUp { mover.advance() }
+        if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
+        guard group != .directory else { return }
+        let isBusy: Bool = steward.review(status, table, mayAct: isLeader && backEnd.isServing && !isRetiring)
+        // A member without followers has no heartbeats to wake it.
+        if isBusy || status.voters.count == 1 { nextCheck = backEnd.member.now + (isBusy ? 50 : 500) }
+    }
+}
+
+extension NodeStatus {
+    /// The node of a data group's member, which is the member's address.
+    func node(of member: MemberID) -> MemberID? {
+        configuration?.members.first { $0.id == member }.flatMap { UInt64($0.address) }.flatMap { MemberID($0) }
+    }
+}

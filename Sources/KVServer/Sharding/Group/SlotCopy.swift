@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// The sizes of the steps in which slots move.
+package struct MoveLimits: Sendable {
+    /// The keys and bytes of one move, unless a single slot has more. They bound the pauses at the handover.
+    package var keyCount: Int = 8192
+    package var byteCount: Int = 8 << 20
+    package var chunkBytes: Int = 256 << 10
+
+    package init() {}
+}
+
+/// Owns the chunks of one move on their way to the target, and decides when the copy is close enough to freeze.
+final class SlotCopy {
+    /// What the source has to do next.
+    enum Need {
+        /// Until a chunk is acknowledged, or at most until this time in milliseconds.
+        case wait(until: UInt64)
+        case freeze, release, abort
+    }
+
+    let id: UInt32
+    private(set) var sentBytes: Int = 0
+    private let slots: SlotRange
+    private let target: (group: GroupNumber, node: MemberID)
+    private let limits: MoveLimits
+    private let calls: GroupCalls
+    private let onProgress: () -> Void
+    private var export: SlotExport?
+    private var passCount: Int = 1
+    private var isFinal: Bool = false
+    private var isVerifying: Bool = false
+    private var hasFailed: Bool = false
+    private var sentChunks: Int = 0
+    private var unansweredCount: Int = 0
+    /// When the target last answered, in milliseconds; nil if it has since the last ``advance(in:isFrozen:at:)``.
+    private var lastProgress: UInt64?
+
+    private static var window: Int { 4 }
+    /// Under steady writes the passes do not get shorter.
+    private static var maximumPasses: Int { 4 }
+    private static var keysPerIteration: Int { 4096 }
+    /// How long frozen slots wait for a target that does not answer.
+    private static var frozenTimeout: UInt64 { 1000 }
+
+    init(
+        _ move: ClusterMap.Move, _ slots: SlotRange, on node: MemberID, _ limits: MoveLimits,
+        _ calls: GroupCalls, onProgress: @escaping () -> Void
+    ) {
+        id = move.id
+        self.slots = slots
+        target = (move.target, node)
+        self.limits = limits
+        self.calls = calls
+        self.onProgress = onProgress
+    }
+
+    /// Sends at most one chunk.
+    func advance(in store: borrowing KVStore, isFrozen: Bool, at now: UInt64) -> Need {
+        let export: SlotExport = export ?? SlotExport(slots, from: store)
+        self.export = export
+        if isFrozen, !isFinal {
+            isFinal = true
+            export.beginPass(isFinal: true)
+        }
+        if unansweredCount == 0 || lastProgress == nil { lastProgress = now }
+        let deadline: UInt64 = isFrozen ? (lastProgress ?? now) + Self.frozenTimeout : .max
+        guard !hasFailed, now < deadline else { return .abort }
+        guard unansweredCount < Self.window else { return .wait(until: deadline) }
+        if !export.isPassComplete {
+            let chunk: [UInt8] = export.nextChunk(
+                from: store, byteCount: limits.chunkBytes, keyCount: Self.keysPerIteration)
+            // The first chunk opens the move in the target.
+            if !chunk.isEmpty || sentChunks == 0 {
+                send(.copy(id: id, chunk: sentChunks), chunk)
+                sentChunks += 1
+            }
+            return .wait(until: now)
+        }
+        if isFinal, !isVerifying {
+            isVerifying = true
+            send(.verify(id: id, chunks: sentChunks, digest: export.digest))
+        }
+        guard unansweredCount == 0 else { return .wait(until: deadline) }
+        guard !isFinal else { return .release }
+        guard export.passBytes > limits.chunkBytes, passCount < Self.maximumPasses else { return .freeze }
+        passCount += 1
+        export.beginPass(isFinal: false)
+        return .wait(until: now)
+    }
+
+    private func send(_ step: MoveStep, _ chunk: [UInt8] = []) {
+        sentBytes += chunk.count
+        unansweredCount += 1
+        calls.call(target.group, on: target.node, KVCommand(step, chunk)) { [weak self] reply in
+            guard let self else { return }
+            unansweredCount -= 1
+            lastProgress = nil
+            if reply != .ok { hasFailed = true }
+            onProgress()
+        }
+    }
+}

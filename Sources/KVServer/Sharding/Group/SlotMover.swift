@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// What the leader of a source has done for moves since its process started.
+package struct MoveStatistics: Sendable {
+    package var sentBytes: Int = 0
+    package var completedCount: Int = 0
+    package var abortedCount: Int = 0
+}
+
+/// Drives the move that the directory has started for a group, while this member leads that group.
+///
+/// It decides nothing: each step is a command that the source's or the target's log may refuse. A leader that finds a
+/// move begun by another aborts it, or completes it if it has been released.
+final class SlotMover {
+    private(set) var statistics: MoveStatistics = MoveStatistics()
+    /// When to call ``advance()``, in milliseconds.
+    private(set) var nextCheck: UInt64 = .max
+    private let group: GroupNumber
+    private let member: MemberState
+    private let writes: WriteBatcher
+    private let calls: GroupCalls
+    /// The copy that this member has begun.
+    private var copy: SlotCopy?
+    /// True while a read or a command of the mover itself is pending.
+    private var isBusy: Bool = false
+    /// The last move whose outcome the directory has been told.
+    private var reportedMove: UInt32 = 0
+
+    private static var retryMilliseconds: UInt64 { 100 }
+
+    init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls) {
+        self.group = group
+        member = backEnd.member
+        writes = backEnd.writes
+        self.calls = calls
+    }
+
+    /// Forgets the copy, because the store has been replaced or the replica has stopped.
+    func discard() { copy = nil }
+
+    /// Takes the next step, if there is one.
+    func advance() {
+        nextCheck = .max
+        guard let move = calls.table?.map.move(involving: group), move.source == group, move.id > reportedMove,
+            member.view.isLeader || copy != nil
+        else { return copy = nil }
+        guard !isBusy else { return }
+        isBusy = true
+        // A read runs between commands, and after everything that this member has had a reply to.
+        member.node.read(NodeRead(consistency: .stale)) { [weak self] store, _ in
+            self?.isBusy = false
+            self?.step(move, store)
+            return true
+        } failure: { [weak self] _ in
+            self?.finishStep(hasSucceeded: false)
+        }
+    }
+
+    private func step(_ move: ClusterMap.Move, _ store: borrowing KVStore) {
+        guard let outgoing = store.slots?.outgoing, outgoing.id >= move.id else { return begin(move, store) }
+        guard outgoing.id == move.id else { return }
+        switch outgoing.stage {
+        case .copying, .frozen:
+            guard let copy, copy.id == move.id, !move.isCancelled else { return propose(.abort(id: move.id)) }
+            let sent: Int = copy.sentBytes
+            defer { statistics.sentBytes += copy.sentBytes - sent }
+            switch copy.advance(in: store, isFrozen: outgoing.stage == .frozen, at: member.now) {
+            case .wait(let time): nextCheck = time
+            case .freeze: propose(.freeze(id: move.id))
+            case .release: propose(.release(id: move.id))
+            case .abort: propose(.abort(id: move.id))
+            }
+        case .released(let handover):
+            copy = nil
+            isBusy = true
+            calls.call(move.target, KVCommand(MoveStep.own(id: move.id, handover))) { [weak self] reply in
+                guard reply == .ok else { return self?.finishStep(hasSucceeded: false) ?? () }
+                self?.report(move, .moved(handover.slots))
+            }
+        case .aborted(let wasFrozen):
+            copy = nil
+            report(move, .aborted(thawed: wasFrozen ? outgoing.slots : nil))
+        }
+    }
+
+    private func begin(_ move: ClusterMap.Move, _ store: borrowing KVStore) {
+        guard !move.isCancelled, let node = calls.node(of: move.target) else { return propose(.abort(id: move.id)) }
+        let limits: MoveLimits = member.options.moves
+        let slots: SlotRange = store.prefix(of: move.slots, keyCount: limits.keyCount, byteCount: limits.byteCount)
+        isBusy = true
+        writes.append(own: KVCommand(MoveStep.begin(id: move.id, slots))) { [weak self] reply in
+            guard let self else { return }
+            if reply == .ok {
+                copy = SlotCopy(move, slots, on: node, limits, calls) { [weak self] in
+                    self?.advance()
+                }
+            }
+            finishStep(hasSucceeded: reply != nil)
+        }
+    }
+
+    private func propose(_ step: MoveStep) {
+        isBusy = true
+        writes.append(own: KVCommand(step)) { [weak self] reply in
+            if reply != .ok { self?.copy = nil }
+            self?.finishStep(hasSucceeded: reply == .ok)
+        }
+    }
+
+    private func report(_ move: ClusterMap.Move, _ outcome: MoveOutcome) {
+        isBusy = true
+        calls.change(.finishMove(id: move.id, outcome)) { [weak self] reply in
+            guard let self else { return }
+            if reply != nil { reportedMove = move.id }
+            if reply == .ok, case .moved = outcome { statistics.completedCount += 1 }
+            if reply == .ok, case .aborted = outcome { statistics.abortedCount += 1 }
+            finishStep(hasSucceeded: reply != nil)
+        }
+    }
+
+    private func finishStep(hasSucceeded: Bool) {
+        isBusy = false
+        if hasSucceeded { advance() } else { nextCheck = member.now + Self.retryMilliseconds }
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Does what the plan asks of the directory's leader: it makes the first plan, replaces the replicas of removed nodes,
+/// starts moves and removes retired groups.
+struct MapCoordinator {
+    private let member: MemberState
+    private let changes: RecentChanges
+    /// When this leader first saw that the first plan is missing, and that each group can be removed, in milliseconds.
+    private var unplannedSince: UInt64?
+    private var emptySince: [GroupNumber: UInt64] = [:]
+
+    /// Every move copies at the speed of a disk, so more would only slow the clients down.
+    private static var maximumMoves: Int { 8 }
+    /// How long the first plan waits for all nodes to report their zones.
+    private static var zoneTimeout: UInt64 { 3000 }
+    /// Watchers read the last changes of a group within this time.
+    private static var removalDelay: UInt64 { 1000 }
+
+    init(_ member: MemberState, _ changes: RecentChanges) {
+        self.member = member
+        self.changes = changes
+    }
+
+    mutating func review(_ map: ClusterMap, _ places: [MemberPlace]) {
+        guard let status = member.status, let members = status.configuration?.members.map(\.id) else { return }
+        for node in map.nodes where !members.contains(node.id) && status.configuredAt <= status.commitIndex {
+            changes.propose(.nodeRemoved(node.id))
+        }
+        var planner: ClusterPlanner = ClusterPlanner(map)
+        guard map.initialGroupCount == 0 else {
+            let since: UInt64 = unplannedSince ?? member.now
+            unplannedSince = since
+            guard map.nodes.count >= members.count || member.now >= since + Self.zoneTimeout,
+                (try? planner.addGroups(map.initialGroupCount)) != nil
+            else { return }
+            return changes.propose(.plan(planner.plan))
+        }
+        if planner.repair() { changes.propose(.plan(planner.plan)) }
+        removeRetiredGroups(map)
+        if member.clusterTime >= map.pausedUntil { startMoves(map, places) }
+    }
+
+    private mutating func removeRetiredGroups(_ map: ClusterMap) {
+        var empty: [GroupNumber: UInt64] = [:]
+        for group in map.groups where group.placement.isRetiring && map.canRemove(group.id) {
+            let since: UInt64 = emptySince[group.id] ?? member.now
+            empty[group.id] = since
+            if member.now >= since + Self.removalDelay { changes.propose(.groupRemoved(group.id)) }
+        }
+        emptySince = empty
+    }
+
+    private func startMoves(_ map: ClusterMap, _ places: [MemberPlace]) {
+        var busy: Set<GroupNumber> = Set(map.moves.flatMap { [$0.source, $0.target] })
+        func isAvailable(_ id: GroupNumber) -> Bool {
+            guard !busy.contains(id) else { return false }
+            let leader: MemberID? = map.group(id)?.leader
+            return id == .directory || places.contains { $0.id == leader && !$0.isDown }
+        }
+        for (slots, source, target) in map.owners.differences(from: map.goal)
+        where busy.count < 2 * Self.maximumMoves && isAvailable(source) && isAvailable(target) {
+            busy.formUnion([source, target])
+            // After an aborted move the change is the same, so it is delayed.
+            changes.propose(.startMove(slots))
+        }
+    }
+}

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import Synchronization
+
+/// A node's part in a sharded cluster, on the directory's event loop: it follows the map, tells the other threads, and
+/// owns the channels to the other nodes.
+final class NodeAgent {
+    let switchboard: Switchboard
+    /// The directory's own service.
+    let service: GroupService
+    private unowned let services: any NodeServices
+    private let backEnd: BackEnd
+    private let options: NodeOptions
+    private let admin: GroupAdmin
+    private let changes: RecentChanges
+    private let replicas: ReplicaManager
+    private var coordinator: MapCoordinator
+    private var channels: [MemberID: PeerChannel] = [:]
+    private var random: SplitMix64
+    /// The newest map that this process has seen, and the entry that it was read at.
+    private var map: ClusterMap?
+    private var mapIndex: LogIndex = .zero
+    private var mapChanges: Int = -1
+    private var places: [MemberPlace] = []
+    /// True if the table has to be built again.
+    private var isOutdated: Bool = false
+    private var datasetShare: DatasetOptions?
+    /// When to look at the other nodes and the plan next, and when a channel is next due, in milliseconds.
+    private var nextReview: UInt64
+    private var nextTransmission: UInt64 = .max
+
+    private static var reviewMilliseconds: UInt64 { 100 }
+
+    init(_ backEnd: BackEnd, _ services: any NodeServices, _ options: NodeOptions, frontEnds: Int) {
+        self.backEnd = backEnd
+        self.services = services
+        self.options = options
+        random = SplitMix64(seed: options.seed)
+        let wake: @Sendable (Int) -> Void = options.wakeFrontEnd
+        switchboard = Switchboard(
+            node: options.node, frontEnds: (0..<frontEnds).map { number in Inbox { wake(number) } },
+            agent: Inbox(wake: options.wakeGateway))
+        service = GroupService(.directory, backEnd, switchboard, seed: random.next(), wake: options.wakeGateway)
+        changes = RecentChanges(service.calls, backEnd.member)
+        replicas = ReplicaManager(services, backEnd.member, switchboard, changes, seed: random.next())
+        coordinator = MapCoordinator(backEnd.member, changes)
+        admin = GroupAdmin(backEnd.member, service.calls, switchboard)
+        nextReview = options.initialGroupCount > 1 ? 0 : .max
+        backEnd.member.groups = admin
+        backEnd.agent = self
+        replicas.onChange = { [weak self] in self?.nextReview = 0 }
+    }
+
+    deinit { service.calls.discard() }
+
+    /// False while nothing but ``GroupService/receive()`` has to be called.
+    @inline(__always)
+    var isActive: Bool { nextReview != .max || service.calls.nextTimeout != .max || nextTransmission != .max }
+
+    /// True while a new cluster has yet to create its initial groups and give them their slots.
+    var awaitsInitialGroups: Bool {
+        guard options.initialGroupCount > 1, backEnd.member.node.inspect({ $0.statistics.keys }) == 0 else {
+            return false
+        }
+        guard let table = backEnd.view.routing else { return true }
+        return table.map.initialGroupCount > 0 || table.map.planNumber == 1 && !table.map.isSettled
+            && table.map.owners.count(of: .directory) > 0
+    }
+
+    var nextDeadline: MonotonicTime? {
+        let next: UInt64 = min(nextReview, nextTransmission)
+        let own: MonotonicTime? = next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
+        return [own, service.nextDeadline].compactMap { $0 }.min()
+    }
+
+    func nextSeed() -> UInt64 { random.next() }
+
+    /// Has the local replicas hand over their leadership, and starts no further ones.
+    func retire() {
+        replicas.isRetiring = true
+        for report in switchboard.reports.dropFirst() { switchboard.tell(report.group, .retire) }
+    }
+
+    // MARK: Following the directory
+
+    /// Observes the directory of a sharded cluster after every entry, before its outcomes are reported.
+    func applied(_ store: borrowing KVStore, at index: LogIndex, isNext: Bool) {
+        // A member that rebuilds its state applies old entries again.
+        guard index >= mapIndex else { return }
+        mapIndex = index
+        if backEnd.view.definitions?.isCurrent(in: store) != true {
+            let definitions: Definitions = Definitions(of: store, at: index)
+            switchboard.definitions.withLock { $0 = definitions }
+            backEnd.member.changeView { $0.definitions = definitions }
+        }
+        switchboard.directoryIndex.store(index.rawValue, ordering: .releasing)
+        guard !isNext || store.shardChanges.map != mapChanges else { return }
+        if map == nil { services.log("the cluster is sharded", isWarning: false, ["index": "\(index)"]) }
+        (map, mapChanges) = (store.clusterMap, store.shardChanges.map)
+        (isOutdated, nextReview) = (true, 0)
+        // At once, so that an operator's next command starts from it.
+        admin.map = map
+    }
+
+    /// Continues the work whose time has come. Call it before the replies are sent.
+    func resume() {
+        for message in switchboard.agent.take() { receive(message) }
+        if backEnd.member.now >= nextReview { review() }
+        if isOutdated { publishTable() }
+        service.resume()
+    }
+
+    private func receive(_ message: AgentMessage) {
+        switch message {
+        case .transmit(let bytes, let node):
+            let seed: UInt64 = random.next()
+            channels[node, default: PeerChannel(seed: seed)].send(bytes)
+            nextTransmission = 0
+        case .replicaChanged: (isOutdated, datasetShare) = (true, nil)
+        case .replicaStopped(let name, let error):
+            replicas.stopped(name, error)
+            (isOutdated, nextReview) = (true, 0)
+        case .keyEvents(let changes): backEnd.pubSub.publishKeyEvents(changes)
+        }
+    }
+
+    private func review() {
+        nextReview = backEnd.member.now + Self.reviewMilliseconds
+        guard let map else { return createInitialGroups() }
+        let found: [MemberPlace] = backEnd.member.locate?() ?? []
+        for place in places where !place.isDown && found.first(where: { $0.id == place.id })?.isDown != false {
+            update(place.id) { channel, output in
+                channel.reset(into: &output)
+                output.wasReset = true
+            }
+        }
+        if found != places { (places, isOutdated) = (found, true) }
+        replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp)
+        guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }
+        if map.node(options.node)?.zone != options.zone { changes.propose(.node(options.node, zone: options.zone)) }
+        if backEnd.view.isLeader { coordinator.review(map, places) }
+    }
+
+    private func createInitialGroups() {
+        guard backEnd.hasCaughtUp, let status = backEnd.member.status else { return }
+        guard awaitsInitialGroups else {
+            if options.initialGroupCount > 1 {
+                services.log("ignoring --groups because the cluster has data; use kvcli group add", isWarning: true, [:])
+            }
+            return nextReview = .max
+        }
+        guard backEnd.view.isLeader, backEnd.view.supports(KVStore.shardingVersion) else { return }
+        let replicas: Int = options.replicaCount ?? min(3, status.voters.count)
+        changes.propose(.enable(groups: options.initialGroupCount, replicas: replicas))
+    }
+
+    private func publishTable() {
+        isOutdated = false
+        guard let map else { return }
+        let table: RoutingTable = RoutingTable(node: options.node, map: map, places: places, reports: switchboard.reports)
+        backEnd.member.changeView { $0.routing = table }
+        for report in switchboard.reports {
+            // A follower does nothing with it, except to send its blocked clients away when it is leaving.
+            let isLeaving: Bool = map.group(report.group)?.replica(on: options.node)?.state == .leaving
+            switchboard.tell(report.group, .table(table), isUrgent: report.leader == options.node || isLeaving)
+        }
+    }
+
+    /// Passes the settings of the directory's back end on to the groups.
+    func shareSettings() {
+        guard let map else { return }
+        switchboard.wantsKeyEvents.store(backEnd.pubSub.wantsKeyEvents, ordering: .relaxed)
+        guard backEnd.dataLimit.own != nil || datasetShare?.maximumBytes != nil else { return }
+        let count: Int = max(1, map.groups.count { $0.placement.nodes.contains(options.node) })
+        let share: DatasetOptions = DatasetOptions(
+            maximumBytes: backEnd.dataLimit.own.map { max(1, $0 / count) }, evictionPolicy: backEnd.dataLimit.policy)
+        guard share != datasetShare else { return }
+        datasetShare = share
+        for report in switchboard.reports.dropFirst() { switchboard.tell(report.group, .limit(share)) }
+    }
+
+    // MARK: Other nodes
+
+    func receive(packet: [UInt8], from node: MemberID) {
+        let now: UInt64 = backEnd.member.now
+        update(node) { $0.receive(packet, at: now, into: &$1) }
+        nextTransmission = 0
+    }
+
+    /// Sends what the channels have for the other nodes.
+    func transmit() {
+        for message in switchboard.agent.take() { receive(message) }
+        let now: UInt64 = backEnd.member.now
+        guard now >= nextTransmission else { return }
+        nextTransmission = .max
+        for node in channels.keys.sorted() {
+            update(node) { $0.flush(at: now, into: &$1) }
+            nextTransmission = min(nextTransmission, channels[node]?.deadline ?? .max)
+        }
+    }
+
+    var hasWork: Bool { isOutdated }
+
+    private func update(_ node: MemberID, _ body: (inout PeerChannel, inout PeerChannel.Output) -> Void) {
+        var output: PeerChannel.Output = PeerChannel.Output()
+        let seed: UInt64 = random.next()
+        body(&channels[node, default: PeerChannel(seed: seed)], &output)
+        for packet in output.packets { services.send(packet: packet, to: node) }
+        if output.wasReset { switchboard.announceLoss(of: node) }
+        for bytes in output.messages {
+            do throws(DecodingFailure) {
+                switchboard.deliver(try NodeMessage(bytes))
+            } catch {
+                services.log("received a damaged message", isWarning: true, ["node": "\(node)", "error": "\(error)"])
+                return update(node) { $0.reset(into: &$1) }
+            }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVStateMachine
+package import Raft
+
+/// Names the data directory of one member of a data group.
+package struct ReplicaName: Hashable, Comparable, Sendable {
+    package let group: GroupNumber
+    package let member: MemberID
+
+    package init(group: GroupNumber, member: MemberID) {
+        self.group = group
+        self.member = member
+    }
+
+    package static func < (a: ReplicaName, b: ReplicaName) -> Bool { (a.group, a.member) < (b.group, b.member) }
+}
+
+/// What the data directory of a new replica starts with. A member's address is the id of its node.
+package enum ReplicaOrigin: Sendable {
+    /// A new group, at ``KVStore/shardingVersion``.
+    case initial(ClusterID, members: [Peer])
+    case invited(Invitation)
+}
+
+/// What a ``Gateway`` needs from its process to take part in a sharded cluster: kvd's, or a simulated one.
+///
+/// All calls and callbacks are on the directory's event loop. A callback never runs inside the call that was given it.
+package protocol NodeServices: AnyObject {
+    /// The replicas whose data directories were complete when the process started.
+    var storedReplicas: [ReplicaName] { get }
+
+    /// Creates a data directory durably, in place of an incomplete one.
+    func createReplica(_ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void)
+    /// Runs a replica with a ``GroupServer``, whose `close(because:)` reports the end.
+    func startReplica(_ launch: GroupLaunch)
+    func stopReplica(_ name: ReplicaName)
+    /// Deletes the data directory of a replica that is not running.
+    func deleteReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void)
+
+    /// Sends a packet to ``Gateway/receive(packet:from:)`` on another node. It may be lost, repeated or reordered.
+    func send(packet: [UInt8], to node: MemberID)
+    /// Writes an event to the log.
+    func log(_ message: String, isWarning: Bool, _ fields: KeyValuePairs<String, String>)
+}
+
+/// The settings of one node of a cluster that can be sharded.
+package struct NodeOptions {
+    let node: MemberID
+    let seed: UInt64
+    let wakeGateway: @Sendable () -> Void
+    let wakeFrontEnd: @Sendable (Int) -> Void
+    package var zone: String = ""
+    /// The groups with which a new cluster starts. One group needs no sharding.
+    package var initialGroupCount: Int = 1
+    package var replicaCount: Int?
+
+    /// - Parameters:
+    ///   - node: The member id in the directory.
+    ///   - seed: A random number.
+    ///   - wakeGateway: Makes the directory's event loop run an iteration. It is called on any thread.
+    ///   - wakeFrontEnd: The same for the thread of a front end.
+    package init(
+        node: MemberID, seed: UInt64, wakeGateway: @escaping @Sendable () -> Void,
+        wakeFrontEnd: @escaping @Sendable (Int) -> Void
+    ) {
+        self.node = node
+        self.seed = seed
+        self.wakeGateway = wakeGateway
+        self.wakeFrontEnd = wakeFrontEnd
+    }
+}

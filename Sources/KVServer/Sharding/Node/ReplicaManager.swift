@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Owns this node's replicas of data groups: it creates, starts, stops and deletes them as the map says.
+///
+/// A member must never start again with an empty directory, because it would forget its votes. So a replica starts only
+/// after the map has recorded its directory, and a recorded directory is never created again.
+final class ReplicaManager {
+    private enum State: Equatable {
+        /// The directory exists. The replica may start from this time on, in milliseconds.
+        case stored(from: UInt64)
+        case running, stopping
+        /// The directory is being created or deleted.
+        case changing
+        /// There is no directory, and creating one has failed.
+        case missing(until: UInt64)
+        case damaged
+    }
+
+    /// True once the process is shutting down.
+    var isRetiring: Bool = false
+    /// Called when a directory has been created or deleted.
+    var onChange: () -> Void = {}
+    private unowned let services: any NodeServices
+    private let member: MemberState
+    private let switchboard: Switchboard
+    private let changes: RecentChanges
+    private var states: [ReplicaName: State] = [:]
+    private var random: SplitMix64
+
+    private static var retryMilliseconds: UInt64 { 3000 }
+
+    init(
+        _ services: any NodeServices, _ member: MemberState, _ switchboard: Switchboard, _ changes: RecentChanges,
+        seed: UInt64
+    ) {
+        self.services = services
+        self.member = member
+        self.switchboard = switchboard
+        self.changes = changes
+        random = SplitMix64(seed: seed)
+        for name in services.storedReplicas { states[name] = .stored(from: 0) }
+    }
+
+    /// - Parameter isCurrent: True if the map is at least as new as any that this node has acted on before it started.
+    func reconcile(_ map: ClusterMap, isCurrent: Bool) {
+        guard !isRetiring else { return }
+        var listed: Set<ReplicaName> = []
+        for group in map.groups {
+            guard let replica = group.replica(on: switchboard.node) else { continue }
+            let name: ReplicaName = ReplicaName(group: group.id, member: replica.member)
+            listed.insert(name)
+            reconcile(name, replica, of: group, isCurrent: isCurrent)
+        }
+        guard isCurrent else { return }
+        for name in states.keys.sorted() where !listed.contains(name) {
+            // A directory that the map has never known is left alone: the map may be the one that is out of date.
+            guard map.group(name.group)?.hasHad(name.member) ?? (name.group <= map.lastGroup) else { continue }
+            remove(name)
+        }
+    }
+
+    func stopped(_ name: ReplicaName, _ error: RaftError?) {
+        let wasAsked: Bool = states[name] == .stopping || error?.code == .removed
+        states[name] = error?.code == .logDamaged ? .damaged : .stored(from: member.now + Self.retryMilliseconds)
+        if let error, !wasAsked { log("a replica has stopped", name, error) }
+    }
+
+    private func reconcile(
+        _ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group, isCurrent: Bool
+    ) {
+        func report(_ state: ClusterMap.Replica.State) {
+            if isCurrent { changes.propose(.replicaState(group: name.group, member: name.member, state)) }
+        }
+        switch (replica.state, states[name]) {
+        case (.planned, nil): if isCurrent { create(name, replica, of: group) }
+        case (.planned, .missing(let time)): if member.now >= time { states[name] = nil }
+        case (.planned, .stored): report(.created)
+        case (.created, .stored(let time)), (.leaving, .stored(let time)):
+            // A node runs one member of a group at a time.
+            let isFree: Bool = !states.contains { $0.key.group == name.group && ($0.value == .running || $0.value == .stopping) }
+            if isFree, member.now >= time { start(name) }
+        case (.created, nil), (.created, .damaged): report(.lost)
+        case (.planned, _), (.created, _), (.leaving, _), (.lost, _): break
+        }
+    }
+
+    private func create(_ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group) {
+        guard let cluster = member.status?.cluster else { return }
+        var reader: ByteReader = ByteReader(replica.invitation)
+        let origin: ReplicaOrigin
+        if replica.addedAt == 0 {
+            let members: [Peer] = group.initialNodes.enumerated().compactMap { index, node in
+                MemberID(UInt64(index + 1)).map { Peer(id: $0, address: "\(node)") }
+            }
+            origin = .initial(ClusterID(high: cluster.high, low: cluster.low &+ UInt64(group.id)), members: members)
+        } else {
+            guard let invitation = try? Invitation(from: &reader) else { return }
+            origin = .invited(invitation)
+        }
+        states[name] = .changing
+        services.createReplica(name, from: origin) { [weak self] error in
+            guard let self else { return }
+            states[name] = error == nil ? .stored(from: 0) : .missing(until: member.now + Self.retryMilliseconds)
+            log(error == nil ? "created a replica" : "cannot create a replica; will try again", name, error)
+            onChange()
+        }
+    }
+
+    private func start(_ name: ReplicaName) {
+        states[name] = .running
+        var options: GatewayOptions = member.options
+        options.machineVersion = KVStore.shardingVersion
+        // The front ends' own memory is counted by the directory's back end.
+        options.clientMemory /= 4
+        options.dataset = DatasetOptions()
+        services.startReplica(GroupLaunch(name: name, options: options, switchboard: switchboard, seed: random.next()))
+    }
+
+    private func remove(_ name: ReplicaName) {
+        switch states[name] {
+        case .running:
+            states[name] = .stopping
+            services.stopReplica(name)
+        case .stored, .damaged:
+            states[name] = .changing
+            services.deleteReplica(name) { [weak self] error in
+                self?.states[name] = nil
+                self?.log(error == nil ? "deleted a replica" : "cannot delete a replica", name, error)
+                self?.onChange()
+            }
+        case .missing: states[name] = nil
+        case .stopping, .changing, nil: break
+        }
+    }
+
+    private func log(_ message: String, _ name: ReplicaName, _ error: RaftError?) {
+        let (group, id): (String, String) = ("\(name.group)", "\(name.member)")
+        if let error {
+            services.log(message, isWarning: true, ["group": group, "member": id, "error": error.message])
+        } else {
+            services.log(message, isWarning: false, ["group": group, "member": id])
+        }
+    }
+}

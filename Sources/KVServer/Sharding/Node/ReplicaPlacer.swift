@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Chooses the nodes of the groups: in different zones first, and then evenly.
+struct ReplicaPlacer {
+    /// The nodes that may hold replicas, sorted.
+    private let nodes: [MemberID]
+    private let zones: [MemberID: String]
+    private let replicaCount: Int
+
+    init(_ usable: [ClusterMap.Node], replicaCount: Int) {
+        nodes = usable.map(\.id)
+        zones = Dictionary(uniqueKeysWithValues: usable.map { ($0.id, $0.zone) })
+        self.replicaCount = min(replicaCount, usable.count)
+    }
+
+    var nodeCount: Int { nodes.count }
+
+    func isFilled(_ placement: ClusterMap.Placement) -> Bool {
+        placement.nodes.count >= replicaCount && placement.nodes.allSatisfy { zones[$0] != nil }
+    }
+
+    /// Gives every group the right number of usable nodes.
+    func fill(_ placements: inout [ClusterMap.Placement]) {
+        for index in placements.indices { placements[index].nodes.removeAll { zones[$0] == nil } }
+        var load: [MemberID: Int] = Self.count(placements.flatMap(\.nodes))
+        for index in placements.indices {
+            var chosen: [MemberID] = placements[index].nodes
+            func isBetter(_ a: MemberID, _ b: MemberID) -> Bool {
+                (shared(a, chosen), load[a, default: 0], a) < (shared(b, chosen), load[b, default: 0], b)
+            }
+            while chosen.count > replicaCount, let worst = chosen.max(by: isBetter) {
+                chosen.removeAll { $0 == worst }
+                load[worst, default: 0] -= 1
+            }
+            while chosen.count < replicaCount, let best = nodes.filter({ !chosen.contains($0) }).min(by: isBetter) {
+                chosen.append(best)
+                load[best, default: 0] += 1
+            }
+            placements[index].nodes = chosen
+        }
+    }
+
+    /// Moves single replicas for as long as that spreads a group over more zones, or evens out two nodes.
+    func balanceReplicas(_ placements: inout [ClusterMap.Placement]) {
+        var load: [MemberID: Int] = Self.count(placements.filter { !$0.isRetiring }.flatMap(\.nodes))
+        var hasMoved: Bool = true
+        while hasMoved {
+            hasMoved = false
+            for index in placements.indices where !placements[index].isRetiring {
+                let chosen: [MemberID] = placements[index].nodes
+                var best: (gain: (Int, Int), position: Int, node: MemberID)?
+                for (position, old) in chosen.enumerated() {
+                    let rest: [MemberID] = chosen.filter { $0 != old }
+                    for new in nodes where !chosen.contains(new) {
+                        let gain: (Int, Int) = (
+                            shared(old, rest) - shared(new, rest), load[old, default: 0] - load[new, default: 0] - 1
+                        )
+                        if gain > best?.gain ?? (0, 0) { best = (gain, position, new) }
+                    }
+                }
+                guard let (_, position, node) = best else { continue }
+                load[chosen[position], default: 0] -= 1
+                load[node, default: 0] += 1
+                placements[index].nodes[position] = node
+                hasMoved = true
+            }
+        }
+    }
+
+    /// Evens out the preferred leaders, also through a chain of groups.
+    func balanceLeaders(_ placements: inout [ClusterMap.Placement]) {
+        while let chain = leaderChain(in: placements) {
+            for (index, node) in chain {
+                placements[index].nodes = [node] + placements[index].nodes.filter { $0 != node }
+            }
+        }
+    }
+
+    /// New leaders of groups that together take one leadership from a node, and give it to one that has two fewer.
+    private func leaderChain(in placements: [ClusterMap.Placement]) -> [(index: Int, node: MemberID)]? {
+        var led: [MemberID: [Int]] = [:]
+        for (index, placement) in placements.enumerated() where !placement.isRetiring {
+            if let leader = placement.nodes.first { led[leader, default: []].append(index) }
+        }
+        for start in nodes {
+            let most: Int = led[start, default: []].count - 2
+            var chains: [(end: MemberID, steps: [(index: Int, node: MemberID)])] = most < 0 ? [] : [(start, [])]
+            var next: Int = 0
+            while next < chains.count {
+                let (end, steps) = chains[next]
+                next += 1
+                if led[end, default: []].count <= most { return steps }
+                for index in led[end, default: []] {
+                    for node in placements[index].nodes where !chains.contains(where: { $0.end == node }) {
+                        chains.append((node, steps + [(index, node)]))
+                    }
+                }
+            }
+        }
+        return nil
+    }
+
+    /// How many other nodes of a list are in a node's zone.
+    private func shared(_ node: MemberID, _ others: [MemberID]) -> Int {
+        guard let zone = zones[node], !zone.isEmpty else { return 0 }
+        return others.count { $0 != node && zones[$0] == zone }
+    }
+
+    private static func count(_ nodes: [MemberID]) -> [MemberID: Int] {
+        nodes.reduce(into: [:]) { $0[$1, default: 0] += 1 }
+    }
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// The directory's record of a sharded cluster: its nodes and groups, the owners of the slots, and the plan.
+///
+/// It changes only by ``DirectoryChange``s in the directory's log. The names of the properties are part of the snapshot
+/// format.
+package struct ClusterMap: Codable, Equatable, Sendable {
+    /// A kvd process. Its id is its member id in the directory group.
+    package struct Node: Codable, Equatable, Sendable {
+        package let id: MemberID
+        /// Empty if the node has none.
+        package var zone: String
+        package var isDraining: Bool = false
+    }
+
+    /// A group's member on one node.
+    package struct Replica: Codable, Equatable, Sendable {
+        package enum State: UInt8, Codable, Sendable {
+            /// The node has yet to create its data directory.
+            case planned
+            /// The directory exists. It is never created again, because the member may have voted.
+            case created
+            /// The member is about to be removed, and gets no new requests.
+            case leaving
+            /// The directory is missing or damaged.
+            case lost
+        }
+
+        package let node: MemberID
+        /// The id in its group.
+        package let member: MemberID
+        /// The group's log entry that added the member; 0 for an initial member.
+        package let addedAt: UInt64
+        /// The encoded `Invitation`; empty for an initial member, and once the directory exists.
+        package var invitation: [UInt8]
+        package var state: State = .planned
+
+        package init(node: MemberID, member: MemberID, addedAt: UInt64, invitation: [UInt8]) {
+            self.node = node
+            self.member = member
+            self.addedAt = addedAt
+            self.invitation = invitation
+        }
+    }
+
+    /// The nodes on which the plan wants a group.
+    package struct Placement: Codable, Equatable, Sendable {
+        package let group: GroupNumber
+        /// Never empty. The first is the preferred leader.
+        package var nodes: [MemberID]
+        /// True if the group is deleted once it has no slots.
+        package var isRetiring: Bool = false
+
+        package init(group: GroupNumber, nodes: [MemberID]) {
+            self.group = group
+            self.nodes = nodes
+        }
+    }
+
+    package struct Group: Codable, Equatable, Sendable {
+        package var placement: Placement
+        /// The nodes of the initial members, whose member ids count from 1.
+        package let initialNodes: [MemberID]
+        /// At most one for each node, sorted by node.
+        package var replicas: [Replica]
+        /// The node of the last leader that has reported; nil until the group can accept slots.
+        package var leader: MemberID?
+        package var term: UInt64 = 0
+        /// The highest id of a member that was added later; 0 if there is none.
+        var lastMember: UInt16 = 0
+
+        package var id: GroupNumber { placement.group }
+
+        /// True if the group has ever had a member with this id.
+        package func hasHad(_ member: MemberID) -> Bool {
+            member.rawValue <= max(lastMember, UInt16(initialNodes.count))
+        }
+
+        package func replica(on node: MemberID) -> Replica? { replicas.first { $0.node == node } }
+
+        /// True if the group has a leader, and runs on exactly the planned nodes.
+        package var isSettled: Bool {
+            leader != nil && replicas.map(\.node) == placement.nodes.sorted()
+                && replicas.allSatisfy { $0.state == .created }
+        }
+    }
+
+    /// A move that has been started. The source may move only the first of the slots.
+    package struct Move: Codable, Equatable, Sendable {
+        package let id: UInt32
+        package let slots: SlotRange
+        package let source: GroupNumber
+        package let target: GroupNumber
+        package var isCancelled: Bool = false
+    }
+
+    /// The number of replicas that each group should have.
+    package var replicaCount: Int
+    /// The number of groups that the first plan is to create; 0 once it exists.
+    package var initialGroupCount: Int
+    /// Sorted by id.
+    package var nodes: [Node] = []
+    /// The data groups, sorted by id.
+    package var groups: [Group] = []
+    package var owners: SlotOwners = SlotOwners(.directory)
+    /// The owners that the plan wants. Their epochs mean nothing.
+    package var goal: SlotOwners = SlotOwners(.directory)
+    /// A group takes part in at most one.
+    package var moves: [Move] = []
+    package var lastMove: UInt32 = 1
+    package var lastGroup: GroupNumber = 0
+    /// Counts the plans. A new plan names the one that it replaces.
+    package var planNumber: UInt64 = 0
+    /// The number of slots that had to move when the goal was set.
+    package var plannedSlotCount: Int = 0
+    /// The cluster time in milliseconds before which no move starts.
+    package var pausedUntil: Int64 = 0
+
+    /// The most data groups.
+    package static var maximumGroups: Int { 256 }
+
+    package init(replicaCount: Int, initialGroupCount: Int) {
+        self.replicaCount = replicaCount
+        self.initialGroupCount = initialGroupCount
+    }
+
+    package func group(_ id: GroupNumber) -> Group? { groups.first { $0.id == id } }
+
+    package func node(_ id: MemberID) -> Node? { nodes.first { $0.id == id } }
+
+    package func move(involving group: GroupNumber) -> Move? {
+        moves.first { $0.source == group || $0.target == group }
+    }
+
+    /// The number of slots that have yet to move.
+    package var remainingSlotCount: Int {
+        owners.differences(from: goal).reduce(0) { $0 + $1.slots.count }
+    }
+
+    /// True if the plan has been carried out, except perhaps for the choice of leaders.
+    package var isSettled: Bool {
+        initialGroupCount == 0 && moves.isEmpty && remainingSlotCount == 0
+            && groups.allSatisfy { $0.isSettled && !$0.placement.isRetiring }
+    }
+}

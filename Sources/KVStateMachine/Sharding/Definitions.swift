@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// The users, functions and scripts of the directory, which hold for all groups. It is immutable.
+///
+/// A data group copies what it needs into its own log just before it runs a script.
+package final class Definitions: Sendable {
+    /// Grows whenever the users or the functions change, or the scripts are flushed.
+    package let version: UInt64
+    /// The directory's log index at which these were read.
+    package let index: LogIndex
+    /// What the directory places its keys by.
+    package let secret: UInt64
+    /// The argument of `KV.DEFINE`: the version and the number of flushes in 8 bytes each, the functions, and the users
+    /// if there are any.
+    private let encoded: [UInt8]
+    private let scripts: [String: [UInt8]]
+    private let texts: Set<[UInt8]>
+    private let scriptsDigest: UInt64
+
+    package init(of store: borrowing KVStore, at index: LogIndex) {
+        self.index = index
+        version = store.definitionsVersion
+        secret = store.secret.rawValue
+        var writer: ByteWriter = ByteWriter()
+        writer.write(version)
+        writer.write(store.sharding?.scriptFlushes ?? 0)
+        store.libraries.write(to: &writer)
+        if !store.users.isEmpty { store.users.write(to: &writer) }
+        encoded = writer.bytes
+        scripts = store.scripts.texts
+        texts = Set(scripts.values)  // unordered: a set
+        scriptsDigest = store.scripts.textsDigest
+    }
+
+    package func isCurrent(in store: borrowing KVStore) -> Bool {
+        version == store.definitionsVersion && scriptsDigest == store.scripts.textsDigest
+    }
+
+    package func hasScript(withText text: [UInt8]) -> Bool { texts.contains(text) }
+
+    /// The command that gives a data group these users and functions.
+    package var update: KVCommand { KVCommand(own: "kv.define", encoded) }
+
+    /// The command that gives a data group a script; nil if the directory does not have it.
+    package func load(scriptNamed name: String) -> KVCommand? {
+        scripts[name].map { KVCommand(own: "script", Array("LOAD".utf8), $0) }
+    }
+
+    /// The lowercase names of the scripts that a command, or the commands of a transaction, run with `EVALSHA`.
+    /// - Parameter arguments: As they stand in the log.
+    package static func scriptNames(in command: CommandID, _ arguments: UnsafeRawBufferPointer) -> [String] {
+        func names(in call: CommandCall) -> [String] {
+            var call: CommandCall = call
+            guard call.command.kind == .transaction else {
+                return call.command.name.hasPrefix("evalsha") ? [call.next().text.lowercased()] : []
+            }
+            var found: [String] = []
+            while !call.isEmpty { if case .command(let item) = call.item() { found += names(in: item) } }
+            return found
+        }
+        return names(in: CommandCall(command, unsafe ByteView(arguments), now: 0))
+    }
+
+    static func apply(_ encoded: [UInt8], to store: inout KVStore) throws(KVError) {
+        guard let state = store.sharding, state.map == nil else { throw .outdatedStep }
+        var reader: ByteReader = ByteReader(encoded)
+        do throws(DecodingFailure) {
+            let (version, flushes): (UInt64, UInt64) = (try reader.read(), try reader.read())
+            guard version > state.definitionsVersion else { return }
+            let libraries = try FunctionLibraries(restoring: &reader, secret: store.secret)
+            store.users = reader.remaining == 0 ? .empty : try UserTable(restoring: &reader)
+            store.libraries = libraries
+            if flushes != state.scriptFlushes { store.scripts = ScriptCache() }
+            (state.definitionsVersion, state.scriptFlushes) = (version, flushes)
+        } catch {
+            throw .syntax
+        }
+    }
+}
+
+extension KVStore {
+    /// The version of the users and functions in a sharded store.
+    package var definitionsVersion: UInt64 { sharding?.definitionsVersion ?? 0 }
+
+    package func hasScript(named name: String) -> Bool { scripts.contains(name) }
+
+    var definitionsDigest: UInt64 {
+        users.digest &+ libraries.digest &* 3 &+ (sharding?.scriptFlushes ?? 0)
+    }
+
+    /// Raises the directory's version if the last command has changed its definitions.
+    func noteDefinitions(in state: ShardState) {
+        guard state.slots.group == .directory, state.definitionsDigest != definitionsDigest else { return }
+        state.definitionsDigest = definitionsDigest
+        state.definitionsVersion += 1
+    }
+}

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// A command of the directory's log, which changes the ``ClusterMap``. The names are part of the log format.
+///
+/// Any node may propose one from a stale map, and more than once. A change that no longer applies is refused.
+package enum DirectoryChange: Codable, Equatable, Sendable {
+    /// Turns an unsharded cluster into a sharded one, whose slots all belong to the directory at first.
+    case enable(groups: Int, replicas: Int)
+    case node(MemberID, zone: String)
+    case nodeRemoved(MemberID)
+    case plan(ClusterPlan)
+    /// A group's leader has added a member.
+    case replicaAdded(group: GroupNumber, ClusterMap.Replica)
+    case replicaState(group: GroupNumber, member: MemberID, ClusterMap.Replica.State)
+    /// A group has committed the removal of a member.
+    case replicaRemoved(group: GroupNumber, member: MemberID)
+    case leader(group: GroupNumber, node: MemberID, term: UInt64)
+    case groupRemoved(GroupNumber)
+    case startMove(SlotRange)
+    /// The source's log has decided a move, and after a release the target owns the slots.
+    case finishMove(id: UInt32, MoveOutcome)
+    /// No move starts before this cluster time.
+    case pause(until: Int64)
+}
+
+/// How a move has ended.
+package enum MoveOutcome: Codable, Equatable, Sendable {
+    case moved(SlotRange)
+    /// The source keeps the slots. Those that it had frozen have a new epoch.
+    case aborted(thawed: SlotRange?)
+}
+
+/// Where all groups and slots should be.
+package struct ClusterPlan: Codable, Equatable, Sendable {
+    /// The ``ClusterMap/planNumber`` that it was made from.
+    package let replaces: UInt64
+    /// One for each group, sorted. Numbers above ``ClusterMap/lastGroup`` create groups.
+    package var placements: [ClusterMap.Placement]
+    package var goal: SlotOwners
+    package var drainingNodes: [MemberID]
+    package var replicaCount: Int
+
+    /// The current plan.
+    package init(of map: ClusterMap) {
+        replaces = map.planNumber
+        placements = map.groups.map(\.placement)
+        goal = map.goal
+        drainingNodes = map.nodes.filter(\.isDraining).map(\.id)
+        replicaCount = map.replicaCount
+    }
+}
+
+extension ClusterMap {
+    /// - Returns: False if the change does not apply. The map is then unchanged.
+    package mutating func apply(_ change: DirectoryChange) -> Bool {
+        switch change {
+        case .enable: return false
+        case .node(let id, let zone):
+            var node: Node = node(id) ?? Node(id: id, zone: zone)
+            node.zone = zone
+            nodes = (nodes.filter { $0.id != id } + [node]).sorted { $0.id < $1.id }
+        case .nodeRemoved(let id): nodes.removeAll { $0.id == id }
+        case .plan(let plan): return adopt(plan)
+        case .replicaAdded(let group, let replica): return self.change(group) { $0.add(replica) }
+        case .replicaState(let group, let member, let state):
+            return self.change(group) { $0.advance(member, to: state) }
+        case .replicaRemoved(let group, let member):
+            return self.change(group) {
+                $0.replicas.removeAll { $0.member == member }
+                return true
+            }
+        case .leader(let group, let node, let term):
+            return self.change(group) {
+                guard term > $0.term else { return false }
+                ($0.leader, $0.term) = (node, term)
+                return true
+            }
+        case .groupRemoved(let id):
+            guard canRemove(id) else { return false }
+            groups.removeAll { $0.id == id }
+            planNumber += 1
+        case .startMove(let slots): return startMove(slots)
+        case .finishMove(let id, let outcome): return finishMove(id, outcome)
+        case .pause(let time): pausedUntil = time
+        }
+        return true
+    }
+
+    /// True if a retiring group has handed over all of its slots.
+    package func canRemove(_ id: GroupNumber) -> Bool {
+        group(id)?.placement.isRetiring == true && owners.count(of: id) == 0
+            && goal.count(of: id) == 0 && move(involving: id) == nil
+    }
+
+    private mutating func change(_ id: GroupNumber, _ body: (inout Group) -> Bool) -> Bool {
+        guard let index = groups.firstIndex(where: { $0.id == id }) else { return false }
+        return body(&groups[index])
+    }
+
+    private mutating func adopt(_ plan: ClusterPlan) -> Bool {
+        let ids: [GroupNumber] = plan.placements.map(\.group)
+        guard plan.replaces == planNumber, plan.goal.isSound, plan.replicaCount > 0,
+            ids.filter({ $0 <= lastGroup }) == groups.map(\.id), ids.count <= Self.maximumGroups,
+            zip(ids, ids.dropFirst() + [.elsewhere]).allSatisfy({ $0 < $1 }),
+            plan.placements.allSatisfy({ !$0.nodes.isEmpty && Set($0.nodes).count == $0.nodes.count }),
+            plan.goal.runs.allSatisfy({ $0.group == .directory || ids.contains($0.group) })
+        else { return false }
+        groups = plan.placements.map { placement in
+            var group: Group = group(placement.group) ?? Group(placement)
+            group.placement = placement
+            return group
+        }
+        lastGroup = max(lastGroup, ids.last ?? 0)
+        for index in nodes.indices {
+            nodes[index].isDraining = plan.drainingNodes.contains(nodes[index].id)
+        }
+        if plan.goal != goal {
+            goal = plan.goal
+            plannedSlotCount = remainingSlotCount
+        }
+        for index in moves.indices where !goal.areAll(moves[index].slots, of: moves[index].target) {
+            moves[index].isCancelled = true
+        }
+        replicaCount = plan.replicaCount
+        initialGroupCount = 0
+        planNumber += 1
+        return true
+    }
+
+    private mutating func startMove(_ slots: SlotRange) -> Bool {
+        let source: GroupNumber = owners[slots.lowerBound].group
+        let target: GroupNumber = goal[slots.lowerBound].group
+        guard source != target, owners.areAll(slots, of: source), goal.areAll(slots, of: target),
+            group(target)?.leader != nil, move(involving: source) == nil,
+            move(involving: target) == nil
+        else { return false }
+        lastMove += 1
+        moves.append(Move(id: lastMove, slots: slots, source: source, target: target))
+        return true
+    }
+
+    private mutating func finishMove(_ id: UInt32, _ outcome: MoveOutcome) -> Bool {
+        guard let move = moves.first(where: { $0.id == id }) else { return false }
+        switch outcome {
+        case .moved(let slots):
+            owners.assign(slots.clamped(to: move.slots), to: move.target, epoch: id)
+        case .aborted(let slots?):
+            owners.assign(slots.clamped(to: move.slots), to: move.source, epoch: id)
+        case .aborted(nil): break
+        }
+        moves.removeAll { $0.id == id }
+        return true
+    }
+}
+
+extension ClusterMap.Group {
+    /// A new group, whose initial members are on the planned nodes.
+    fileprivate init(_ placement: ClusterMap.Placement) {
+        let nodes: [MemberID] = placement.nodes.sorted()
+        let replicas: [ClusterMap.Replica] = nodes.indices.compactMap { index in
+            MemberID(UInt64(index + 1)).map {
+                ClusterMap.Replica(node: nodes[index], member: $0, addedAt: 0, invitation: [])
+            }
+        }
+        self.init(placement: placement, initialNodes: nodes, replicas: replicas)
+    }
+
+    fileprivate mutating func add(_ replica: ClusterMap.Replica) -> Bool {
+        // Member ids only grow. A late duplicate must not bring back a member whose directory has been deleted.
+        guard !hasHad(replica.member) else {
+            return false
+        }
+        lastMember = replica.member.rawValue
+        replicas = (replicas.filter { $0.node != replica.node } + [replica]).sorted {
+            $0.node < $1.node
+        }
+        return true
+    }
+
+    fileprivate mutating func advance(_ member: MemberID, to state: ClusterMap.Replica.State) -> Bool {
+        guard let index = replicas.firstIndex(where: { $0.member == member }),
+            state.rawValue > replicas[index].state.rawValue
+        else { return false }
+        replicas[index].state = state
+        replicas[index].invitation = []
+        return true
+    }
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import SwiftRaftSlots
+
+/// A command in the log of the source or the target of a move. The names are part of the log format.
+///
+/// Every step may arrive late or twice. See docs/internals/sharding.md for the protocol.
+package enum MoveStep: Codable, Equatable, Sendable {
+    /// Makes an empty store a data group without slots. All groups place their keys by the directory's secret.
+    case initialize(group: GroupNumber, secret: UInt64)
+
+    /// Source. It succeeds once, so only one leader ever copies for a move.
+    case begin(id: UInt32, SlotRange)
+    /// Source: stops serving the slots.
+    case freeze(id: UInt32)
+    /// Source: gives the slots up. Of `release` and `abort`, the first in the log wins.
+    case release(id: UInt32)
+    /// Source: keeps the slots.
+    case abort(id: UInt32)
+
+    /// Target: stages the next chunk of a ``SlotExport``.
+    case copy(id: UInt32, chunk: Int)
+    /// Target: succeeds if the staged keys have this checksum.
+    case verify(id: UInt32, chunks: Int, digest: UInt64)
+    /// Target: serves the staged keys.
+    case own(id: UInt32, Handover)
+    /// Target: drops the staged keys of a move that was aborted.
+    case discard(id: UInt32)
+
+    func apply(with chunk: ByteView, to store: inout KVStore) throws(KVError) -> any LongWork {
+        if case .initialize(let group, let secret) = self, store.sharding == nil {
+            guard store.statistics.keys == 0 else { throw .outdatedStep }
+            store.replaceSecret(by: PlaceSecret(secret))
+            store.shards.startSlotIndex()
+            store.sharding = ShardState(GroupSlots(group: group, owners: SlotOwners(.elsewhere)))
+            return FinishedWork(reply: .ok)
+        }
+        guard let state = store.sharding else { throw .outdatedStep }
+        let (source, target) = (MoveSource(state: state), MoveTarget(state: state))
+        switch self {
+        case .initialize: break
+        case .begin(let id, let slots): try source.begin(id, slots)
+        case .freeze(let id): try source.freeze(id)
+        case .release(let id): return try source.release(id, from: store)
+        case .abort(let id): try source.abort(id)
+        case .copy(let id, let number): try target.copy(id, number, chunk, to: &store)
+        case .verify(let id, let chunks, let digest): try target.verify(id, chunks, digest, in: store)
+        case .own(let id, let handover): return try target.own(id, handover, in: &store)
+        case .discard(let id): try target.discard(id, from: &store)
+        }
+        return FinishedWork(reply: .ok)
+    }
+}
+
+/// Applies the steps of a move's source.
+private struct MoveSource {
+    let state: ShardState
+
+    /// True if a move is later than the last one, and that one has been decided.
+    private func isNew(_ id: UInt32) -> Bool {
+        guard let last = state.slots.outgoing else { return true }
+        return id > last.id && last.stage != .copying && last.stage != .frozen
+    }
+
+    func begin(_ id: UInt32, _ slots: SlotRange) throws(KVError) {
+        guard isNew(id), state.slots.owners.areAll(slots, of: state.slots.group) else {
+            throw .outdatedStep
+        }
+        state.slots.outgoing = GroupSlots.Outgoing(id: id, slots: slots, stage: .copying)
+    }
+
+    func freeze(_ id: UInt32) throws(KVError) {
+        guard let move = state.slots.outgoing, move.id == id, move.stage == .copying else {
+            throw .outdatedStep
+        }
+        state.slots.outgoing?.stage = .frozen
+    }
+
+    func release(_ id: UInt32, from store: borrowing KVStore) throws(KVError) -> any LongWork {
+        guard let move = state.slots.outgoing, move.id == id, move.stage == .frozen else {
+            throw .outdatedStep
+        }
+        let handover: Handover = Handover(
+            source: state.slots.group, slots: move.slots, time: store.now,
+            revision: store.index.rawValue, logIndex: store.logIndex.rawValue)
+        state.slots.outgoing?.stage = .released(handover)
+        state.slots.owners.assign(move.slots, to: .elsewhere)
+        state.slots.lastRelease = handover.logIndex
+        state.retries.remove(move.slots)
+        return SlotDeletion(slots: move.slots[...])
+    }
+
+    func abort(_ id: UInt32) throws(KVError) {
+        if isNew(id) {
+            state.slots.outgoing = GroupSlots.Outgoing(
+                id: id, slots: KeySlot.all, stage: .aborted(wasFrozen: false))
+            return
+        }
+        guard let move = state.slots.outgoing, move.id == id,
+            move.stage == .copying || move.stage == .frozen
+        else { throw .outdatedStep }
+        state.slots.outgoing?.stage = .aborted(wasFrozen: move.stage == .frozen)
+        if move.stage == .frozen {
+            state.slots.owners.assign(move.slots, to: state.slots.group, epoch: id)
+        }
+    }
+}
+
+/// Deletes the keys of released slots. Watchers are not told, because the keys live on in another group.
+private struct SlotDeletion: LongWork {
+    var slots: Slice<SlotRange>
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        while let slot = slots.first {
+            guard steps > 0 else { return nil }
+            guard let (position, hash) = store.shards.findLast(in: slot) else {
+                slots.removeFirst()
+                continue
+            }
+            steps -= 1 + position.entry.allocatedBytes / Shard.bytesFreedPerStep
+            store.shards[hash].remove(at: position, hash)
+        }
+        return .ok
+    }
+}

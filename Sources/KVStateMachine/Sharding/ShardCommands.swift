@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+extension CommandSpec {
+    /// The log commands of a sharded cluster. Their first argument is a value in CBOR.
+    static let sharding: [CommandSpec] = [
+        .write(
+            SlotEnvelope.number, "kv.slot", 3, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Execute a command if the group serves its slot", syntax: "", keys: .none,
+            from: KVStore.shardingVersion
+        ) { _, _ in
+            // A sharded store opens the envelope before it gets here.
+            .redirect
+        }.spanning.ofMembers,
+        .longWrite(
+            561, "kv.directory", 2, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Change the cluster map", syntax: "", keys: .none,
+            complexity: "O(N) where N is the size of the map.", from: KVStore.shardingVersion
+        ) { store, call throws(KVError) in
+            let bytes: ByteView = call.next()
+            let work: any LongWork = try store.apply(try bytes.decoded() as DirectoryChange)
+            store.sharding?.record(bytes)
+            return work
+        }.spanning.ofMembers.notingOwnChanges,
+        .longWrite(
+            562, "kv.move", 3, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Take one step of moving slots", syntax: "", keys: .none,
+            complexity: "O(N) where N is the number of keys that move.",
+            from: KVStore.shardingVersion
+        ) { store, call throws(KVError) in
+            let bytes: ByteView = call.next()
+            let work: any LongWork = try (try bytes.decoded() as MoveStep).apply(
+                with: call.next(), to: &store)
+            store.sharding?.record(bytes)
+            return work
+        }.spanning.ofMembers.notingOwnChanges,
+        .write(
+            563, "kv.define", 2, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Copy the directory's users and functions", syntax: "", keys: .none,
+            from: KVStore.shardingVersion
+        ) { store, call throws(KVError) in
+            try Definitions.apply(call.next().bytes, to: &store)
+            return .ok
+        }.spanning.ofMembers,
+        .read(
+            564, "kv.slotkeys", 3, [.admin, .noscript], .cluster, since: "1.0.0",
+            "Count the keys of a slot, or list some of them: slot COUNT|number", syntax: "",
+            keys: .none, from: KVStore.shardingVersion, check: answersValues
+        ) { store, call throws(KVError) in
+            guard let slot = UInt16(exactly: try call.integer()), slot < 16_384 else { throw .syntax }
+            return call.take("COUNT")
+                ? .reply(.integer(Int64(store.shards.slotIndex?.count(in: slot) ?? 0)))
+                : store.keys(in: slot, atMost: Int(clamping: try call.integer()))
+        }.ofMembers,
+    ]
+}
+
+extension KVCommand {
+    package init(_ change: DirectoryChange) { self.init(own: "kv.directory", .encoding(change)) }
+
+    /// - Parameter chunk: The keys for ``MoveStep/copy(id:chunk:)``.
+    package init(_ step: MoveStep, _ chunk: [UInt8] = []) {
+        self.init(own: "kv.move", .encoding(step), chunk)
+    }
+
+    /// A command of kvd itself, whose arguments are known to be valid.
+    init(own name: String, _ arguments: [UInt8]...) {
+        guard let command = try? KVCommand([Array(name.utf8)] + arguments) else {
+            preconditionFailure("invalid arguments for '\(name)'")
+        }
+        self = command
+    }
+}
+
+extension ByteView {
+    fileprivate func decoded<Value: Decodable>() throws(KVError) -> Value {
+        do throws(DecodingFailure) { return try bytes.decoded() } catch { throw .syntax }
+    }
+}
+
+extension KVError {
+    /// A step or a change that does not follow from the current state, usually because it is late or repeated.
+    package static let outdatedStep: KVError = KVError("ERR the step no longer applies")
+    package static let otherDatabasesInUse: KVError = KVError(
+        "ERR databases 1 to 15 hold keys, and a sharded cluster has only database 0: move or delete those keys first"
+    )
+}
+
+extension KVStore {
+    fileprivate mutating func apply(_ change: DirectoryChange) throws(KVError) -> any LongWork {
+        if case .enable(let groups, let replicas) = change, sharding == nil {
+            guard keyspace.allSatisfy({ $0.database == 0 }) else { throw .otherDatabasesInUse }
+            guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }
+            // They may still hold keys that are due.
+            for number in 1..<UInt8(Self.databaseCount) { removeAll(in: number) }
+            let state = ShardState(GroupSlots(group: .directory, owners: SlotOwners(.directory)))
+            state.map = ClusterMap(replicaCount: replicas, initialGroupCount: groups)
+            state.awaitsCachedOutputs = true
+            state.mapChanges = 1
+            sharding = state
+            // Now, because the command may finish before the store looks at its sharding state.
+            noteDefinitions(in: state)
+            return SlotIndexing(index: shards.startSlotIndex())
+        }
+        if case .startMove = change, now < sharding?.map?.pausedUntil ?? 0 { throw .outdatedStep }
+        guard let sharding, sharding.map?.apply(change) == true else { throw .outdatedStep }
+        sharding.mapChanges += 1
+        return FinishedWork(reply: .ok)
+    }
+}
+
+/// Adds the existing keys to a new ``SlotIndex``.
+private struct SlotIndexing: LongWork {
+    let index: SlotIndex
+    var next: KeyPlace = KeyPlace(rawValue: 0)
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        for shard in next.shard..<Shards.count {
+            var (last, rest): (KeyPlace?, KeyPlace?) = (nil, nil)
+            store.shards[shard].visit(from: max(next, KeyPlace(firstOfShard: shard))) { place, entry in
+                if steps <= 0, place != last {
+                    rest = place
+                    return false
+                }
+                index.insert(entry.key, at: place)
+                last = place
+                steps -= 1
+                return true
+            }
+            if let rest {
+                next = rest
+                return nil
+            }
+        }
+        return .ok
+    }
+}

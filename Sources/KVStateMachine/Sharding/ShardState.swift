@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// A group's own record of its slots and of its moves. The names of the properties are part of the snapshot format.
+package struct GroupSlots: Codable, Equatable, Sendable {
+    /// The latest move of which the group is the source.
+    package struct Outgoing: Codable, Equatable, Sendable {
+        package enum Stage: Codable, Equatable, Sendable {
+            case copying
+            /// The slots are neither read nor written.
+            case frozen
+            /// The slots belong to the target, whether or not it knows yet.
+            case released(Handover)
+            case aborted(wasFrozen: Bool)
+        }
+
+        package let id: UInt32
+        package let slots: SlotRange
+        package var stage: Stage
+    }
+
+    /// The latest move of which the group is the target.
+    package struct Incoming: Codable, Equatable, Sendable {
+        package enum Stage: Codable, Equatable, Sendable { case receiving, ready, owned, discarded }
+
+        package let id: UInt32
+        package var stage: Stage = .receiving
+        var chunkCount: Int = 0
+
+        /// True while the group holds keys that it does not serve.
+        package var isOpen: Bool { stage == .receiving || stage == .ready }
+    }
+
+    package let group: GroupNumber
+    /// The slots of other groups belong to ``GroupNumber/elsewhere``.
+    package var owners: SlotOwners
+    package var outgoing: Outgoing?
+    package var incoming: Incoming?
+    /// The log entry that has last released slots; 0 if none has.
+    package var lastRelease: UInt64 = 0
+
+    var frozen: SlotRange? { outgoing?.stage == .frozen ? outgoing?.slots : nil }
+
+    /// True if the group reads and writes a slot now, in whatever epoch.
+    package func serves(_ slot: UInt16) -> Bool {
+        owners[slot].group == group && frozen?.contains(slot) != true
+    }
+
+    package func serves(_ route: SlotRoute) -> Bool {
+        guard route.slot != SlotRoute.wholeGroup else {
+            return frozen == nil && owners.digest(of: group) == route.epoch
+        }
+        let run: SlotOwners.Run = owners[route.slot]
+        return run.group == group && run.epoch == route.epoch && frozen?.contains(route.slot) != true
+    }
+}
+
+/// What the target of a move has to know besides the keys.
+package struct Handover: Codable, Equatable, Sendable {
+    package let source: GroupNumber
+    package let slots: SlotRange
+    /// The source's time at the release, below which the target's time must not be.
+    let time: Int64
+    /// The source's latest revision, above which the target's revisions must be.
+    let revision: UInt64
+    /// The entry of the source's log that released the slots.
+    package let logIndex: UInt64
+}
+
+/// Everything that a store has in addition once it is part of a sharded cluster.
+final class ShardState {
+    var slots: GroupSlots { didSet { slotChanges += 1 } }
+    /// Only the directory has one.
+    var map: ClusterMap?
+    var retries: RetryRecords = RetryRecords()
+    /// The version of the users and functions; see ``Definitions``.
+    var definitionsVersion: UInt64 = 0
+    /// The number of `SCRIPT FLUSH` commands in the directory.
+    var scriptFlushes: UInt64 = 0
+    /// The start of a record of the incoming move whose end has not arrived.
+    var partialRecord: [UInt8] = []
+    /// The retry records of the incoming move, encoded.
+    var incomingRetries: [UInt8] = []
+    /// A running checksum of the commands that have changed `slots` or `map`. It stands for them in the state hash.
+    private var history: UInt64 = 0
+
+    // The rest is not part of the state.
+
+    /// The client's command that is running.
+    var running: (route: SlotRoute, identity: RetryIdentity, digest: UInt64)?
+    /// The term of the newest entry with a command.
+    var term: Term = .zero
+    var slotChanges: Int = 0
+    var mapChanges: Int = 0
+    /// True from the command that enables sharding to the end of its entry.
+    var awaitsCachedOutputs: Bool = false
+    /// The checksum of the users and functions that ``definitionsVersion`` belongs to.
+    var definitionsDigest: UInt64 = 0
+
+    init(_ slots: GroupSlots) { self.slots = slots }
+
+    func record(_ bytes: ByteView) {
+        history = ValueDigest.folded(
+            history ^ 0x8EBC_6AF0_9C88_C6E3, ValueDigest(bytes).rawValue ^ 0x5899_65CC_7537_4CC3)
+    }
+
+    var digest: UInt64 {
+        let counts: UInt64 =
+            definitionsVersion &* 0x9E37_79B9_7F4A_7C15 &+ scriptFlushes &* 0xBF58_476D_1CE4_E5B9
+        return history &+ retries.digest &+ counts &+ UInt64(partialRecord.count)
+    }
+
+    /// Writes `slots` and `map` as CBOR, each after its length in 4 bytes, and then the other properties in order.
+    func write(to writer: inout ByteWriter) {
+        writer.write(counted: [UInt8].encoding(slots))
+        writer.write(counted: map.map { [UInt8].encoding($0) } ?? [])
+        retries.write(to: &writer)
+        writer.write(definitionsVersion)
+        writer.write(scriptFlushes)
+        writer.write(counted: partialRecord)
+        writer.write(counted: incomingRetries)
+        writer.write(history)
+    }
+
+    init(restoring reader: inout ByteReader) throws(DecodingFailure) {
+        let start: Int = reader.position
+        slots = try reader.readCounted().decoded()
+        let encodedMap: [UInt8] = try reader.readCounted()
+        map = encodedMap.isEmpty ? nil : try encodedMap.decoded() as ClusterMap
+        retries = try RetryRecords(from: &reader)
+        definitionsVersion = try reader.read()
+        scriptFlushes = try reader.read()
+        partialRecord = try reader.readCounted()
+        incomingRetries = try reader.readCounted()
+        history = try reader.read()
+        guard slots.owners.isSound, map?.owners.isSound ?? true, map?.goal.isSound ?? true else {
+            throw DecodingFailure("an owner for every slot", at: start)
+        }
+    }
+}
+
+extension [UInt8] {
+    /// A value as CBOR.
+    static func encoding(_ value: some Encodable) -> [UInt8] {
+        var writer: ByteWriter = ByteWriter()
+        writer.encode(value)
+        return writer.bytes
+    }
+
+    func decoded<Value: Decodable>() throws(DecodingFailure) -> Value {
+        var reader: ByteReader = ByteReader(self)
+        let value: Value = try reader.decode(Value.self)
+        try reader.finish()
+        return value
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// The log command `KV.SLOT header command`, which carries a client's command in a sharded cluster.
+///
+/// The header is the slot in 2 bytes, the epoch in 4, and a byte that says what follows: 0 for nothing, 1 for a
+/// `SessionStamp`, 2 for a `CommandToken`.
+package struct SlotEnvelope {
+    let route: SlotRoute
+    let identity: RetryIdentity
+    /// Positioned at the command.
+    let contents: ByteReader
+
+    static var number: UInt16 { 560 }
+
+    /// Writes everything that precedes a command of so many bytes.
+    package static func writeHead(
+        _ route: SlotRoute, _ identity: RetryIdentity, commandBytes: Int, to writer: inout ByteWriter
+    ) {
+        writer.write(number)
+        let start: Int = writer.bytes.count
+        writer.write(UInt32(0))
+        writer.write(route.slot)
+        writer.write(route.epoch)
+        identity.write(to: &writer)
+        writer.overwrite(UInt32(writer.bytes.count - start - CommandCall.lengthBytes), at: start)
+        writer.write(UInt32(commandBytes))
+    }
+
+    /// - Parameter reader: Positioned after the command's number.
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let end: Int = Int(try reader.read(UInt32.self)) + reader.position
+        route = SlotRoute(slot: try reader.read(), epoch: try reader.read())
+        identity = try RetryIdentity(from: &reader)
+        guard reader.position == end, try reader.read(UInt32.self) == reader.remaining else {
+            throw DecodingFailure("a slot header and one command", at: end)
+        }
+        contents = reader
+    }
+}
+
+extension RetryIdentity: WireCodable {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.read(UInt8.self) {
+        case 0: self = .none
+        case 1: self = .session(try SessionStamp(from: &reader))
+        case 2: self = .token(try CommandToken(from: &reader))
+        case let kind:
+            throw DecodingFailure("a kind of identity, not \(kind)", at: reader.position - 1)
+        }
+    }
+
+    package func write(to writer: inout ByteWriter) {
+        switch self {
+        case .none: writer.write(UInt8(0))
+        case .session(let stamp):
+            writer.write(UInt8(1))
+            stamp.write(to: &writer)
+        case .token(let token):
+            writer.write(UInt8(2))
+            token.write(to: &writer)
+        }
+    }
+}
+
+extension KVCommand {
+    /// Puts a command into a ``SlotEnvelope``.
+    package func routed(_ route: SlotRoute, as identity: RetryIdentity = .none) -> KVCommand {
+        var (contents, writer): (ByteWriter, ByteWriter) = (ByteWriter(), ByteWriter())
+        write(to: &contents)
+        SlotEnvelope.writeHead(route, identity, commandBytes: contents.bytes.count, to: &writer)
+        writer.write(raw: contents.bytes)
+        return KVCommand(checked: ByteReader(writer.bytes))
+    }
+}
+
+extension KVReply {
+    /// The output of a command whose route is out of date. It was not executed, and clients never see this reply.
+    ///
+    /// It is no error, because a script can return any error. No entry has so many messages.
+    package static var redirect: KVReply { .published(.max) }
+
+    package var isRedirect: Bool {
+        if case .published(.max) = self { true } else { false }
+    }
+}

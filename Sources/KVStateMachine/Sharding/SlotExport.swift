@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Copies the keys of some slots out of a store that keeps changing, in passes. It is not part of the state.
+///
+/// Each pass sends what differs from the previous one. So a pass over frozen slots makes the copy exact.
+///
+/// The output is a sequence of records, cut into chunks anywhere. A record is its kind in 1 byte, its length in 8, and its
+/// contents. Use the export only on the store's thread, between commands.
+package final class SlotExport {
+    enum RecordKind: UInt8 {
+        /// A key as in a snapshot. It is not staged yet.
+        case key = 1
+        /// A slot in 2 bytes and a position of the ``SlotIndex`` in 8. The keys there are removed.
+        case removal = 2
+        /// See ``RetryRecords/write(_:to:)``.
+        case retries = 3
+    }
+
+    private struct Location: Hashable, Comparable {
+        let slot: UInt16
+        let position: UInt64
+
+        static func < (a: Location, b: Location) -> Bool { (a.slot, a.position) < (b.slot, b.position) }
+    }
+
+    /// The rest of a long value, which is written from a copy that shares the collection's nodes.
+    private struct LongValue {
+        var head: [UInt8]
+        let copy: Entry
+        var written: Int
+    }
+
+    /// The wrapping sum of the digests of the keys that have been sent.
+    package private(set) var digest: UInt64 = 0
+    /// The bytes that the current or the last pass has produced.
+    package private(set) var passBytes: Int = 0
+    private let slots: SlotRange
+    /// The digests that the previous pass has sent and this one has not reached, in order.
+    private var previous: ArraySlice<(location: Location, digest: UInt64)> = []
+    private var current: [(location: Location, digest: UInt64)] = []
+    /// Where the pass continues; nil if it has seen all slots.
+    private var next: Location?
+    private var isFinal: Bool = false
+    private var longValues: [LongValue] = []
+    private var output: ByteWriter = ByteWriter()
+    private var sentBytes: Int = 0
+    private let allocator: SlabAllocator
+    private let removedNodes: RemovedNodes
+
+    static var headerBytes: Int { 9 }
+
+    /// Starts the first pass.
+    package init(_ slots: SlotRange, from store: borrowing KVStore) {
+        self.slots = slots
+        allocator = store.allocator
+        removedNodes = store.shards.removedNodes
+        next = Location(slot: slots.lowerBound, position: 0)
+    }
+
+    deinit { for value in longValues { value.copy.free(into: removedNodes, allocator) } }
+
+    /// True if the pass has produced all of its chunks.
+    package var isPassComplete: Bool {
+        next == nil && longValues.isEmpty && sentBytes == output.bytes.count
+    }
+
+    /// Starts another pass.
+    /// - Parameter isFinal: True if the slots are frozen. The pass then ends with the retry records.
+    package func beginPass(isFinal: Bool) {
+        self.isFinal = isFinal
+        (previous, current) = (current[...], [])
+        current.reserveCapacity(previous.count)
+        next = Location(slot: slots.lowerBound, position: 0)
+        passBytes = 0
+    }
+
+    /// Continues the pass.
+    /// - Parameters:
+    ///   - byteCount: The most bytes to return.
+    ///   - keyCount: The most keys to look at.
+    /// - Returns: The next chunk, which is empty if nothing has changed among those keys.
+    package func nextChunk(from store: borrowing KVStore, byteCount: Int, keyCount: Int) -> [UInt8] {
+        if sentBytes == output.bytes.count {
+            (output, sentBytes) = (ByteWriter(), 0)
+            if longValues.isEmpty { scan(store, byteCount, keyCount) }
+            if !longValues.isEmpty { writeLongValue(byteCount) }
+        }
+        let end: Int = min(output.bytes.count, sentBytes + byteCount)
+        defer { sentBytes = end }
+        passBytes += end - sentBytes
+        return Array(output.bytes[sentBytes..<end])
+    }
+
+    private func scan(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) {
+        guard let start = next, let index = store.shards.slotIndex else { return }
+        var keysLeft: Int = keyCount
+        for slot in start.slot...slots.upperBound {
+            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0) {
+                let location: Location = Location(slot: slot, position: $0)
+                guard keysLeft > 0, output.bytes.count < byteCount * 7 / 8, longValues.isEmpty else {
+                    next = location
+                    return false
+                }
+                keysLeft -= 1
+                compare(location, in: store, byteCount)
+                return true
+            }
+            guard isComplete else { return }
+        }
+        // A long value's record must end before the next record begins.
+        guard longValues.isEmpty else {
+            return next = Location(slot: slots.upperBound, position: .max)
+        }
+        while let gone = previous.popFirst() { remove(gone.location, gone.digest) }
+        if isFinal { record(.retries) { store.sharding?.retries.write(slots, to: &$0) } }
+        next = nil
+    }
+
+    private func compare(_ location: Location, in store: borrowing KVStore, _ byteCount: Int) {
+        while let gone = previous.first, gone.location < location {
+            remove(gone.location, gone.digest)
+            previous.removeFirst()
+        }
+        var sum: UInt64 = 0
+        store.shards.visit(location.slot, at: location.position) {
+            sum &+= $0.stateDigest(KeyHash($0.key))
+        }
+        current.append((location, sum))
+        if previous.first?.location == location {
+            let old: UInt64 = previous.removeFirst().digest
+            guard old != sum else { return }
+            remove(location, old)
+        }
+        digest &+= sum
+        store.shards.visit(location.slot, at: location.position) { write($0, byteCount) }
+    }
+
+    private func remove(_ location: Location, _ old: UInt64) {
+        digest &-= old
+        record(.removal) {
+            $0.write(location.slot)
+            $0.write(location.position)
+        }
+    }
+
+    private func write(_ entry: Entry, _ byteCount: Int) {
+        let length: Int = entry.contentBytes
+        guard length > byteCount else { return record(.key) { entry.write(0..<length, to: &$0) } }
+        var head: ByteWriter = ByteWriter()
+        Self.record(.key, lacking: length - 1, to: &head) { entry.write(0..<1, to: &$0) }
+        let copy = Entry(entry, key: entry.key, revision: 0, canExpire: false, in: allocator)
+        longValues.append(LongValue(head: head.bytes, copy: copy, written: 1))
+    }
+
+    private func writeLongValue(_ byteCount: Int) {
+        let value: LongValue = longValues[0]
+        let end: Int = min(value.copy.contentBytes, value.written + byteCount)
+        output.write(raw: value.head)
+        value.copy.write(value.written..<end, to: &output)
+        (longValues[0].head, longValues[0].written) = ([], end)
+        if end == value.copy.contentBytes { longValues.removeFirst().copy.free(into: removedNodes, allocator) }
+    }
+
+    private func record(_ kind: RecordKind, _ write: (inout ByteWriter) -> Void) {
+        Self.record(kind, lacking: 0, to: &output, write)
+    }
+
+    /// - Parameter lacking: The bytes of the record that follow later.
+    private static func record(
+        _ kind: RecordKind, lacking: Int, to writer: inout ByteWriter,
+        _ write: (inout ByteWriter) -> Void
+    ) {
+        writer.write(kind.rawValue)
+        writer.write(UInt64(0))
+        let start: Int = writer.bytes.count
+        write(&writer)
+        writer.overwrite(UInt64(writer.bytes.count - start + lacking), at: start - 8)
+    }
+}

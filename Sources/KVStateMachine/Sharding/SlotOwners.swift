@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftSlots
+
+/// The number of a Raft group in a sharded cluster. Data groups count from 1, and numbers are never reused.
+package typealias GroupNumber = UInt16
+
+extension GroupNumber {
+    /// The group that every node belongs to. It holds the ``ClusterMap``, and all data until that has moved out.
+    package static var directory: GroupNumber { 0 }
+    /// Any other group, in a store's own record of its slots.
+    static var elsewhere: GroupNumber { .max }
+}
+
+/// Consecutive slots.
+package typealias SlotRange = ClosedRange<UInt16>
+
+/// The slot that a request is for, and the epoch in which its sender believes the group to own that slot.
+///
+/// A group refuses a request from any other epoch. So once it has refused one request, it refuses all later ones that
+/// were routed by the same map, and a front end can send them again in their order.
+package struct SlotRoute: Equatable, Sendable {
+    package let slot: UInt16
+    package let epoch: UInt32
+
+    package init(slot: UInt16, epoch: UInt32) {
+        self.slot = slot
+        self.epoch = epoch
+    }
+
+    /// The route of a request that is for no slot.
+    package static var none: SlotRoute { SlotRoute(slot: .max, epoch: 0) }
+
+    /// The slot of a request for all keys of a group. Its epoch is ``SlotOwners/digest(of:)``.
+    package static var wholeGroup: UInt16 { .max - 1 }
+
+    package var isRouted: Bool { slot != .max }
+}
+
+/// The owner and epoch of every slot.
+package struct SlotOwners: Codable, Equatable, Sendable {
+    /// Consecutive slots with the same owner and epoch.
+    package struct Run: Codable, Equatable, Sendable {
+        package let slots: SlotRange
+        package let group: GroupNumber
+        /// The id of the last move that has frozen these slots, or 1 if none has.
+        package let epoch: UInt32
+    }
+
+    /// In order, without gaps.
+    package private(set) var runs: [Run]
+
+    /// Gives all slots to one group.
+    package init(_ group: GroupNumber) { runs = [Run(slots: KeySlot.all, group: group, epoch: 1)] }
+
+    package subscript(slot: UInt16) -> Run {
+        var (low, high): (Int, Int) = (0, runs.count - 1)
+        while low < high {
+            let middle: Int = (low + high) / 2
+            if runs[middle].slots.upperBound < slot { low = middle + 1 } else { high = middle }
+        }
+        return runs[low]
+    }
+
+    package mutating func assign(_ slots: SlotRange, to group: GroupNumber, epoch: UInt32 = 1) {
+        var changed: [Run] = []
+        func add(_ slots: SlotRange, _ group: GroupNumber, _ epoch: UInt32) {
+            var first: UInt16 = slots.lowerBound
+            if let last = changed.last, last.group == group, last.epoch == epoch {
+                first = changed.removeLast().slots.lowerBound
+            }
+            changed.append(Run(slots: first...slots.upperBound, group: group, epoch: epoch))
+        }
+        for run in runs where run.slots.lowerBound < slots.lowerBound {
+            add(run.slots.clamped(to: 0...slots.lowerBound - 1), run.group, run.epoch)
+        }
+        add(slots, group, epoch)
+        for run in runs where run.slots.upperBound > slots.upperBound {
+            add(run.slots.clamped(to: slots.upperBound + 1 ... .max), run.group, run.epoch)
+        }
+        runs = changed
+    }
+
+    /// The slots of a group, in as few ranges as possible.
+    package func slots(of group: GroupNumber) -> [SlotRange] {
+        var ranges: [SlotRange] = []
+        for run in runs where run.group == group {
+            let continues: Bool = ranges.last.map { $0.upperBound + 1 } == run.slots.lowerBound
+            let first: UInt16 = (continues ? ranges.removeLast() : run.slots).lowerBound
+            ranges.append(first...run.slots.upperBound)
+        }
+        return ranges
+    }
+
+    package func count(of group: GroupNumber) -> Int {
+        runs.reduce(0) { $0 + ($1.group == group ? $1.slots.count : 0) }
+    }
+
+    package func areAll(_ slots: SlotRange, of group: GroupNumber) -> Bool {
+        slots.upperBound <= KeySlot.all.upperBound
+            && runs.allSatisfy { $0.group == group || !$0.slots.overlaps(slots) }
+    }
+
+    /// The ranges that have another owner in `other`.
+    package func differences(from other: SlotOwners)
+        -> [(slots: SlotRange, source: GroupNumber, target: GroupNumber)]
+    {
+        var found: [(slots: SlotRange, source: GroupNumber, target: GroupNumber)] = []
+        var slot: UInt16 = 0
+        while slot <= KeySlot.all.upperBound {
+            let (own, its): (Run, Run) = (self[slot], other[slot])
+            let end: UInt16 = min(own.slots.upperBound, its.slots.upperBound)
+            if own.group != its.group {
+                if let last = found.last, last.slots.upperBound + 1 == slot,
+                    last.source == own.group, last.target == its.group
+                {
+                    slot = found.removeLast().slots.lowerBound
+                }
+                found.append((slot...end, own.group, its.group))
+            }
+            slot = end + 1
+        }
+        return found
+    }
+
+    /// A checksum of a group's slots and their epochs. It does not depend on how they are divided into runs.
+    package func digest(of group: GroupNumber) -> UInt32 {
+        func mixed(_ number: UInt64) -> UInt64 {
+            ValueDigest.folded(number ^ 0x9E37_79B9_7F4A_7C15, 0xD6E8_FEB8_6659_FD93)
+        }
+        var sum: UInt64 = 0
+        for run in runs where run.group == group {
+            let span: UInt64 =
+                mixed(UInt64(run.slots.upperBound) + 1) &- mixed(UInt64(run.slots.lowerBound))
+            sum &+= span &* (mixed(UInt64(run.epoch) << 16) | 1)
+        }
+        return UInt32(truncatingIfNeeded: sum >> 32)
+    }
+
+    /// False if decoded runs leave a gap, overlap or exceed the last slot.
+    var isSound: Bool {
+        runs.first?.slots.lowerBound == 0 && runs.last?.slots.upperBound == KeySlot.all.upperBound
+            && zip(runs, runs.dropFirst()).allSatisfy {
+                Int($0.slots.upperBound) + 1 == $1.slots.lowerBound
+            }
+    }
+}

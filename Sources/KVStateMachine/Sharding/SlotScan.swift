@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftSlots
+
+/// The cursor of `SCAN` in a sharded cluster: a slot in 14 bits, then the top 49 bits of a ``SlotIndex`` position.
+///
+/// All groups order a slot's keys in the same way, so a cursor stays valid when the slot moves.
+package struct SlotCursor {
+    package let rawValue: UInt64
+
+    private static var positionBits: UInt64 { 49 }
+
+    /// nil if the number names no slot.
+    package init?(rawValue: UInt64) {
+        guard rawValue >> Self.positionBits < KeySlot.count else { return nil }
+        self.rawValue = rawValue
+    }
+
+    package init(slot: UInt16, position: UInt64 = 0) {
+        rawValue = UInt64(slot) << Self.positionBits | position >> (64 - Self.positionBits)
+    }
+
+    package var slot: UInt16 { UInt16(rawValue >> Self.positionBits) }
+
+    var position: UInt64 { rawValue << (64 - Self.positionBits) }
+}
+
+extension KVStore {
+    /// Visits keys in the order of their cursors, as far as this group serves consecutive slots.
+    /// - Parameter body: Returns false to stop at the next cursor.
+    /// - Returns: The cursor from which to continue; 0 after the last slot.
+    func visitSlots(from start: SlotCursor, _ body: (Entry) -> Bool) -> UInt64 {
+        guard let slots = sharding?.slots, let index = shards.slotIndex else { return 0 }
+        var (last, wantsMore): (UInt64?, Bool) = (nil, true)
+        for slot in start.slot...KeySlot.all.upperBound {
+            guard slots.serves(slot) else { return SlotCursor(slot: slot).rawValue }
+            var next: UInt64 = 0
+            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0) {
+                next = SlotCursor(slot: slot, position: $0).rawValue
+                guard wantsMore || next == last else { return false }
+                last = next
+                shards.visit(slot, at: $0) { if !body($0) { wantsMore = false } }
+                return true
+            }
+            guard isComplete else { return next }
+        }
+        return 0
+    }
+
+    /// `CLUSTER GETKEYSINSLOT`, which lists at most 10,000 keys.
+    func keys(in slot: UInt16, atMost count: Int) -> KVAnswer {
+        var found: [KVAnswer] = []
+        _ = shards.slotIndex?.visit(slot, from: 0) { position in
+            shards.visit(slot, at: position) { if !$0.isDue(at: now) { found.append(.value($0.key)) } }
+            return found.count < min(count, 10_000)
+        }
+        return .array(Array(found.prefix(max(0, count))))
+    }
+
+    /// The first of some slots that together have about so many keys or bytes at most. It is at least one slot.
+    package func prefix(of slots: SlotRange, keyCount: Int, byteCount: Int) -> SlotRange {
+        var (keysLeft, bytesLeft): (Int, Int) = (keyCount, byteCount)
+        for slot in slots {
+            let fits: Bool? = shards.slotIndex?.visit(slot, from: 0) { position in
+                shards.visit(slot, at: position) { bytesLeft -= $0.key.count + $0.contentBytes }
+                keysLeft -= 1
+                return keysLeft >= 0 && bytesLeft >= 0
+            }
+            if fits == false { return slots.lowerBound...max(slots.lowerBound + 1, slot) - 1 }
+        }
+        return slots
+    }
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftSlots
+
+/// Which slots a command uses, and so where a sharded cluster runs it.
+package enum SlotUse: Equatable {
+    /// It names no key.
+    case none
+    case slot(UInt16)
+    /// It is about all keys: `DBSIZE`, `KEYS`, `SCAN` or `RANDOMKEY`.
+    case readsAll
+    /// `FLUSHALL` or `FLUSHDB`.
+    case flushes
+    /// A sharded cluster cannot run it.
+    case refused(KVError)
+
+    /// The commands that need more than a look at their keys.
+    private enum Rule {
+        case firstArgument, keys, readsAll, flushes, otherDatabases, copy, sort
+    }
+
+    private static let rules: [Rule] = CommandID.all.map { command in
+        switch command.name {
+        case "dbsize", "keys", "scan", "randomkey": .readsAll
+        case "flushall", "flushdb": .flushes
+        case "move", "swapdb": .otherDatabases
+        case "copy": .copy
+        case "sort", "sort_ro": .sort
+        case "spublish": .firstArgument
+        case _: KeyUse.isFirstArgumentOnly(command) ? .firstArgument : .keys
+        }
+    }
+
+    /// - Parameters:
+    ///   - count: How many words the command has, its name included.
+    ///   - argument: Gives the word at an index from 1 on.
+    @inline(__always)
+    package init(of command: CommandID, count: Int, argument: (Int) -> UnsafeRawBufferPointer) {
+        if case .firstArgument = Self.rules[Int(command.place)], count > 1 {
+            self = .slot(unsafe KeySlot.of(argument(1)))
+        } else {
+            self.init(of: command, (1..<max(1, count)).map { unsafe ByteView(argument($0)) })
+        }
+    }
+
+    init(of call: CommandCall) {
+        var rest: CommandCall = call
+        rest.position = 0
+        guard call.command.database == 0 else {
+            self = .refused(.onlyDatabase0)
+            return
+        }
+        guard call.command.kind != .transaction else {
+            self = .none
+            while !rest.isEmpty, self == .none {
+                switch rest.item() {
+                case .watched(let key, _, _): self = .slot(key.bytes.slot)
+                case .command(let item): self = SlotUse(of: item)
+                }
+            }
+            return
+        }
+        var arguments: [ByteView] = []
+        while !rest.isEmpty { arguments.append(rest.next()) }
+        self.init(of: call.command, arguments)
+    }
+
+    private init(of command: CommandID, _ arguments: [ByteView]) {
+        func values(of option: StaticString) -> [ByteView] {
+            zip(arguments, arguments.dropFirst()).dropFirst().filter { $0.0.matches(option) }.map(\.1)
+        }
+        let keys: [ByteView] = KeyUse.all(of: command, arguments).map { arguments[$0.place - 1] }
+        self.init(slots: keys.map(\.slot))
+        switch Self.rules[Int(command.place)] {
+        case .keys: break
+        case .firstArgument: self.init(slots: arguments.prefix(1).map(\.slot))
+        case .readsAll: self = .readsAll
+        case .flushes: self = .flushes
+        case .otherDatabases: self = .refused(.onlyDatabase0)
+        case .copy:
+            let targets = zip(arguments, arguments.dropFirst()).dropFirst(2)
+            if targets.contains(where: { $0.matches("DB") && IntegerText.parse($1) != 0 }) {
+                self = .refused(.onlyDatabase0)
+            }
+        case .sort:
+            let patterns: [ByteView] = values(of: "BY") + values(of: "GET")
+            if case .slot(let slot) = self, !patterns.allSatisfy({ Self.pattern($0, staysIn: slot) }) {
+                self = .refused(.sortPattern)
+            }
+        }
+    }
+
+    /// The use of keys with these slots.
+    package init(slots: [UInt16]) {
+        self =
+            if let first = slots.first {
+                slots.allSatisfy { $0 == first } ? .slot(first) : .refused(.crossSlot)
+            } else { .none }
+    }
+
+    /// True if a pattern of `SORT` names no keys, or has a hash tag of the slot before its `*`.
+    private static func pattern(_ pattern: ByteView, staysIn slot: UInt16) -> Bool {
+        guard let star = pattern.bytes.firstIndex(of: UInt8(ascii: "*")) else { return true }
+        let prefix: ByteView = pattern[0..<star]
+        return unsafe KeySlot.tag(in: prefix.buffer) != nil && prefix.slot == slot
+    }
+}
+
+extension KVError {
+    package static let crossSlot: KVError = KVError(
+        "CROSSSLOT Keys in request don't hash to the same slot")
+    package static let onlyDatabase0: KVError = KVError(
+        "ERR a sharded cluster has only database 0")
+    /// For a command that was admitted just before the cluster became sharded.
+    package static let notRouted: KVError = KVError(
+        "TRYAGAIN the cluster has become sharded: reconnect and retry; not executed")
+    static let sortPattern: KVError = KVError(
+        "ERR in a sharded cluster, the BY and GET patterns of SORT need the hash tag of the sorted key"
+    )
+    static let foreignKeyInScript: KVError = KVError(
+        "ERR Script attempted to access a key outside the slot of its declared keys: declare a key, and give all keys the same hash tag"
+    )
+    static let flushInScript: KVError = KVError(
+        "ERR scripts cannot flush a sharded cluster")
+    static let tokenMismatch: KVError = KVError(
+        "IDEMMISMATCH the idempotency token was already used for a different command: use a new token for each command; not executed"
+    )
+    static let retryRecordsFull: KVError = KVError(
+        "BUSY this group's table of retry records is full: retry later; not executed")
+    static let acknowledged: KVError = KVError(
+        "ACKNOWLEDGED this sequence number was already acknowledged and its reply discarded: use a higher number for a new write; not executed again"
+    )
+    static let outOfWindow: KVError = KVError(
+        "OUTOFWINDOW the sequence number is more than 1024 past the last acknowledged one: acknowledge earlier replies with ACK; not executed"
+    )
+
+    static func replyNotKept(at index: UInt64) -> KVError {
+        KVError(
+            "REPLYGONE applied at revision \(index), but the reply was too long to keep: do not repeat the write"
+        )
+    }
+}
