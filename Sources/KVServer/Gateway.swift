@@ -101,7 +101,9 @@ package final class Gateway {
     }
 
     /// True if the next iteration must follow without sleeping.
-    package var hasWork: Bool { backEnd.hasWork || inlineFrontEnd?.hasWork == true || activeAgent?.hasWork == true }
+    package var hasWork: Bool {
+        backEnd.hasWork || inlineFrontEnd?.hasWork == true || activeAgent?.hasWork == true
+    }
 
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {

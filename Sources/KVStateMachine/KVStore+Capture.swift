@@ -163,7 +163,8 @@ extension KVStore {
         let format = try reader.read(UInt8.self)
         let newest =
             Self.format + Self.scriptsInFormat + Self.secretInFormat + Self.usersInFormat
-            + Self.librariesInFormat + Self.limitInFormat + Self.memberLimitsInFormat + Self.shardingInFormat
+            + Self.librariesInFormat + Self.limitInFormat + Self.memberLimitsInFormat
+            + Self.shardingInFormat
         guard (Self.format...newest).contains(format) else {
             throw DecodingFailure("capture format \(Self.format), not \(format)", at: start)
         }
@@ -207,7 +208,9 @@ extension KVStore {
             let key: Key = unsafe Key(ByteView(bytes))
             return shards[key.hash].find(key) == nil
         }
-        guard isNew else { throw DecodingFailure("a key that is not staged yet", at: key.lowerBound) }
+        guard isNew else {
+            throw DecodingFailure("a key that is not staged yet", at: key.lowerBound)
+        }
         _ = try restoreKey(from: &reader, after: nil)
     }
 

@@ -11,7 +11,8 @@ extension KVStore {
 
     /// Purges at most ``purgeBound`` fields of each database. To be called on database 0, once for each entry.
     mutating func purgeFields() {
-        guard hasDueFields || expiringDatabases.contains(where: { $0?.store.hasDueFields ?? false }) else {
+        guard hasDueFields || expiringDatabases.contains(where: { $0?.store.hasDueFields ?? false })
+        else {
             return
         }
         // The hashes need a higher revision than any that a client has seen. The store is not told the index of an entry

@@ -13,7 +13,8 @@ extension KVStore {
     }
 
     @inline(__always)
-    mutating func beginAdmitted(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply? {
+    mutating func beginAdmitted(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply?
+    {
         news.begin(command)
         guard command.isLong(context.steps) else {
             arrive(at: context)

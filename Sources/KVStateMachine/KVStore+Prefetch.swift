@@ -41,7 +41,8 @@ extension KVStore {
         var offset = KVCommand.numberBytes
         var bytes: ByteView = bytes
         if bytes.count > 16, bytes.load(UInt16.self, at: 0) == SlotEnvelope.number {
-            let start: Int = offset + Int(bytes.load(UInt32.self, at: offset)) + 2 * CommandCall.lengthBytes
+            let start: Int =
+                offset + Int(bytes.load(UInt32.self, at: offset)) + 2 * CommandCall.lengthBytes
             bytes = bytes[min(start, bytes.count)..<bytes.count]
         }
         guard bytes.count > offset,

@@ -64,7 +64,8 @@ final class RequestRunner {
     )
         -> Step
     {
-        let ticket = Ticket(client: client, reply: request.reply, version: request.version, route: request.route)
+        let ticket = Ticket(
+            client: client, reply: request.reply, version: request.version, route: request.route)
         switch request.body {
         case .read(let command, let consistency):
             return unsafe read(command, bytes, consistency, ticket)

@@ -140,9 +140,13 @@ final class Connection {
 
     /// Sends a request to a group. A short one also stays in the outbox's payload, where the slow log finds it.
     @inline(never)
-    private func route(_ request: Request, _ details: RequestDetails?, through router: ConnectionRouter) {
+    private func route(
+        _ request: Request, _ details: RequestDetails?, through router: ConnectionRouter
+    ) {
         let bytes: [UInt8] = Array(context.outbox.payload.bytes[request.bytes])
-        if bytes.count > RequestHistory.longestRequest { context.outbox.payload.bytes.removeSubrange(request.bytes) }
+        if bytes.count > RequestHistory.longestRequest {
+            context.outbox.payload.bytes.removeSubrange(request.bytes)
+        }
         router.send(request, details, bytes)
     }
 
@@ -224,7 +228,8 @@ final class Connection {
             + modes.byteCount + (awaited?.effect.byteCount ?? 0)
         charge(
             FrontEndUsage(
-                heldBytes: input.unread.heldBytes + replies.heldBytes + collected + (router?.byteCount ?? 0),
+                heldBytes: input.unread.heldBytes + replies.heldBytes + collected
+                    + (router?.byteCount ?? 0),
                 collectedBytes: collected))
     }
 

@@ -14,7 +14,8 @@ final class ConnectionTable {
     /// The connection with this id; nil if it has ended.
     subscript(id: ConnectionID) -> Connection? {
         @inline(__always) get {
-            guard id.index < slots.count, let connection = slots[Int(id.index)], connection.id == id else { return nil }
+            guard id.index < slots.count, let connection = slots[Int(id.index)], connection.id == id
+            else { return nil }
             return connection
         }
     }

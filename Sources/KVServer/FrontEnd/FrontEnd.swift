@@ -75,7 +75,8 @@ package final class FrontEnd {
         connection.login.endsWithPassword = kind == .http
         if let links {
             connection.info.view.isClusterClient = kind == .client || kind == .sentinel
-            connection.router = ConnectionRouter(connection, links, forwards: !connection.info.view.isClusterClient)
+            connection.router = ConnectionRouter(
+                connection, links, forwards: !connection.info.view.isClusterClient)
         }
         return connection.id
     }
@@ -131,7 +132,9 @@ package final class FrontEnd {
     }
 
     /// True if the next iteration must follow without sleeping.
-    package var hasWork: Bool { context.flushQueue.hasWork || context.outbox.isUrgent || links?.hasWork == true }
+    package var hasWork: Bool {
+        context.flushQueue.hasWork || context.outbox.isUrgent || links?.hasWork == true
+    }
 
     /// The latest time for the next iteration; nil if only I/O can cause work.
     package var nextDeadline: MonotonicTime? {

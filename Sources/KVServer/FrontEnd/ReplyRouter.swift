@@ -142,7 +142,7 @@ struct ReplyRouter {
         case .confirmSubscriptions(let confirmations):
             connection.subscriptions.changeConfirmed()
             // A group has not subscribed the connection, which already counts the channels.
-            if case .short = reply {} else {
+            guard case .short = reply else {
                 connection.beginClosing()
                 break
             }
@@ -202,7 +202,9 @@ struct ReplyRouter {
             if let table = view.routing, old.routing?.routesLike(table) != true {
                 context.links?.routesChanged()
                 // Their databases, transactions and subscriptions belong to an unsharded cluster.
-                if old.routing == nil { for connection in connections.all { connection.beginClosing() } }
+                if old.routing == nil {
+                    for connection in connections.all { connection.beginClosing() }
+                }
             }
             guard view.pause != old.pause else { return }
             for connection in connections.all where connection.input.isStalled {

@@ -34,9 +34,13 @@ package final class RoutingTable: Sendable {
         cluster = reports.first?.status?.cluster
         let reachable: Set<MemberID> = Set(places.filter { !$0.isDown }.map(\.id))
         let owning: Set<GroupNumber> = Set(map.owners.runs.map(\.group))
-        func digest(_ id: GroupNumber) -> UInt32? { owning.contains(id) ? map.owners.digest(of: id) : nil }
+        func digest(_ id: GroupNumber) -> UInt32? {
+            owning.contains(id) ? map.owners.digest(of: id) : nil
+        }
         var groups: [Group] = [
-            Group(id: .directory, leader: reports.first?.leader, replicas: [node], digest: digest(.directory))
+            Group(
+                id: .directory, leader: reports.first?.leader, replicas: [node],
+                digest: digest(.directory))
         ]
         for group in map.groups where group.leader != nil {
             let own: GroupReport? = reports.first { $0.group == group.id && $0.isServing }
@@ -44,11 +48,15 @@ package final class RoutingTable: Sendable {
                 $0.state == .created && ($0.node == node ? own != nil : reachable.contains($0.node))
             }.map(\.node)
             // A replica learns of an election before the directory does.
-            let leader: MemberID? = nodes.contains(node) ? own?.leader ?? group.leader : group.leader
+            let leader: MemberID? =
+                nodes.contains(node) ? own?.leader ?? group.leader : group.leader
             for best in [leader, node] {
-                if let index = nodes.firstIndex(where: { $0 == best }) { nodes.insert(nodes.remove(at: index), at: 0) }
+                if let index = nodes.firstIndex(where: { $0 == best }) {
+                    nodes.insert(nodes.remove(at: index), at: 0)
+                }
             }
-            groups.append(Group(id: group.id, leader: leader, replicas: nodes, digest: digest(group.id)))
+            groups.append(
+                Group(id: group.id, leader: leader, replicas: nodes, digest: digest(group.id)))
         }
         var indexes: [Int?] = Array(repeating: nil, count: Int(map.lastGroup) + 1)
         for (index, group) in groups.enumerated() { indexes[Int(group.id)] = index }
@@ -74,7 +82,9 @@ package final class RoutingTable: Sendable {
     /// The node that a cluster client has to be sent to; nil if this node serves the request.
     @inline(__always)
     func redirection(for group: Group) -> MemberPlace? {
-        guard group.leader != node, let leader = place(of: group.leader), !leader.isDown else { return nil }
+        guard group.leader != node, let leader = place(of: group.leader), !leader.isDown else {
+            return nil
+        }
         // A cluster that has shrunk to one group serves on all of its replicas again.
         return map.groups.count == 1 && group.replicas.first == node ? nil : leader
     }

@@ -123,7 +123,8 @@ package import Raft
     /// The most bytes that the argument at an index, from 1 on, may have.
     func limit(ofArgument index: Int) -> Int {
         if kind == .transaction || spec.number == SlotEnvelope.number {
- return KVStore.maximumCommandBytes }
+            return KVStore.maximumCommandBytes
+        }
         return spec.keys.contains(index) ? KVStore.maximumKeyBytes : KVStore.maximumValueBytes
     }
 }

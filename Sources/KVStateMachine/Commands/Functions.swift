@@ -131,10 +131,13 @@ private enum FunctionRequest {
             let library = try FunctionLibraries.Library(text, on: store.machineForScripts())
             // Cluster clients send the command to every node.
             let isRepeat: Bool = store.isSharded && store.libraries.all.contains { $0.text == text }
-            try store.libraries.add(library, mayReplace: mayReplace || isRepeat, in: store.luaRevision)
+            try store.libraries.add(
+                library, mayReplace: mayReplace || isRepeat, in: store.luaRevision)
             return .bytes(Array(library.compiled.name.utf8))
         case .delete(let name):
-            guard store.libraries.remove(name) || store.isSharded else { throw KVError("ERR Library not found") }
+            guard store.libraries.remove(name) || store.isSharded else {
+                throw KVError("ERR Library not found")
+            }
             return .ok
         case .flush:
             store.libraries = FunctionLibraries()

@@ -23,7 +23,8 @@ extension CommandSpec {
     private static func publish(isSharded: Bool) -> Write {
         { store, call throws(KVError) in
             let (channel, text) = (call.next(), call.next())
-            guard let place = store.news.add(channel, text, isSharded: isSharded, of: store.logIndex)
+            guard
+                let place = store.news.add(channel, text, isSharded: isSharded, of: store.logIndex)
             else {
                 throw .tooManyMessages
             }

@@ -114,16 +114,16 @@ extension KVStore {
         var bytes = 0
         var work = 0
         let next: UInt64 = visitKeys(from: options.cursor) { entry in
-                left -= 1
-                guard !entry.isDue(at: now), options.type.map({ $0 == entry.type }) ?? true,
-                    options.pattern?.matches(entry.key, &work) ?? true
-                else {
-                    return left > 0 && work < Self.longestComparison
-                }
-                found.append(.value(entry.key))
-                bytes += entry.key.count
-                return left > 0 && found.count < options.limit && bytes < Self.longestScan
-                    && work < Self.longestComparison
+            left -= 1
+            guard !entry.isDue(at: now), options.type.map({ $0 == entry.type }) ?? true,
+                options.pattern?.matches(entry.key, &work) ?? true
+            else {
+                return left > 0 && work < Self.longestComparison
+            }
+            found.append(.value(entry.key))
+            bytes += entry.key.count
+            return left > 0 && found.count < options.limit && bytes < Self.longestScan
+                && work < Self.longestComparison
         }
         lookups.pass(options.count)
         lookups.pass(bytes: work)
@@ -134,7 +134,9 @@ extension KVStore {
     /// Visits keys from a cursor on, until `body` has returned false and the next key has another cursor.
     /// - Returns: The cursor from which to continue; 0 at the end.
     private func visitKeys(from cursor: UInt64, _ body: (Entry) -> Bool) -> UInt64 {
-        if sharding != nil { return SlotCursor(rawValue: cursor).map { visitSlots(from: $0, body) } ?? 0 }
+        if sharding != nil {
+            return SlotCursor(rawValue: cursor).map { visitSlots(from: $0, body) } ?? 0
+        }
         var (next, wantsMore): (UInt64, Bool) = (0, true)
         var last: KeyPlace?
         let start = KeyPlace(rawValue: cursor)

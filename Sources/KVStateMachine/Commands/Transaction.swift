@@ -124,7 +124,9 @@ extension CommandCall {
                 }
             case .command(let call):
                 isBeforeCommands = false
-                guard call.command.kind != .transaction, call.command.spec.number != SlotEnvelope.number, call.isSound() else { return false }
+                guard call.command.kind != .transaction,
+                    call.command.spec.number != SlotEnvelope.number, call.isSound()
+                else { return false }
             case nil: return false
             }
         }

@@ -50,14 +50,18 @@ package final class Definitions: Sendable {
 
     /// The lowercase names of the scripts that a command, or the commands of a transaction, run with `EVALSHA`.
     /// - Parameter arguments: As they stand in the log.
-    package static func scriptNames(in command: CommandID, _ arguments: UnsafeRawBufferPointer) -> [String] {
+    package static func scriptNames(in command: CommandID, _ arguments: UnsafeRawBufferPointer)
+        -> [String]
+    {
         func names(in call: CommandCall) -> [String] {
             var call: CommandCall = call
             guard call.command.kind == .transaction else {
                 return call.command.name.hasPrefix("evalsha") ? [call.next().text.lowercased()] : []
             }
             var found: [String] = []
-            while !call.isEmpty { if case .command(let item) = call.item() { found += names(in: item) } }
+            while !call.isEmpty {
+                if case .command(let item) = call.item() { found += names(in: item) }
+            }
             return found
         }
         return names(in: CommandCall(command, unsafe ByteView(arguments), now: 0))
@@ -92,7 +96,9 @@ extension KVStore {
 
     /// Raises the directory's version if the last command has changed its definitions.
     func noteDefinitions(in state: ShardState) {
-        guard state.slots.group == .directory, state.definitionsDigest != definitionsDigest else { return }
+        guard state.slots.group == .directory, state.definitionsDigest != definitionsDigest else {
+            return
+        }
         state.definitionsDigest = definitionsDigest
         state.definitionsVersion += 1
     }

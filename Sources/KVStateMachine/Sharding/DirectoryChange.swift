@@ -104,7 +104,9 @@ extension ClusterMap {
         guard plan.replaces == planNumber, plan.goal.isSound, plan.replicaCount > 0,
             ids.filter({ $0 <= lastGroup }) == groups.map(\.id), ids.count <= Self.maximumGroups,
             zip(ids, ids.dropFirst() + [.elsewhere]).allSatisfy({ $0 < $1 }),
-            plan.placements.allSatisfy({ !$0.nodes.isEmpty && Set($0.nodes).count == $0.nodes.count }),
+            plan.placements.allSatisfy({
+                !$0.nodes.isEmpty && Set($0.nodes).count == $0.nodes.count
+            }),
             plan.goal.runs.allSatisfy({ $0.group == .directory || ids.contains($0.group) })
         else { return false }
         groups = plan.placements.map { placement in
@@ -179,7 +181,9 @@ extension ClusterMap.Group {
         return true
     }
 
-    fileprivate mutating func advance(_ member: MemberID, to state: ClusterMap.Replica.State) -> Bool {
+    fileprivate mutating func advance(_ member: MemberID, to state: ClusterMap.Replica.State)
+        -> Bool
+    {
         guard let index = replicas.firstIndex(where: { $0.member == member }),
             state.rawValue > replicas[index].state.rawValue
         else { return false }

@@ -37,7 +37,8 @@ extension KVStore {
     }
 
     /// True if a read names keys, or is about all of them.
-    package static func usesKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool {
+    package static func usesKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool
+    {
         SlotUse(of: CommandCall(command, unsafe ByteView(arguments), now: 0)) != .none
     }
 
@@ -53,7 +54,9 @@ extension KVStore {
 
     /// ``begin(_:_:)`` in a sharded store.
     @inline(never)
-    mutating func begin(_ command: KVCommand, _ context: ApplyContext, in state: ShardState) -> KVReply? {
+    mutating func begin(_ command: KVCommand, _ context: ApplyContext, in state: ShardState)
+        -> KVReply?
+    {
         arrive(at: context)
         state.term = context.term
         var command: KVCommand = command

@@ -45,7 +45,8 @@ package enum MoveStep: Codable, Equatable, Sendable {
         case .release(let id): return try source.release(id, from: store)
         case .abort(let id): try source.abort(id)
         case .copy(let id, let number): try target.copy(id, number, chunk, to: &store)
-        case .verify(let id, let chunks, let digest): try target.verify(id, chunks, digest, in: store)
+        case .verify(let id, let chunks, let digest):
+            try target.verify(id, chunks, digest, in: store)
         case .own(let id, let handover): return try target.own(id, handover, in: &store)
         case .discard(let id): try target.discard(id, from: &store)
         }

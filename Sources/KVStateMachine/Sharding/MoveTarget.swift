@@ -7,7 +7,9 @@ internal import SwiftRaftSlots
 struct MoveTarget {
     let state: ShardState
 
-    func copy(_ id: UInt32, _ number: Int, _ chunk: ByteView, to store: inout KVStore) throws(KVError) {
+    func copy(_ id: UInt32, _ number: Int, _ chunk: ByteView, to store: inout KVStore)
+        throws(KVError)
+    {
         // The directory starts a move only after it has closed the target's previous one.
         if id > state.slots.incoming?.id ?? 0, number == 0 {
             clear(&store)
@@ -42,7 +44,8 @@ struct MoveTarget {
     func own(_ id: UInt32, _ handover: Handover, in store: inout KVStore) throws(KVError)
         -> any LongWork
     {
-        guard let move = state.slots.incoming, move.id == id, move.stage == .ready || move.stage == .owned,
+        guard let move = state.slots.incoming, move.id == id,
+            move.stage == .ready || move.stage == .owned,
             handover.slots.upperBound <= KeySlot.all.upperBound
         else { throw .outdatedStep }
         guard move.stage == .ready else { return FinishedWork(reply: .ok) }
@@ -61,7 +64,9 @@ struct MoveTarget {
     }
 
     func discard(_ id: UInt32, from store: inout KVStore) throws(KVError) {
-        guard let move = state.slots.incoming, move.id == id, move.isOpen else { throw .outdatedStep }
+        guard let move = state.slots.incoming, move.id == id, move.isOpen else {
+            throw .outdatedStep
+        }
         state.slots.incoming?.stage = .discarded
         clear(&store)
     }

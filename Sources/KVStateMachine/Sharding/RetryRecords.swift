@@ -71,7 +71,8 @@ struct RetryRecords {
                 let isSame: Bool = known.command == 0 || known.command == command
                 return isSame ? Self.reply(of: known.record) : .error(.tokenMismatch)
             }
-            let isFull: Bool = tokens.count >= CommandToken.capacity || byteCount > Self.maximumBytes
+            let isFull: Bool =
+                tokens.count >= CommandToken.capacity || byteCount > Self.maximumBytes
             return isFull ? .error(.retryRecordsFull) : nil
         case .session(let stamp):
             sweep(at: now)
@@ -79,7 +80,8 @@ struct RetryRecords {
             guard sessions[id] != nil || sessions.count < Self.maximumSessions else {
                 return .error(.retryRecordsFull)
             }
-            let (acknowledged, record) = use(id, acknowledging: stamp.acknowledgedThrough, at: now, finding: stamp.sequence)
+            let (acknowledged, record) = use(
+                id, acknowledging: stamp.acknowledgedThrough, at: now, finding: stamp.sequence)
             if let record { return Self.reply(of: record) }
             if stamp.sequence <= acknowledged { return .error(.acknowledged) }
             if stamp.sequence - acknowledged > Self.window { return .error(.outOfWindow) }
@@ -122,7 +124,8 @@ struct RetryRecords {
     /// Creates or renews a session, and drops the records that its client has acknowledged.
     @discardableResult
     private mutating func use(
-        _ id: UInt64, acknowledging acknowledged: UInt64, at time: Int64, finding sequence: UInt64 = 0
+        _ id: UInt64, acknowledging acknowledged: UInt64, at time: Int64,
+        finding sequence: UInt64 = 0
     ) -> (acknowledged: UInt64, record: Record?) {
         let known: Session? = sessions.removeValue(forKey: id)
         if let known { sum &-= Self.digest(of: known, id) }
@@ -146,7 +149,8 @@ struct RetryRecords {
     private mutating func add(_ record: Record, _ sequence: UInt64, to id: UInt64) {
         guard var session = sessions.removeValue(forKey: id) else { return }
         let before: Int? = session.records.lastIndex { $0.sequence <= sequence }
-        if sequence > session.acknowledged, before.map({ session.records[$0].sequence }) != sequence {
+        if sequence > session.acknowledged, before.map({ session.records[$0].sequence }) != sequence
+        {
             session.records.insert((sequence, record), at: (before ?? -1) + 1)
             count(record, id &* 0x9E37_79B9_7F4A_7C15 &+ sequence, by: 1)
         }
@@ -188,7 +192,9 @@ struct RetryRecords {
         let idle = sessions.filter { now - $0.value.lastUse > Self.sessionRetention }
         for id in idle.keys {  // unordered: all are removed
             use(id, acknowledging: .max, at: 0)
-            if let session = sessions.removeValue(forKey: id) { sum &-= Self.digest(of: session, id) }
+            if let session = sessions.removeValue(forKey: id) {
+                sum &-= Self.digest(of: session, id)
+            }
         }
     }
 
@@ -205,11 +211,14 @@ struct RetryRecords {
         refusal.write(to: &writer)
         func record(_ output: CachedOutputs.Output) -> Record? {
             output.bytes == writer.bytes
-                ? nil : Record(slot: Self.anySlot, index: output.index.rawValue, reply: output.bytes)
+                ? nil
+                : Record(slot: Self.anySlot, index: output.index.rawValue, reply: output.bytes)
         }
         for token in cached.tokens {
             guard let record = record(token.output) else { continue }
-            set(token.bytes, Token(record: record, command: 0, begin: now, end: token.end.milliseconds))
+            set(
+                token.bytes,
+                Token(record: record, command: 0, begin: now, end: token.end.milliseconds))
         }
         for session in cached.sessions {
             use(session.id.rawValue, acknowledging: session.acknowledgedThrough, at: now)

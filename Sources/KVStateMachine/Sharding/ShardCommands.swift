@@ -48,7 +48,9 @@ extension CommandSpec {
             "Count the keys of a slot, or list some of them: slot COUNT|number", syntax: "",
             keys: .none, from: KVStore.shardingVersion, check: answersValues
         ) { store, call throws(KVError) in
-            guard let slot = UInt16(exactly: try call.integer()), slot < 16_384 else { throw .syntax }
+            guard let slot = UInt16(exactly: try call.integer()), slot < 16_384 else {
+                throw .syntax
+            }
             return call.take("COUNT")
                 ? .reply(.integer(Int64(store.shards.slotIndex?.count(in: slot) ?? 0)))
                 : store.keys(in: slot, atMost: Int(clamping: try call.integer()))
@@ -118,7 +120,8 @@ private struct SlotIndexing: LongWork {
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         for shard in next.shard..<Shards.count {
             var (last, rest): (KeyPlace?, KeyPlace?) = (nil, nil)
-            store.shards[shard].visit(from: max(next, KeyPlace(firstOfShard: shard))) { place, entry in
+            store.shards[shard].visit(from: max(next, KeyPlace(firstOfShard: shard))) {
+                place, entry in
                 if steps <= 0, place != last {
                     rest = place
                     return false

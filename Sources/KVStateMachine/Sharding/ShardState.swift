@@ -52,7 +52,8 @@ package struct GroupSlots: Codable, Equatable, Sendable {
             return frozen == nil && owners.digest(of: group) == route.epoch
         }
         let run: SlotOwners.Run = owners[route.slot]
-        return run.group == group && run.epoch == route.epoch && frozen?.contains(route.slot) != true
+        return run.group == group && run.epoch == route.epoch
+            && frozen?.contains(route.slot) != true
     }
 }
 

@@ -16,7 +16,8 @@ package struct SlotEnvelope {
 
     /// Writes everything that precedes a command of so many bytes.
     package static func writeHead(
-        _ route: SlotRoute, _ identity: RetryIdentity, commandBytes: Int, to writer: inout ByteWriter
+        _ route: SlotRoute, _ identity: RetryIdentity, commandBytes: Int,
+        to writer: inout ByteWriter
     ) {
         writer.write(number)
         let start: Int = writer.bytes.count

@@ -22,7 +22,9 @@ package final class SlotExport {
         let slot: UInt16
         let position: UInt64
 
-        static func < (a: Location, b: Location) -> Bool { (a.slot, a.position) < (b.slot, b.position) }
+        static func < (a: Location, b: Location) -> Bool {
+            (a.slot, a.position) < (b.slot, b.position)
+        }
     }
 
     /// The rest of a long value, which is written from a copy that shares the collection's nodes.
@@ -81,7 +83,8 @@ package final class SlotExport {
     ///   - byteCount: The most bytes to return.
     ///   - keyCount: The most keys to look at.
     /// - Returns: The next chunk, which is empty if nothing has changed among those keys.
-    package func nextChunk(from store: borrowing KVStore, byteCount: Int, keyCount: Int) -> [UInt8] {
+    package func nextChunk(from store: borrowing KVStore, byteCount: Int, keyCount: Int) -> [UInt8]
+    {
         if sentBytes == output.bytes.count {
             (output, sentBytes) = (ByteWriter(), 0)
             if longValues.isEmpty { scan(store, byteCount, keyCount) }
@@ -97,9 +100,11 @@ package final class SlotExport {
         guard let start = next, let index = store.shards.slotIndex else { return }
         var keysLeft: Int = keyCount
         for slot in start.slot...slots.upperBound {
-            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0) {
+            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
+            {
                 let location: Location = Location(slot: slot, position: $0)
-                guard keysLeft > 0, output.bytes.count < byteCount * 7 / 8, longValues.isEmpty else {
+                guard keysLeft > 0, output.bytes.count < byteCount * 7 / 8, longValues.isEmpty
+                else {
                     next = location
                     return false
                 }
@@ -160,7 +165,9 @@ package final class SlotExport {
         output.write(raw: value.head)
         value.copy.write(value.written..<end, to: &output)
         (longValues[0].head, longValues[0].written) = ([], end)
-        if end == value.copy.contentBytes { longValues.removeFirst().copy.free(into: removedNodes, allocator) }
+        if end == value.copy.contentBytes {
+            longValues.removeFirst().copy.free(into: removedNodes, allocator)
+        }
     }
 
     private func record(_ kind: RecordKind, _ write: (inout ByteWriter) -> Void) {

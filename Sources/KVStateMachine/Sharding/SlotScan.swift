@@ -35,7 +35,8 @@ extension KVStore {
         for slot in start.slot...KeySlot.all.upperBound {
             guard slots.serves(slot) else { return SlotCursor(slot: slot).rawValue }
             var next: UInt64 = 0
-            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0) {
+            let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
+            {
                 next = SlotCursor(slot: slot, position: $0).rawValue
                 guard wantsMore || next == last else { return false }
                 last = next
@@ -51,7 +52,9 @@ extension KVStore {
     func keys(in slot: UInt16, atMost count: Int) -> KVAnswer {
         var found: [KVAnswer] = []
         _ = shards.slotIndex?.visit(slot, from: 0) { position in
-            shards.visit(slot, at: position) { if !$0.isDue(at: now) { found.append(.value($0.key)) } }
+            shards.visit(slot, at: position) {
+                if !$0.isDue(at: now) { found.append(.value($0.key)) }
+            }
             return found.count < min(count, 10_000)
         }
         return .array(Array(found.prefix(max(0, count))))

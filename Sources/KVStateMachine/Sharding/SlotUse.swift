@@ -67,7 +67,8 @@ package enum SlotUse: Equatable {
 
     private init(of command: CommandID, _ arguments: [ByteView]) {
         func values(of option: StaticString) -> [ByteView] {
-            zip(arguments, arguments.dropFirst()).dropFirst().filter { $0.0.matches(option) }.map(\.1)
+            zip(arguments, arguments.dropFirst()).dropFirst().filter { $0.0.matches(option) }.map(
+                \.1)
         }
         let keys: [ByteView] = KeyUse.all(of: command, arguments).map { arguments[$0.place - 1] }
         self.init(slots: keys.map(\.slot))
@@ -84,7 +85,9 @@ package enum SlotUse: Equatable {
             }
         case .sort:
             let patterns: [ByteView] = values(of: "BY") + values(of: "GET")
-            if case .slot(let slot) = self, !patterns.allSatisfy({ Self.pattern($0, staysIn: slot) }) {
+            if case .slot(let slot) = self,
+                !patterns.allSatisfy({ Self.pattern($0, staysIn: slot) })
+            {
                 self = .refused(.sortPattern)
             }
         }

@@ -215,7 +215,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         machine.applyBatch(&batch)
         swap(&batch.streams, &holder.table.streams)
         if let failure = batch.failure { throw Self.undecodable(entry, "\(failure)") }
-        if batch.isFinished, machine.wantsCachedOutputs { machine.take(CachedOutputs(holder.table)) }
+        if batch.isFinished, machine.wantsCachedOutputs {
+            machine.take(CachedOutputs(holder.table))
+        }
         return batch.isFinished
     }
 

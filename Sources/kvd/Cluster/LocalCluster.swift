@@ -156,14 +156,16 @@ extension LocalCluster: TurnTaker {
         }
         let port = nodes[0].clientAddress.split(separator: ":").last ?? ""
         let encryption = options.tls.map { " --tls --cacert \($0.authorities)" } ?? ""
+        let proxy: String =
+            options.proxyPort.map { "\nWithout cluster mode: redis-cli -p \($0)\(encryption)" }
+            ?? ""
         say(
             """
-
             Dashboard: \(tls == nil ? "http" : "https")://\(nodes[0].httpAddress)/
 
             \(TextTable.lines(rows).joined(separator: "\n"))
 
-            Connect to any node: redis-cli -p \(port)\(encryption)
+            Connect to any node: redis-cli \(options.groups > 1 ? "-c " : "")-p \(port)\(encryption)\(proxy)
             Logs: \(options.dataDirectory)/node-N.log
             Ctrl-C stops the cluster and keeps its data.
             """, to: .standardOutput)

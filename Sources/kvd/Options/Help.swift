@@ -43,6 +43,18 @@ enum Help {
                                       only if the wall clocks of a majority of the
                                       voting members agree.
 
+        Sharding options:
+          --groups N                  Spread the keys over N Raft groups, as Redis
+                                      Cluster does. Applies only to a new cluster
+                                      (default: 1, which is not sharded).
+          --replicas N                Nodes that hold each of those groups (default: 3).
+          --zone NAME                 This node's failure zone. The replicas of a group
+                                      are placed in different zones.
+          --proxy-address HOST:PORT   Listen here for clients that know nothing of
+                                      slots, and forward their commands (default: off).
+          --group-threads N|auto      Threads that run the groups, at least 2. auto is
+                                      the usable cores, at most 16 (default).
+
         Network options:
           --peer-address HOST:PORT    Listen here for other members (default: this
                                       member's entry in --initial-cluster, or

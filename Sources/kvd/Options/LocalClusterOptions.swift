@@ -13,6 +13,10 @@ struct LocalClusterOptions: Equatable {
     var httpPort: Int?
     /// nil for `auto`.
     var ioThreads: Int?
+    var groups: Int
+    var replicas: Int?
+    /// nil for no proxy ports.
+    var proxyPort: Int?
     var tls: TLSSettings?
     /// Settings that work but should be corrected.
     var warnings: [LogRecord]
@@ -22,7 +26,10 @@ struct LocalClusterOptions: Equatable {
 
     /// What can be set.
     static let names =
-        ["nodes", "data-dir", "client-port", "peer-port", "http-port", "io-threads"]
+        [
+            "nodes", "data-dir", "client-port", "peer-port", "http-port", "io-threads", "groups",
+            "replicas", "proxy-port",
+        ]
         + TLSSettings.names
 
     /// Reads and checks everything that was given; only flags count.
@@ -37,9 +44,15 @@ struct LocalClusterOptions: Equatable {
         peerPort = try settings["peer-port"]?.integer(in: ports) ?? 7379
         httpPort = try settings["http-port"]?.integer(in: ports)
         ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
+        (groups, replicas) = try ShardingOptions.layout(settings, nodeCount: nodes)
+        proxyPort = try settings["proxy-port"]?.integer(in: ports)
+        if groups > 1, proxyPort == nil, ports.contains(clientPort + 100) {
+            proxyPort = clientPort + 100
+        }
         tls = try TLSSettings(settings)
         let given =
             [("client", clientPort), ("peer", peerPort)] + (httpPort.map { [("http", $0)] } ?? [])
+            + (proxyPort.map { [("proxy", $0)] } ?? [])
         for (place, (name, port)) in given.enumerated() {
             for (other, otherPort) in given[..<place] where abs(port - otherPort) < nodes {
                 throw OptionsError(
@@ -47,6 +60,12 @@ struct LocalClusterOptions: Equatable {
                         + " nodes; node i uses port + i - 1")
             }
         }
+    }
+
+    /// The flags of a node that concern sharding.
+    func shardingFlags(ofNode number: Int) -> [String] {
+        ["--groups", "\(groups)"] + (replicas.map { ["--replicas", "\($0)"] } ?? [])
+            + (proxyPort.map { ["--proxy-address", "127.0.0.1:\($0 + number - 1)"] } ?? [])
     }
 
     /// The port for a member's dashboard; 0 for any.

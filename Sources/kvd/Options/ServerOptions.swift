@@ -27,6 +27,7 @@ struct ServerOptions: Equatable {
     /// nil for port 8080 of this machine, or another one if that is taken.
     var httpAddress: SocketAddress?
     var sentinel = SentinelOptions()
+    var sharding = ShardingOptions()
     /// By which the member may be called by HTTP, besides addresses.
     var httpNames: [String]
     var clusterSecret: ClusterSecret?
@@ -58,7 +59,7 @@ struct ServerOptions: Equatable {
 
     /// What can be set.
     static let names =
-        SentinelOptions.names + [
+        SentinelOptions.names + ShardingOptions.names + [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
             "http-address", "advertise-peer-address", "advertise-client-address",
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
@@ -123,6 +124,9 @@ struct ServerOptions: Equatable {
             try settings["client-address"].map(addresses.listening) ?? .loopback(port: 6379)
         httpAddress = try settings["http-address"].map(addresses.listening)
         sentinel = try SentinelOptions(settings, addresses)
+        var nodeCount: Int?
+        if case .founder(_, let members) = role { nodeCount = members.count }
+        sharding = try ShardingOptions(settings, addresses, nodeCount: nodeCount)
         httpNames = try settings["http-names"].map(AddressReader.hostNames) ?? []
         let secrets = try Secrets(settings)
         (clusterSecret, password) = (secrets.cluster, secrets.password)
@@ -135,7 +139,9 @@ struct ServerOptions: Equatable {
         }
         joinUser = try settings["join-user"]?.text() ?? "default"
         let isKnown = password != nil || tls?.knowsClients == true
-        for address in [clientAddress, httpAddress, sentinel.givenAddress].compactMap({ $0 }) {
+        for address in [clientAddress, httpAddress, sentinel.givenAddress, sharding.proxyAddress]
+            .compactMap({ $0 })
+        {
             guard isInsecure || isKnown || address.isLoopback else {
                 throw OptionsError(
                     "refusing to listen for clients on \(address) without authentication; set"

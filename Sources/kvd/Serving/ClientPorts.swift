@@ -3,10 +3,11 @@
 import KVServer
 import SwiftRaftPlatform
 
-/// The listening sockets for Redis, Sentinel and HTTP clients.
+/// The listening sockets for Redis, Sentinel, proxy and HTTP clients.
 struct ClientPorts {
     let client: ClientListener
     let sentinel: SentinelPort?
+    let proxy: ClientListener?
     let http: ClientListener
 
     private static let clientHint =
@@ -18,6 +19,9 @@ struct ClientPorts {
     /// - Parameter loop: The loop that accepts connections.
     init(_ options: ServerOptions, loop: EventLoop, log: Log) throws(SystemError) {
         client = try ClientListener(options.clientAddress, loop: loop, log: log)
+        proxy = try options.sharding.proxyAddress.map { address throws(SystemError) in
+            try ClientListener(address, loop: loop, log: log)
+        }
         http = try Self.listenForHTTP(options, loop, log)
         sentinel = try SentinelPort(options, client: client.address, loop: loop, log: log)
     }
@@ -30,6 +34,9 @@ struct ClientPorts {
         try sentinel?.listener.start(encryption, hint: Self.clientHint) {
             threads.accept($0, from: $1, as: .sentinel)
         }
+        try proxy?.start(encryption, hint: Self.clientHint) {
+            threads.accept($0, from: $1, as: .proxy)
+        }
         try http.start(encryption, hint: Self.webHint) { threads.acceptHTTP($0, from: $1) }
     }
 
@@ -37,6 +44,7 @@ struct ClientPorts {
     func stop() {
         client.stop()
         sentinel?.listener.stop()
+        proxy?.stop()
         http.stop()
     }
 

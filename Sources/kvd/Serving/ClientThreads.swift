@@ -37,6 +37,9 @@ final class ClientThreads {
     /// The number of I/O threads.
     var count: Int { queues?.frontEndCount ?? 0 }
 
+    /// Wakes the loop of a front end, from any thread.
+    var wake: @Sendable (Int) -> Void { { [loops] in loops[$0].wake() } }
+
     /// The loop for the listening sockets.
     var acceptLoop: EventLoop { loops[0] }
 

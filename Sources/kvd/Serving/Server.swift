@@ -24,6 +24,7 @@ final class Server: @unchecked Sendable {
     private let signals: FileDescriptor
     private var node: RaftNode<KVStore>?
     private var clients: ClientServer?
+    private var replicas: ReplicaHost?
     private var reporter: MemberReporter?
     private var stallWatch: DiskStallWatch?
     private var progress: ProgressLog?
@@ -123,21 +124,15 @@ final class Server: @unchecked Sendable {
 
     private func run() -> Never {
         let node: RaftNode<KVStore>
+        let replicas: ReplicaHost
         let files = POSIXFileSystem(directory: options.dataDirectory)
         do throws(RaftError) {
-            var configuration = NodeConfiguration(
-                member: id, initialMembers: options.initialMembers)
+            var configuration = options.nodeConfiguration(member: id)
+            configuration.initialMembers = options.initialMembers
             configuration.inquiryAddresses = options.inquiryAddresses
-            // Members join with KV.MEMBER ADD, which is subject to ACL rules and the audit log.
-            configuration.acceptsJoinRequests = false
-            if let limit = options.clockJumpLimit { configuration.options.clockJumpLimit = limit }
-            configuration.options.core.setElectionTimeout(options.electionTimeout)
-            configuration.options.core.usesLeases = options.usesLeases
-            configuration.options.windowBytes = 32 << 20
-            configuration.options.snapshotLogBytes = options.snapshotLogBytes
-            configuration.segmentBytes = min(configuration.segmentBytes, options.snapshotLogBytes)
+            replicas = try ReplicaHost(options, transport: transport, loop: loop, log: log)
             node = try RaftNode(
-                configuration, environment: (), transport: transport,
+                configuration, environment: (), transport: replicas.host.primaryTransport,
                 fileSystem: files, loop: loop,
                 observe: { [self] event in observe(event) })
         } catch {
@@ -147,6 +142,8 @@ final class Server: @unchecked Sendable {
         gatewayOptions = makeGatewayOptions()
         let clients = ClientServer(gatewayOptions, node: node, loop: loop, queues: threads.queues)
         self.clients = clients
+        self.replicas = replicas
+        replicas.attach(clients.gateway, node: id, threads: threads)
         let reporter = MemberReporter(
             node, clients, transport, loop: loop, own: addresses, directory: options.dataDirectory)
         self.reporter = reporter
@@ -262,7 +259,8 @@ final class Server: @unchecked Sendable {
             let peer = transport.boundAddress ?? options.peerAddress
             let line =
                 "kvd ready id=\(id) client=\(ports.client.address) peer=\(peer)"
-                + " http=\(ports.http.address)\n"
+                + " http=\(ports.http.address)" + (ports.proxy.map { " proxy=\($0.address)" } ?? "")
+                + "\n"
             clients?.serve { Console.write(line, to: .standardOutput) }
         case .removed: leave()
         case .membersChanged, .machineVersionRose, .snapshotInstalled, .snapshotGivenUp:
@@ -351,9 +349,10 @@ final class Server: @unchecked Sendable {
         isStopping = true
         clients?.stop { [self] in
             threads.acceptLoop.execute(ports.stop)
-        } _: {
-            node.stop()
+        } _: { [self] in
+            replicas?.stop(then: node.stop)
         }
+        clients?.gateway.retireGroups()
         node.status { [self] status in
             guard status.role == .leader, status.voters.count > 1 else {
                 clients?.retire()

@@ -50,7 +50,9 @@ final class AdminRequests {
         case .nodeID: cluster.identify(ticket)
         case .listMembers: cluster.listMembers(ticket)
         case .groups(let request):
-            guard let groups = member.groups else { return ticket.refuse("ERR this server cannot be sharded") }
+            guard let groups = member.groups else {
+                return ticket.refuse("ERR this server cannot be sharded")
+            }
             groups.start(request, ticket)
         case .changeMembers(let changes):
             if let error = member.groups?.refusal(of: changes) { return ticket.refuse(error) }

@@ -158,7 +158,8 @@ struct InfoReport {
         _ store: borrowing KVStore
     ) -> [(name: String, value: String)] {
         if let led = member.groups?.statistics(ofLeadersOnly: true) {
-            return led.keys == 0 ? [] : [("db0", "keys=\(led.keys),expires=\(led.keysWithDeadline),avg_ttl=0")]
+            return led.keys == 0
+                ? [] : [("db0", "keys=\(led.keys),expires=\(led.keysWithDeadline),avg_ttl=0")]
         }
         var lines: [(name: String, value: String)] = []
         for space in store.keyspace {

@@ -45,7 +45,8 @@ final class ClientTable {
         while slots[frontEnd].count <= slot { slots[frontEnd].append(nil) }
         lastLinkedClient += 1
         slots[frontEnd][slot] = Client(
-            connection, id: frontEnd < frontEndCount ? clientID : lastLinkedClient, outboxes[frontEnd], scheduler)
+            connection, id: frontEnd < frontEndCount ? clientID : lastLinkedClient,
+            outboxes[frontEnd], scheduler)
     }
 
     /// Adds a front end at the other end of a link, and returns its index.

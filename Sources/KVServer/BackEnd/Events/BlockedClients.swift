@@ -156,7 +156,9 @@ final class BlockedClients {
     private func redirectWaiting() {
         haveSlotsChanged = false
         member.node.withStore { store in
-            for blocked in timeouts where isLeaving || !store.serves(blocked.ticket.route) { redirect(blocked) }
+            for blocked in timeouts where isLeaving || !store.serves(blocked.ticket.route) {
+                redirect(blocked)
+            }
         }
     }
 

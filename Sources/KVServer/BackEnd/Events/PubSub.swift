@@ -33,13 +33,19 @@ final class PubSub {
         let begin = { [self] in
             if ticket.client.wantsEvents {
                 for name in names { subscribers[topic].add(ticket.client, to: name) }
-                if ticket.client.outbox.isLink { linkedNames[ticket.client.id, default: []].formUnion(names) }
+                if ticket.client.outbox.isLink {
+                    linkedNames[ticket.client.id, default: []].formUnion(names)
+                }
             }
             ticket.confirm()
         }
         // Without a leader nothing is published, so a client that subscribes then misses nothing.
         reads.add(for: ticket, .linearizable) { store in
-            if ticket.route.isRouted, !store.serves(ticket.route) { ticket.redirect() } else { begin() }
+            if ticket.route.isRouted, !store.serves(ticket.route) {
+                ticket.redirect()
+            } else {
+                begin()
+            }
         } fail: { _ in
             begin()
         }
@@ -59,13 +65,17 @@ final class PubSub {
     func remove(_ client: Client, from topic: Topic, _ names: [[UInt8]]) {
         var names: [[UInt8]] = names
         // All of a connection's links are told, whichever has the subscription.
-        if client.outbox.isLink { names = names.filter { linkedNames[client.id]?.remove($0) != nil } }
+        if client.outbox.isLink {
+            names = names.filter { linkedNames[client.id]?.remove($0) != nil }
+        }
         for name in names { subscribers[topic].remove(client, from: name) }
     }
 
     func removeFromShardChannels(_ client: Client) {
         // unordered: all are removed
-        for name in linkedNames.removeValue(forKey: client.id) ?? [] { subscribers.shardChannels.remove(client, from: name) }
+        for name in linkedNames.removeValue(forKey: client.id) ?? [] {
+            subscribers.shardChannels.remove(client, from: name)
+        }
     }
 
     /// Sends the messages of the entry that has just been applied.

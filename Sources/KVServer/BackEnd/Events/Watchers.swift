@@ -155,7 +155,9 @@ final class Watchers {
             }
         watcher.position = watcher.isBehind ? seen : max(seen, latest)
         // Another group's stream may be waiting for this one to pass the release.
-        if watcher.reportedRelease < lastRelease, !watcher.isBehind, watcher.sync == nil, watcher.client.outbox.isLink {
+        if watcher.reportedRelease < lastRelease, !watcher.isBehind, watcher.sync == nil,
+            watcher.client.outbox.isLink
+        {
             watcher.reportedRelease = lastRelease
             send("progress", at: watcher.position, to: watcher)
         }

@@ -55,7 +55,8 @@ final class ReadAnswerer {
     func answerHeldReads(of client: Client, from store: borrowing KVStore) {
         client.reads.isRetrying = false
         let first = client.reads.held.firstIndex { read in
-            let ticket = Ticket(client: client, reply: read.reply, version: read.version, route: read.route)
+            let ticket = Ticket(
+                client: client, reply: read.reply, version: read.version, route: read.route)
             return unsafe !read.arguments.withUnsafeBytes {
                 unsafe answer(read.command, $0, ticket, from: store)
             }
@@ -110,7 +111,9 @@ final class ReadAnswerer {
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
         from store: borrowing KVStore
     ) -> Bool {
-        if !store.serves(ticket.route), unsafe ticket.route.isRouted || KVStore.usesKeys(command, arguments) {
+        if !store.serves(ticket.route),
+            unsafe ticket.route.isRouted || KVStore.usesKeys(command, arguments)
+        {
             ticket.redirect()
             finish(ticket)
             return true
@@ -130,7 +133,8 @@ final class ReadAnswerer {
             send(answer, byteCount: byteCount, ticket)
             return true
         }
-        if case .value(let value) = answer, 8 * value.count > assuredBytes, !ticket.client.outbox.isLink,
+        if case .value(let value) = answer, 8 * value.count > assuredBytes,
+            !ticket.client.outbox.isLink,
             let value = unsafe store.lend(command, arguments, count: value.count)
         {
             ticket.send(.lent(memory.loans.lend(value, to: ticket.client)))

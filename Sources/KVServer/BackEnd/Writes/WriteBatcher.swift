@@ -141,10 +141,12 @@ final class WriteBatcher {
 
     @inline(never)
     private func encode(
-        _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity?, for route: SlotRoute
+        _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity?,
+        for route: SlotRoute
     ) {
         batch.append { writer in
-            SlotEnvelope.writeHead(route, identity?.retryIdentity ?? .none, commandBytes: bytes.count, to: &writer)
+            SlotEnvelope.writeHead(
+                route, identity?.retryIdentity ?? .none, commandBytes: bytes.count, to: &writer)
             unsafe Self.write(bytes, header: header, to: &writer)
         }
     }

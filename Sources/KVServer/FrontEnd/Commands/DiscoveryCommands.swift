@@ -26,7 +26,11 @@ enum DiscoveryCommands {
 
     /// `CLUSTER INFO | SLOTS | SHARDS | NODES | MYID | KEYSLOT key`
     static func cluster(_ arguments: RequestArguments, on connection: Connection) -> Step {
-        if let router = connection.router, let step = shardedCluster(arguments, on: connection, router) { return step }
+        if let router = connection.router,
+            let step = shardedCluster(arguments, on: connection, router)
+        {
+            return step
+        }
         switch (arguments.string(at: 1).lowercased(), arguments.count) {
         case ("keyslot", 3):
             let slot = KeySlot.of(arguments.bytes(at: 2))
@@ -56,10 +60,14 @@ enum DiscoveryCommands {
             return connection.refuse("ERR This instance has cluster support disabled")
         }
         switch (arguments.string(at: 1).lowercased(), arguments.count) {
-        case ("slots", 2): return connection.answer { $0.append(ClusterTopology(table).slots, to: &$1) }
-        case ("shards", 2): return connection.answer { $0.append(ClusterTopology(table).shards, to: &$1) }
-        case ("nodes", 2): return connection.answer { $0.verbatim(ClusterTopology(table).lines, to: &$1) }
-        case ("info", 2): return connection.answer { $0.verbatim(ClusterTopology(table).info, to: &$1) }
+        case ("slots", 2):
+            return connection.answer { $0.append(ClusterTopology(table).slots, to: &$1) }
+        case ("shards", 2):
+            return connection.answer { $0.append(ClusterTopology(table).shards, to: &$1) }
+        case ("nodes", 2):
+            return connection.answer { $0.verbatim(ClusterTopology(table).lines, to: &$1) }
+        case ("info", 2):
+            return connection.answer { $0.verbatim(ClusterTopology(table).info, to: &$1) }
         case ("countkeysinslot", 3), ("getkeysinslot", 4):
             return SlotDispatcher.listSlot(arguments, on: connection, router)
         case _: return nil

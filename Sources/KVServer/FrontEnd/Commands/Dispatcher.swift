@@ -97,7 +97,9 @@ enum Dispatcher {
                 return ContainerCommands.run(id, arguments, on: connection)
             }
         }
-        if let router = connection.router, let step = SlotDispatcher.prepare(id, arguments, on: connection, router) {
+        if let router = connection.router,
+            let step = SlotDispatcher.prepare(id, arguments, on: connection, router)
+        {
             return step
         }
         if connection.transaction.isQueuing,

@@ -18,7 +18,9 @@ enum PubSubCommands {
             arguments.all(from: 1), to: topic, ReplyWriter(version: connection.version))
         connection.updateUsage()
         // The directory's back end counts the subscribers of all groups for `PUBSUB`.
-        if case .slot = connection.router?.next.target { connection.notify(.subscribed(topic, added)) }
+        if case .slot = connection.router?.next.target {
+            connection.notify(.subscribed(topic, added))
+        }
         return connection.send(.subscribe(topic, added), then: .confirmSubscriptions(reply))
     }
 

@@ -55,7 +55,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    mutating func next<Value: WireCodable>() throws(DecodingFailure) -> Value { try Value(from: &self) }
+    mutating func next<Value: WireCodable>() throws(DecodingFailure) -> Value {
+        try Value(from: &self)
+    }
 
     mutating func size() throws(DecodingFailure) -> Int { Int(try read(UInt32.self)) }
 
@@ -67,7 +69,8 @@ extension ByteReader {
     }
 
     mutating func header() throws(DecodingFailure) -> BatchSequence.Header {
-        BatchSequence.Header(number: try read(), acknowledges: try read(), wantsAcknowledgement: try next())
+        BatchSequence.Header(
+            number: try read(), acknowledges: try read(), wantsAcknowledgement: try next())
     }
 
     fileprivate mutating func node() throws(DecodingFailure) -> MemberID {
@@ -75,7 +78,9 @@ extension ByteReader {
         return node
     }
 
-    func invalid(_ what: String) -> DecodingFailure { DecodingFailure("a valid \(what)", at: position) }
+    func invalid(_ what: String) -> DecodingFailure {
+        DecodingFailure("a valid \(what)", at: position)
+    }
 }
 
 extension LinkID: WireCodable {

@@ -75,8 +75,10 @@ struct PeerChannel {
         var reader: ByteReader = ByteReader(packet)
         guard (try? reader.read(UInt8.self)) == Self.version,
             let kind = (try? reader.read(UInt8.self)).flatMap(Kind.init),
-            let sender = try? reader.read(UInt64.self), let receiver = try? reader.read(UInt64.self),
-            let number = try? reader.read(UInt64.self), let acknowledged = try? reader.read(UInt64.self)
+            let sender = try? reader.read(UInt64.self),
+            let receiver = try? reader.read(UInt64.self),
+            let number = try? reader.read(UInt64.self),
+            let acknowledged = try? reader.read(UInt64.self)
         else { return }
         if receiver == token, peerToken != 0, peerToken != sender { reset(into: &output) }
         guard receiver == token else {
@@ -108,7 +110,8 @@ struct PeerChannel {
         if !unsent.isEmpty {
             if fragments.isEmpty { expiresAt = now + Self.timeout }
             for start in stride(from: 0, to: unsent.count, by: Self.fragmentBytes) {
-                fragments.append(Array(unsent[start..<min(unsent.count, start + Self.fragmentBytes)]))
+                fragments.append(
+                    Array(unsent[start..<min(unsent.count, start + Self.fragmentBytes)]))
             }
             unsent = []
             if peerToken == 0, signalAt == .max { signalAt = now }
@@ -130,14 +133,18 @@ struct PeerChannel {
         var end: Int = 0
         while true {
             var reader: ByteReader = ByteReader(input, in: end..<input.count)
-            guard let length = try? reader.read(UInt32.self), length <= reader.remaining else { break }
+            guard let length = try? reader.read(UInt32.self), length <= reader.remaining else {
+                break
+            }
             end = reader.position + Int(length)
             output.messages.append(Array(input[reader.position..<end]))
         }
         if end > 0 { input = Array(input[end...]) }
     }
 
-    private func packet(_ kind: Kind, to receiver: UInt64, _ number: UInt64 = 0, _ fragment: [UInt8] = [])
+    private func packet(
+        _ kind: Kind, to receiver: UInt64, _ number: UInt64 = 0, _ fragment: [UInt8] = []
+    )
         -> [UInt8]
     {
         var writer: ByteWriter = ByteWriter(capacity: 34 + fragment.count)

@@ -32,10 +32,13 @@ extension ReplyBatch {
             var message: Message = .broadcast(.messagesLost)
             let kind: UInt8 = try reader.read()
             if kind != 0 {
-                let id: ConnectionID = ConnectionID(index: try reader.read(), generation: try reader.read())
+                let id: ConnectionID = ConnectionID(
+                    index: try reader.read(), generation: try reader.read())
                 message =
                     kind == 1
-                    ? .reply(id, number: try reader.read(), try reader.reply(payloadBytes: batch.payload.count))
+                    ? .reply(
+                        id, number: try reader.read(),
+                        try reader.reply(payloadBytes: batch.payload.count))
                     : .event(id, try reader.event())
             }
             if case .reply(let id, let number, .short(let reply)) = message {
@@ -116,7 +119,9 @@ extension ByteReader {
         case 2: return .short(.integer(try read()))
         case 3: return .buffer(try readCounted())
         case 4: return .output(try next())
-        case 5: return .failed(proposalErrors.dropFirst(Int(try read(UInt8.self))).first ?? .outcomeUnknown)
+        case 5:
+            return .failed(
+                proposalErrors.dropFirst(Int(try read(UInt8.self))).first ?? .outcomeUnknown)
         case 6: return .refused(try readCounted())
         case 7: return .revisions(try next())
         case 8: return .redirected(try readCounted())
@@ -126,14 +131,16 @@ extension ByteReader {
 
     fileprivate mutating func event() throws(DecodingFailure) -> ConnectionEvent {
         switch try read(UInt8.self) {
-        case 0: return .message(count: try size(), try readCounted(), isOnlyForSentinelClients: false)
+        case 0:
+            return .message(count: try size(), try readCounted(), isOnlyForSentinelClients: false)
         case 1:
             guard let name = changeNames.dropFirst(Int(try read(UInt8.self))).first else {
                 throw invalid("change event")
             }
             var event: ChangeEvent = ChangeEvent(name: name, revision: try next())
             if let kind = Change.Kind(rawValue: try read()) {
-                event.change = Change(kind, key: try readCounted(), value: try next(), deadline: try next())
+                event.change = Change(
+                    kind, key: try readCounted(), value: try next(), deadline: try next())
             }
             return .change(event)
         case 2: return .close

@@ -62,11 +62,13 @@ extension Notice {
         case .connected(let generation, _): writer.write(tag: 1, slot, generation)
         case .closing: writer.write(tag: 2, slot)
         case .disconnected: writer.write(tag: 3, slot)
-        case .backlog(let backlog): writer.write(tag: 4, slot, UInt32(clamping: backlog.unsentBytes))
+        case .backlog(let backlog):
+            writer.write(tag: 4, slot, UInt32(clamping: backlog.unsentBytes))
         case .unsubscribed(_, let names): writer.write(tag: 5, slot, names)
         case .stoppedWatching: writer.write(tag: 6, slot)
         case .permissionsChanged: writer.write(tag: 7, slot)
-        case .wantsMemory, .loanReturned, .tracking, .denied, .audit, .monitored, .stoppedMonitoring,
+        case .wantsMemory, .loanReturned, .tracking, .denied, .audit, .monitored,
+            .stoppedMonitoring,
             .subscribed:
             preconditionFailure("a notice for the directory on a link")
         }
@@ -142,28 +144,33 @@ extension Request {
             else { throw reader.invalid("read") }
             body = .read(command, try reader.consistency())
         case 2:
-            let (command, extra) = try LogCommand.read(from: &reader, ByteReader(payload, in: range))
+            let (command, extra) = try LogCommand.read(
+                from: &reader, ByteReader(payload, in: range))
             (body, details) = (.log(command), extra.map { .log($0) })
         case 3:
             let isStale: Bool = try reader.next()
-            let (command, extra) = try LogCommand.read(from: &reader, ByteReader(payload, in: range))
+            let (command, extra) = try LogCommand.read(
+                from: &reader, ByteReader(payload, in: range))
             let arguments: [UInt8] = Array(payload[range].dropFirst(LogCommand.headerBytes))
             guard let wait = try? BlockingRequest(command.id, arguments) else {
                 throw reader.invalid("blocking command")
             }
             details = .other(.blocking(command, extra, wait, isStale: isStale))
         case 4:
-            details = .other(.revisions(database: 0, keys: try reader.next(), try reader.consistency()))
+            details = .other(
+                .revisions(database: 0, keys: try reader.next(), try reader.consistency()))
         case 5: details = .other(.subscribe(.shardChannel, try reader.next()))
         case 6:
             let (prefix, text): ([UInt8], String) = (try reader.next(), try reader.next())
             let start: WatchRequest.Start =
-                ChangePosition(text).map { .after($0, text: text) } ?? (text.isEmpty ? .beginning : .now)
+                ChangePosition(text).map { .after($0, text: text) }
+                ?? (text.isEmpty ? .beginning : .now)
             details = .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start)))
         case _: throw reader.invalid("request")
         }
         let request: Request = Request(
-            reply: reply, version: isRESP3 ? .resp3 : .resp2, route: route, bytes: range, body: body)
+            reply: reply, version: isRESP3 ? .resp3 : .resp2, route: route, bytes: range, body: body
+        )
         return (request, details)
     }
 }
@@ -195,11 +202,14 @@ extension LogCommand {
     {
         var (whole, arguments): (ByteReader, ByteReader) = (bytes, bytes)
         _ = try KVCommand(from: &whole)
-        guard let id = CommandID(logged: try arguments.read()) else { throw reader.invalid("command") }
+        guard let id = CommandID(logged: try arguments.read()) else {
+            throw reader.invalid("command")
+        }
         let command: LogCommand = LogCommand(
             id: id, readConsistency: try reader.next() as Bool ? try reader.consistency() : nil,
             makesDataGrow: try reader.next(), expands: try reader.next(),
-            hasScripts: try reader.next(), answerElements: (try reader.next() as Int64?).map { Int($0) })
+            hasScripts: try reader.next(),
+            answerElements: (try reader.next() as Int64?).map { Int($0) })
         guard try reader.next() as Bool else { return (command, nil) }
         let identity: CommandIdentity =
             switch try reader.next() as RetryIdentity {
@@ -210,7 +220,9 @@ extension LogCommand {
         let insertedBytes: Int = try reader.size()
         var reads: [TransactionRead] = []
         for _ in 0..<(try reader.size()) {
-            guard let read = CommandID(logged: try reader.read()) else { throw reader.invalid("command") }
+            guard let read = CommandID(logged: try reader.read()) else {
+                throw reader.invalid("command")
+            }
             reads.append(
                 TransactionRead(
                     command: read, arguments: try reader.range(upTo: arguments.remaining),

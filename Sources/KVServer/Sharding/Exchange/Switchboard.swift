@@ -28,7 +28,8 @@ final class Switchboard: Sendable {
     /// The directory's log index up to which ``definitions`` are current.
     let directoryIndex: Atomic<UInt64> = Atomic(0)
     let definitions: Mutex<Definitions?> = Mutex(nil)
-    private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> = Mutex([:])
+    private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> =
+        Mutex([:])
 
     init(node: MemberID, frontEnds: [Inbox<FrontEndMessage>], agent: Inbox<AgentMessage>) {
         self.node = node
@@ -60,7 +61,9 @@ final class Switchboard: Sendable {
 
     func tellAllGroups(_ message: GroupMessage, isUrgent: Bool = true) {
         groups.withLock { groups in
-            for group in groups.keys.sorted() { groups[group]?.inbox.add(message, isUrgent: isUrgent) }
+            for group in groups.keys.sorted() {
+                groups[group]?.inbox.add(message, isUrgent: isUrgent)
+            }
         }
     }
 

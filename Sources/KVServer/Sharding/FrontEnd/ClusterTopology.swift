@@ -22,16 +22,23 @@ struct ClusterTopology {
         self.table = table
         nodes = table.places.map { Node(place: $0) }
         var masters: [GroupNumber: MemberID] = [:]
-        for group in table.groups where group.digest != nil { masters[group.id] = table.master(of: group.id)?.id }
+        for group in table.groups where group.digest != nil {
+            masters[group.id] = table.master(of: group.id)?.id
+        }
         for run in table.map.owners.runs {
-            guard let index = nodes.firstIndex(where: { $0.place.id == masters[run.group] }) else { continue }
-            let continues: Bool = nodes[index].slots.last.map { $0.upperBound + 1 } == run.slots.lowerBound
+            guard let index = nodes.firstIndex(where: { $0.place.id == masters[run.group] }) else {
+                continue
+            }
+            let continues: Bool =
+                nodes[index].slots.last.map { $0.upperBound + 1 } == run.slots.lowerBound
             let first: UInt16 = (continues ? nodes[index].slots.removeLast() : run.slots).lowerBound
             nodes[index].slots.append(first...run.slots.upperBound)
         }
         let anyMaster: MemberID? = nodes.first { !$0.slots.isEmpty }?.place.id
         for index in nodes.indices where nodes[index].slots.isEmpty {
-            let own = table.map.groups.first { masters[$0.id] != nil && $0.replica(on: nodes[index].place.id) != nil }
+            let own = table.map.groups.first {
+                masters[$0.id] != nil && $0.replica(on: nodes[index].place.id) != nil
+            }
             nodes[index].master = own.flatMap { masters[$0.id] } ?? anyMaster
         }
     }
@@ -45,7 +52,10 @@ struct ClusterTopology {
                 return .array(
                     Self.bounds(slots)
                         + members.map {
-                            .array([.text($0.place.host), .number($0.place.port), .text(name($0.place.id)), .array([])])
+                            .array([
+                                .text($0.place.host), .number($0.place.port),
+                                .text(name($0.place.id)), .array([]),
+                            ])
                         })
             })
     }
@@ -63,7 +73,9 @@ struct ClusterTopology {
                         "health": .text(node.place.isDown ? "fail" : "online"),
                     ])
                 }
-                return .map(["slots": .array(master.slots.flatMap(Self.bounds)), "nodes": .array(members)])
+                return .map([
+                    "slots": .array(master.slots.flatMap(Self.bounds)), "nodes": .array(members),
+                ])
             })
     }
 
@@ -74,7 +86,8 @@ struct ClusterTopology {
             flags.append(node.master == nil ? "master" : "slave")
             if node.place.isDown { flags.append("fail") }
             let words: [String] = [
-                name(node.place.id), node.place.clientAddress.name + "@0", flags.joined(separator: ","),
+                name(node.place.id), node.place.clientAddress.name + "@0",
+                flags.joined(separator: ","),
                 node.master.map(name) ?? "-", "0 0 \(table.map.lastMove)",
                 node.place.isDown ? "disconnected" : "connected",
             ]
@@ -84,7 +97,9 @@ struct ClusterTopology {
 
     /// `CLUSTER INFO`
     var info: String {
-        let lost: Int = table.groups.filter(\.replicas.isEmpty).reduce(0) { $0 + table.map.owners.count(of: $1.id) }
+        let lost: Int = table.groups.filter(\.replicas.isEmpty).reduce(0) {
+            $0 + table.map.owners.count(of: $1.id)
+        }
         // Clients refuse a cluster in the state `fail` altogether, but the other groups still serve.
         let fields: KeyValuePairs<String, String> = [
             "enabled": "1", "state": lost == 16_384 ? "fail" : "ok", "slots_assigned": "16384",
@@ -95,7 +110,9 @@ struct ClusterTopology {
         return fields.map { "cluster_\($0):\($1)\r\n" }.joined()
     }
 
-    private func replicas(of master: Node) -> [Node] { nodes.filter { $0.master == master.place.id } }
+    private func replicas(of master: Node) -> [Node] {
+        nodes.filter { $0.master == master.place.id }
+    }
 
     private func name(_ node: MemberID) -> String { Topology.name(of: node, in: table.cluster) }
 
@@ -112,7 +129,9 @@ extension SlotRange {
 extension KVReply {
     static func text(_ text: String) -> KVReply { .bytes(Array(text.utf8)) }
 
-    static func number(_ number: some BinaryInteger) -> KVReply { .integer(Int64(clamping: number)) }
+    static func number(_ number: some BinaryInteger) -> KVReply {
+        .integer(Int64(clamping: number))
+    }
 
     static func map(_ fields: KeyValuePairs<String, KVReply>) -> KVReply {
         .grouped(fields.flatMap { [.text($0), $1] }, .map)

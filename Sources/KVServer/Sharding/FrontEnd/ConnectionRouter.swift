@@ -125,10 +125,13 @@ final class ConnectionRouter {
                 return fail(request, error)
             }
             guard let link = table[run.group].flatMap(links.link) else { return }
-            if case .other(.subscribe) = request.details { noteSubscription(in: slot, run.group, link) }
+            if case .other(.subscribe) = request.details {
+                noteSubscription(in: slot, run.group, link)
+            }
             send(request, SlotRoute(slot: slot, epoch: run.epoch), on: link)
         case .allGroups:
-            let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: request.isForwarded)
+            let groups: [RoutingTable.Group] = table.groupsWithKeys(
+                isForwarded: request.isForwarded)
             if let lost = groups.first(where: \.replicas.isEmpty) {
                 return fail(request, ErrorText.unreachable(lost.id))
             }
@@ -136,7 +139,9 @@ final class ConnectionRouter {
             if groups.isEmpty { finish(fanOut) }
             for group in groups {
                 guard let link = links.link(to: group), let digest = group.digest else { continue }
-                send(fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: digest), on: link)
+                send(
+                    fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: digest),
+                    on: link)
             }
         }
     }
@@ -151,7 +156,8 @@ final class ConnectionRouter {
         send(
             Request(
                 reply: number, version: request.version, route: route,
-                bytes: start..<start + request.bytes.count, body: request.body), request.details, on: link)
+                bytes: start..<start + request.bytes.count, body: request.body), request.details,
+            on: link)
     }
 
     func send(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
@@ -160,7 +166,9 @@ final class ConnectionRouter {
             attachments.append((link, 0))
             link.connections.insert(id.index)
             link.outbox.send(
-                .notice(slot: id.index, .connected(generation: id.generation, clientID: connection.info.id)))
+                .notice(
+                    slot: id.index,
+                    .connected(generation: id.generation, clientID: connection.info.id)))
         }
         if let details {
             link.outbox.send(.request(slot: id.index, request, details))
@@ -176,12 +184,16 @@ final class ConnectionRouter {
         case .stoppedWatching: watch.take()?.stop()
         case .unsubscribed(.shardChannel, _):
             if connection.subscriptions.count(of: .shardChannel) == 0 { subscribedSlots = [:] }
-        case .disconnected: for (link, _) in attachments { link.connections.remove(connection.id.index) }
-        case .connected, .backlog, .wantsMemory, .loanReturned, .subscribed, .unsubscribed, .tracking,
+        case .disconnected:
+            for (link, _) in attachments { link.connections.remove(connection.id.index) }
+        case .connected, .backlog, .wantsMemory, .loanReturned, .subscribed, .unsubscribed,
+            .tracking,
             .denied, .audit, .monitored, .stoppedMonitoring:
             return
         }
-        for (link, _) in attachments { link.outbox.send(.notice(slot: connection.id.index, notice)) }
+        for (link, _) in attachments {
+            link.outbox.send(.notice(slot: connection.id.index, notice))
+        }
     }
 
     /// Tells each group how much output waits, so that it holds further replies back.
@@ -196,7 +208,9 @@ final class ConnectionRouter {
             guard count != known else { continue }
             attachments[index].backlog = count
             link.outbox.send(
-                .notice(slot: connection.id.index, .backlog(Backlog(unsentBytes: count, replyBytes: count))))
+                .notice(
+                    slot: connection.id.index,
+                    .backlog(Backlog(unsentBytes: count, replyBytes: count))))
         }
     }
 
@@ -234,7 +248,9 @@ final class ConnectionRouter {
     private func redirect(_ request: RoutedRequest) {
         let now: UInt64 = connection.context.now
         // A blocking command that has waited in between meets another move.
-        if now - request.sentAt > Self.retryTimeout / 4, request.isWaiting { request.deadline = .max }
+        if now - request.sentAt > Self.retryTimeout / 4, request.isWaiting {
+            request.deadline = .max
+        }
         request.deadline = min(request.deadline, now + Self.retryTimeout)
         redirected.append(request)
     }
@@ -265,7 +281,8 @@ final class ConnectionRouter {
     }
 
     func complete(_ number: UInt32, with reply: Reply) {
-        unsafe links.complete(number, with: reply, UnsafeRawBufferPointer(start: nil, count: 0), on: connection.id)
+        unsafe links.complete(
+            number, with: reply, UnsafeRawBufferPointer(start: nil, count: 0), on: connection.id)
     }
 
     private func fail(_ request: RoutedRequest, _ text: String) {
@@ -316,8 +333,10 @@ extension RoutedRequest {
 
     /// Takes an `XREAD` whose `$` the first group has resolved. The client would send `$` again, and miss entries.
     fileprivate func continueWaiting(as resolved: [UInt8]) {
-        guard resolved != bytes, case .other(.blocking(let command, let extra, _, let isStale)) = details,
-            let wait = try? BlockingRequest(command.id, Array(resolved.dropFirst(LogCommand.headerBytes)))
+        guard resolved != bytes,
+            case .other(.blocking(let command, let extra, _, let isStale)) = details,
+            let wait = try? BlockingRequest(
+                command.id, Array(resolved.dropFirst(LogCommand.headerBytes)))
         else { return }
         bytes = resolved
         details = .other(.blocking(command, extra, wait, isStale: isStale))

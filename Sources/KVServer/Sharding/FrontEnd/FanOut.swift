@@ -49,11 +49,13 @@ final class FanOut {
             return parts.isEmpty ? failure : .failed(.outcomeUnknown)
         }
         if failure != nil || isRedirected { return failure }
-        return .buffer(Self.combine(parts, of: command, version: request.version, choosingBy: number))
+        return .buffer(
+            Self.combine(parts, of: command, version: request.version, choosingBy: number))
     }
 
     static func combine(
-        _ parts: [[UInt8]], of command: CommandID, version: ProtocolVersion, choosingBy number: UInt64
+        _ parts: [[UInt8]], of command: CommandID, version: ProtocolVersion,
+        choosingBy number: UInt64
     ) -> [UInt8] {
         let writer: ReplyWriter = ReplyWriter(version: version)
         var out: [UInt8] = []
@@ -67,7 +69,11 @@ final class FanOut {
             for (part, head) in zip(parts, heads) { out += part.dropFirst(head.count + 2) }
         case _:
             let keys: [[UInt8]] = zip(parts, counts).filter { $0.1 >= 0 }.map(\.0)
-            if keys.isEmpty { writer.null(to: &out) } else { out = keys[Int(number % UInt64(keys.count))] }
+            if keys.isEmpty {
+                writer.null(to: &out)
+            } else {
+                out = keys[Int(number % UInt64(keys.count))]
+            }
         }
         return out
     }

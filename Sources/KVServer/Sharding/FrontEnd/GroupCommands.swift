@@ -42,10 +42,14 @@ enum GroupCommands {
         guard let count = counts[word] else {
             return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.GROUP"))
         }
-        guard arguments.count >= 2 + count else { return connection.refuse(ErrorText.wrongArity("kv.group|" + word)) }
+        guard arguments.count >= 2 + count else {
+            return connection.refuse(ErrorText.wrongArity("kv.group|" + word))
+        }
         let numbers: [UInt64] = (2..<2 + count).compactMap(arguments.unsigned)
         guard numbers.count == count else { return connection.refuse(.notAnInteger) }
-        guard let options = options(of: word, arguments, from: 2 + count) else { return connection.refuse(.syntax) }
+        guard let options = options(of: word, arguments, from: 2 + count) else {
+            return connection.refuse(.syntax)
+        }
         let group: GroupNumber = GroupNumber(clamping: numbers.last ?? 0)
         let change: GroupRequest.Change
         switch word {
@@ -59,7 +63,8 @@ enum GroupCommands {
             return connection.answerOK()
         case "pause":
             guard numbers[0] <= longestPause else {
-                return connection.refuse("ERR invalid pause of \(numbers[0]) ms: expected at most \(longestPause)")
+                return connection.refuse(
+                    "ERR invalid pause of \(numbers[0]) ms: expected at most \(longestPause)")
             }
             return connection.ask(.groups(.pause(milliseconds: Int64(numbers[0]))))
         case "add": change = .add(count: Int(clamping: numbers[0]))
@@ -67,11 +72,14 @@ enum GroupCommands {
         case "move":
             guard numbers[0] <= numbers[1], numbers[1] < KeySlot.count else {
                 return connection.refuse(
-                    "ERR invalid slots \(numbers[0])-\(numbers[1]): expected a range within 0-16383")
+                    "ERR invalid slots \(numbers[0])-\(numbers[1]): expected a range within 0-16383"
+                )
             }
             change = .move(UInt16(numbers[0])...UInt16(numbers[1]), to: group)
         case "drain", "undrain":
-            guard let node = MemberID(numbers[0]) else { return connection.refuse(ErrorText.memberID(arguments, 2)) }
+            guard let node = MemberID(numbers[0]) else {
+                return connection.refuse(ErrorText.memberID(arguments, 2))
+            }
             change = .drain(node, word == "drain")
         case "cancel": change = .cancel
         case _: change = .rebalance
@@ -80,10 +88,14 @@ enum GroupCommands {
     }
 
     /// nil if there is one that the subcommand does not have.
-    private static func options(of word: String, _ arguments: RequestArguments, from start: Int) -> GroupRequest.Options? {
+    private static func options(of word: String, _ arguments: RequestArguments, from start: Int)
+        -> GroupRequest.Options?
+    {
         var (options, index): (GroupRequest.Options, Int) = (GroupRequest.Options(), start)
         while index < arguments.count {
-            if arguments.matches(index, "DRYRUN"), !["list", "status", "pause", "select"].contains(word) {
+            if arguments.matches(index, "DRYRUN"),
+                !["list", "status", "pause", "select"].contains(word)
+            {
                 options.isDryRun = true
             } else if arguments.matches(index, "CONFIRM"), word == "add" {
                 options.isConfirmed = true

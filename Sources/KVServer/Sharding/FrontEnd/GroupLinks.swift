@@ -59,7 +59,9 @@ final class GroupLinks {
         guard !group.replicas.isEmpty else { return nil }
         let skipped: Int = refusals.isEmpty ? 0 : refusals[group.id, default: 0]
         let node: MemberID = group.replicas[skipped % group.replicas.count]
-        if group.id < recent.count, let link = recent[Int(group.id)], link.node == node { return link }
+        if group.id < recent.count, let link = recent[Int(group.id)], link.node == node {
+            return link
+        }
         return link(to: group.id, on: node)
     }
 
@@ -69,7 +71,8 @@ final class GroupLinks {
         let link: GroupLink =
             known
             ?? GroupLink(
-                LinkID(node: switchboard.node, frontEnd: frontEnd, number: lastNumber), group: group,
+                LinkID(node: switchboard.node, frontEnd: frontEnd, number: lastNumber),
+                group: group,
                 node: node)
         if known == nil { links.append(link) }
         while recent.count <= group { recent.append(nil) }
@@ -84,7 +87,9 @@ final class GroupLinks {
     }
 
     /// Answers a request of a connection.
-    func complete(_ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID) {
+    func complete(
+        _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID
+    ) {
         let router = ReplyRouter(connections: connections, context: context, meter: context.meter)
         if case .short(let short) = reply {
             unsafe router.deliver(short, payload, number: number, to: id)
@@ -113,7 +118,9 @@ final class GroupLinks {
             case .replies(let id, let batch):
                 if let link = links.first(where: { $0.id == id }) { receive(batch, on: link) }
             case .broken(let id, let wasRefused):
-                if let link = links.first(where: { $0.id == id }) { close(link, wasRefused: wasRefused) }
+                if let link = links.first(where: { $0.id == id }) {
+                    close(link, wasRefused: wasRefused)
+                }
             case .nodeLost(let node):
                 for link in links where link.node == node { close(link, wasRefused: false) }
             }
@@ -129,7 +136,9 @@ final class GroupLinks {
     func send(isFlushed: Bool) {
         for link in links {
             if isFlushed { link.outbox.acknowledge() }
-            guard isFlushed || link.outbox.isUrgent, let batch = link.outbox.takeBatch() else { continue }
+            guard isFlushed || link.outbox.isUrgent, let batch = link.outbox.takeBatch() else {
+                continue
+            }
             batch.directoryIndex = context.view.definitions?.index.rawValue ?? 0
             switchboard.send(.requests(link.id, link.group, batch), to: link.node)
         }
@@ -137,7 +146,9 @@ final class GroupLinks {
 
     private func receive(_ batch: ReplyBatch, on link: GroupLink) {
         link.receivedBatches += 1
-        guard batch.header.number == link.receivedBatches else { return close(link, wasRefused: false) }
+        guard batch.header.number == link.receivedBatches else {
+            return close(link, wasRefused: false)
+        }
         link.outbox.receive(batch.header)
         unsafe batch.payload.withUnsafeBytes { payload in
             var next: Int = 0
@@ -153,7 +164,9 @@ final class GroupLinks {
         }
     }
 
-    private func receive(_ message: ReplyBatch.Message, _ payload: UnsafeRawBufferPointer, on link: GroupLink) {
+    private func receive(
+        _ message: ReplyBatch.Message, _ payload: UnsafeRawBufferPointer, on link: GroupLink
+    ) {
         switch message {
         case .reply(let id, let number, let reply):
             unsafe connections[id]?.router?.receive(reply, payload, number: number)
@@ -165,7 +178,9 @@ final class GroupLinks {
             unsafe ReplyRouter(connections: connections, context: context, meter: context.meter)
                 .deliver(message, payload)
         case .broadcast:
-            for slot in link.connections.sorted() { connections[slot: slot]?.router?.messagesLost(on: link) }
+            for slot in link.connections.sorted() {
+                connections[slot: slot]?.router?.messagesLost(on: link)
+            }
         }
     }
 
@@ -173,7 +188,9 @@ final class GroupLinks {
         links.removeAll { $0 === link }
         if recent[Int(link.group)] === link { recent[Int(link.group)] = nil }
         if wasRefused { refusals[link.group, default: 0] += 1 }
-        if link.node == switchboard.node || context.view.routing?.place(of: link.node)?.isDown == false {
+        if link.node == switchboard.node
+            || context.view.routing?.place(of: link.node)?.isDown == false
+        {
             switchboard.send(.close(link.id, link.group), to: link.node)
         }
         for slot in link.connections.sorted() {

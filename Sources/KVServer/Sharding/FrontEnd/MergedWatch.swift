@@ -42,7 +42,8 @@ final class MergedWatch {
 
     /// Starts a watch, and answers the command later.
     /// - Parameter revision: The argument of `SINCE`, or nil.
-    static func start(prefix: [UInt8], since revision: String?, _ router: ConnectionRouter) -> Step {
+    static func start(prefix: [UInt8], since revision: String?, _ router: ConnectionRouter) -> Step
+    {
         let connection: Connection = router.connection
         guard let table = connection.context.view.routing else { return .wait }
         if let lost = table.groups.first(where: \.replicas.isEmpty) {
@@ -56,7 +57,9 @@ final class MergedWatch {
             watch.streams = positions.map { Stream($0.group, at: $0.position) }
             watch.isReady = true
         } else {
-            watch.streams = table.groups.filter { $0.id != .directory || $0.digest != nil }.map { Stream($0.id, at: nil) }
+            watch.streams = table.groups.filter { $0.id != .directory || $0.digest != nil }.map {
+                Stream($0.id, at: nil)
+            }
         }
         let number: UInt32 = connection.replies.owe(ReplyQueue.Slot(version: connection.version))
         connection.expect(number, .watchChanges)
@@ -77,35 +80,42 @@ final class MergedWatch {
         suffix = String(ChangePosition(index: .zero).text(in: table.cluster).dropFirst())
     }
 
-    private static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)? {
+    private static func parse(_ text: Substring) -> (group: GroupNumber, position: ChangePosition)?
+    {
         let parts: [Substring] = text.split(separator: ":")
-        guard parts.count == 2, let group = GroupNumber(parts[0]), let position = ChangePosition(String(parts[1]))
+        guard parts.count == 2, let group = GroupNumber(parts[0]),
+            let position = ChangePosition(String(parts[1]))
         else { return nil }
         return (group, position)
     }
 
     /// nil if the revision is from another cluster, or from before it was sharded.
-    private func positions(in revision: String) -> [(group: GroupNumber, position: ChangePosition)]? {
+    private func positions(in revision: String) -> [(group: GroupNumber, position: ChangePosition)]?
+    {
         guard Self.isRevision(revision), revision.hasSuffix(suffix) else { return nil }
         let found = revision.split(separator: ",").compactMap(Self.parse)
         return zip(found, found.dropFirst()).allSatisfy { $0.group < $1.group } ? found : nil
     }
 
-    func heldBytes(from link: GroupLink) -> Int { streams.first { $0.link === link }?.byteCount ?? 0 }
+    func heldBytes(from link: GroupLink) -> Int {
+        streams.first { $0.link === link }?.byteCount ?? 0
+    }
 
     // MARK: Streams
 
     /// Adds and removes streams as the table has changed, and requests those that have no link.
     func connect() {
         guard let table = router.connection.context.view.routing else { return }
-        for stream in streams where stream.group <= table.map.lastGroup && stream.group != .directory
+        for stream in streams
+        where stream.group <= table.map.lastGroup && stream.group != .directory
             && table.map.group(stream.group) == nil
         {
             ended[stream.group] = stream.position
             streams.removeAll { $0 === stream }
         }
         // A new group starts empty, so its stream starts with its log.
-        for group in table.groups.dropFirst() where !streams.contains(where: { $0.group == group.id }) {
+        for group in table.groups.dropFirst()
+        where !streams.contains(where: { $0.group == group.id }) {
             streams.append(Stream(group.id, at: ChangePosition(index: .zero)))
         }
         streams.sort { $0.group < $1.group }
@@ -123,13 +133,15 @@ final class MergedWatch {
         router.lastWatchRequest &+= 1
         let number: UInt32 = router.lastWatchRequest | ~ConnectionRouter.numberMask
         let start: WatchRequest.Start =
-            stream.position.map { .after($0, text: $0.text(in: nil)) } ?? (startsNow ? .now : .beginning)
+            stream.position.map { .after($0, text: $0.text(in: nil)) }
+            ?? (startsNow ? .now : .beginning)
         (stream.link, stream.request) = (link, number)
         (stream.events, stream.byteCount) = (Queue(), 0)
         stream.expectsBegin = stream.position == nil && !startsNow
         router.send(
             Request(reply: number, version: .resp2, bytes: 0..<0, body: .other),
-            .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start))), on: link)
+            .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start))), on: link
+        )
     }
 
     /// Answers `KV.WATCH` if the watch ends before every group has confirmed it.
@@ -176,7 +188,9 @@ final class MergedWatch {
     }
 
     func receive(_ event: ChangeEvent, on link: GroupLink) {
-        guard let stream = streams.first(where: { $0.link === link }), stream.request == nil else { return }
+        guard let stream = streams.first(where: { $0.link === link }), stream.request == nil else {
+            return
+        }
         stream.events.append(event)
         stream.byteCount += event.byteCount
         advance()
@@ -202,13 +216,18 @@ final class MergedWatch {
     }
 
     private func mayAdvance(_ stream: Stream) -> Bool {
-        guard let event = stream.events.first, !startsNow || stream.position == nil else { return false }
+        guard let event = stream.events.first, !startsNow || stream.position == nil else {
+            return false
+        }
         guard let (group, index) = event.change?.arrival,
             let source = streams.first(where: { $0.group == group })
         else { return true }
         // A source that waits for an arrival itself has passed everything before that.
-        let waiting: ChangeEvent? = source.events.first.flatMap { $0.change?.arrival == nil ? nil : $0 }
-        let passed: ChangePosition? = waiting?.revision.flatMap { ChangePosition($0) } ?? source.position
+        let waiting: ChangeEvent? = source.events.first.flatMap {
+            $0.change?.arrival == nil ? nil : $0
+        }
+        let passed: ChangePosition? =
+            waiting?.revision.flatMap { ChangePosition($0) } ?? source.position
         return passed.map { $0 >= ChangePosition(index: index) } ?? false
     }
 
@@ -218,21 +237,26 @@ final class MergedWatch {
             if stream.expectsBegin { stream.expectsBegin = false } else { restart() }
             return
         }
-        if let (group, index) = event.change?.arrival, !streams.contains(where: { $0.group == group }),
+        if let (group, index) = event.change?.arrival,
+            !streams.contains(where: { $0.group == group }),
             ended[group].map({ $0 >= ChangePosition(index: index) }) != true
         {
             // The last changes of those keys were in a group that no longer exists.
             return restart()
         }
-        if stream.position != nil || name == "ready", let position = event.revision.flatMap({ ChangePosition($0) }) {
+        if stream.position != nil || name == "ready",
+            let position = event.revision.flatMap({ ChangePosition($0) })
+        {
             stream.position = position
         }
         guard name != "ready", name != "progress", name != "arrived" else { return }
-        send(ChangeEvent(name: event.name, revision: isReady ? revision : nil, change: event.change))
+        send(
+            ChangeEvent(name: event.name, revision: isReady ? revision : nil, change: event.change))
     }
 
     private var revision: String {
-        streams.map { "\($0.group):" + ($0.position?.text(in: nil) ?? "0") }.joined(separator: ",") + suffix
+        streams.map { "\($0.group):" + ($0.position?.text(in: nil) ?? "0") }.joined(separator: ",")
+            + suffix
     }
 
     private func send(_ event: ChangeEvent) {

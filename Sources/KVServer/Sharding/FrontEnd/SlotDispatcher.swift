@@ -10,7 +10,8 @@ enum SlotDispatcher {
     /// - Returns: nil if the command's handler is to run. Its request then goes to ``ConnectionRouter/next``.
     @inline(never)
     static func prepare(
-        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection, _ router: ConnectionRouter
+        _ id: CommandID, _ arguments: RequestArguments, on connection: Connection,
+        _ router: ConnectionRouter
     ) -> Step? {
         router.next = (.directory, router.forwards)
         guard let table = connection.context.view.routing else { return nil }
@@ -18,13 +19,18 @@ enum SlotDispatcher {
         switch id.kind {
         case .read, .write:
             if id.isScript, let step = command.registerScript(arguments) { return step }
-            let use: SlotUse = unsafe SlotUse(of: id, count: arguments.count) { unsafe arguments[$0] }
+            let use: SlotUse = unsafe SlotUse(of: id, count: arguments.count) {
+                unsafe arguments[$0]
+            }
             let step: Step? = command.route(use, arguments)
             if step != .wait { router.hasRegisteredScript = false }
             return step
         case .transaction:
-            guard connection.transaction.isQueuing, !connection.transaction.isAborted else { return nil }
-            return connection.transaction.slot.map { command.route(to: $0) } ?? command.routeToDirectory()
+            guard connection.transaction.isQueuing, !connection.transaction.isAborted else {
+                return nil
+            }
+            return connection.transaction.slot.map { command.route(to: $0) }
+                ?? command.routeToDirectory()
         case .gateway:
             guard case .gateway(let own) = id.spec.action else { return nil }
             return command.route(own, arguments)
@@ -32,7 +38,9 @@ enum SlotDispatcher {
     }
 
     /// `CLUSTER COUNTKEYSINSLOT slot`, `CLUSTER GETKEYSINSLOT slot count`
-    static func listSlot(_ arguments: RequestArguments, on connection: Connection, _ router: ConnectionRouter) -> Step {
+    static func listSlot(
+        _ arguments: RequestArguments, on connection: Connection, _ router: ConnectionRouter
+    ) -> Step {
         guard let table = connection.context.view.routing,
             let id = CommandID(named: Array("kv.slotkeys".utf8)),
             let slot = arguments.unsigned(at: 2), slot < KeySlot.count,
@@ -58,11 +66,14 @@ private struct Command {
         case .slot(let slot): return connection.transaction.isQueuing ? join(slot) : route(to: slot)
         case .none where connection.transaction.isQueuing:
             // It would change the definitions of one group only.
-            return id.isScripting && !id.isScript ? reject(ErrorText.notInShardedTransaction(id)) : nil
+            return id.isScripting && !id.isScript
+                ? reject(ErrorText.notInShardedTransaction(id)) : nil
         case .none: return routeToDirectory()
         case .refused(let error): return TransactionCommands.reject(id, error.text, on: connection)
         case .readsAll, .flushes:
-            if connection.transaction.isQueuing { return reject(ErrorText.notInShardedTransaction(id)) }
+            if connection.transaction.isQueuing {
+                return reject(ErrorText.notInShardedTransaction(id))
+            }
             return id.name == "scan" ? scan(arguments) : routeToAllGroups(isRead: use == .readsAll)
         }
     }
@@ -71,32 +82,43 @@ private struct Command {
         let isQueuing: Bool = connection.transaction.isQueuing
         switch own {
         case .watch where !isQueuing:
-            guard case .slot(let slot) = slots(of: arguments) else { return reject(KVError.crossSlot.message) }
+            guard case .slot(let slot) = slots(of: arguments) else {
+                return reject(KVError.crossSlot.message)
+            }
             return connection.awaited != nil ? .wait : route(to: slot) ?? join(slot)
         case .revision:
             let slot: UInt16 = unsafe KeySlot.of(arguments[1])
             return isQueuing ? join(slot) : route(to: slot)
         case .ssubscribe where !isQueuing:
-            guard case .slot(let slot) = slots(of: arguments) else { return reject(KVError.crossSlot.message) }
+            guard case .slot(let slot) = slots(of: arguments) else {
+                return reject(KVError.crossSlot.message)
+            }
             guard table.map.owners[slot].group == .directory else { return route(to: slot) }
             router.noteSubscription(in: slot, .directory, nil)
             return nil
-        case .select where arguments.integer(at: 1) != 0: return reject(KVError.onlyDatabase0.message)
-        case .client where arguments.count > 2 && arguments.matches(1, "TRACKING") && arguments.matches(2, "ON"):
+        case .select where arguments.integer(at: 1) != 0:
+            return reject(KVError.onlyDatabase0.message)
+        case .client
+        where arguments.count > 2 && arguments.matches(1, "TRACKING") && arguments.matches(2, "ON"):
             return reject(ErrorText.notWhenSharded("CLIENT TRACKING"))
         case .sentinel, .operations(.wait), .operations(.waitForDisks):
             return reject(ErrorText.notWhenSharded(id.name.uppercased()))
         case .sync where router.selectedGroup == nil:
             return reject(ErrorText.notWhenSharded("SYNC") + "; use kvcli export")
         case .sync, .snapshot, .hash, .age, .moveLeader:
-            guard let group = router.selectedGroup, group != .directory, !isQueuing else { return nil }
+            guard let group = router.selectedGroup, group != .directory, !isQueuing else {
+                return nil
+            }
             guard connection.replies.isSettled else { return .wait }
             router.next.target = .replica(group)
             return nil
-        case .once, .idem, .session, .multi, .discard, .watch, .unwatch, .ping, .echo, .hello, .auth,
+        case .once, .idem, .session, .multi, .discard, .watch, .unwatch, .ping, .echo, .hello,
+            .auth,
             .client, .select, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .time,
-            .member, .operations, .group, .acl, .subscribe, .unsubscribe, .psubscribe, .punsubscribe,
-            .ssubscribe, .sunsubscribe, .pubsub, .follow, .cluster, .role, .replconf, .psync, .browser:
+            .member, .operations, .group, .acl, .subscribe, .unsubscribe, .psubscribe,
+            .punsubscribe,
+            .ssubscribe, .sunsubscribe, .pubsub, .follow, .cluster, .role, .replconf, .psync,
+            .browser:
             return nil
         }
     }
@@ -105,7 +127,9 @@ private struct Command {
     func route(to slot: UInt16) -> Step? {
         guard mayRoute else { return .wait }
         // Redis replicas answer the reads of such a client too.
-        if connection.consistency != .linearizable, id.kind == .read { router.next.isForwarded = true }
+        if connection.consistency != .linearizable, id.kind == .read {
+            router.next.isForwarded = true
+        }
         if let error = table.refusal(of: slot, isForwarded: router.next.isForwarded) {
             if id.kind == .transaction { TransactionCommands.end(on: connection) }
             connection.calls.note(.rejected)
@@ -123,14 +147,20 @@ private struct Command {
     }
 
     private var mayRoute: Bool {
-        if router.hasDirectoryCommand, connection.replies.isSettled { router.hasDirectoryCommand = false }
+        if router.hasDirectoryCommand, connection.replies.isSettled {
+            router.hasDirectoryCommand = false
+        }
         return !router.hasDirectoryCommand && router.acceptsRequest
     }
 
     /// Makes a slot that of the connection's transaction.
     private func join(_ slot: UInt16) -> Step? {
-        guard connection.transaction.slot ?? slot == slot else { return reject(KVError.crossSlot.message) }
-        if let error = table.refusal(of: slot, isForwarded: router.forwards) { return reject(error) }
+        guard connection.transaction.slot ?? slot == slot else {
+            return reject(KVError.crossSlot.message)
+        }
+        if let error = table.refusal(of: slot, isForwarded: router.forwards) {
+            return reject(error)
+        }
         connection.transaction.slot = slot
         return nil
     }
@@ -138,10 +168,14 @@ private struct Command {
     private func routeToAllGroups(isRead: Bool) -> Step? {
         guard connection.replies.isSettled else { return .wait }
         let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: router.forwards)
-        if let lost = groups.first(where: \.replicas.isEmpty) { return reject(ErrorText.unreachable(lost.id)) }
+        if let lost = groups.first(where: \.replicas.isEmpty) {
+            return reject(ErrorText.unreachable(lost.id))
+        }
         guard !groups.isEmpty else {
             guard isRead else { return connection.answerOK() }
-            return connection.answer { $1 += FanOut.combine([], of: id, version: $0.version, choosingBy: 0) }
+            return connection.answer {
+                $1 += FanOut.combine([], of: id, version: $0.version, choosingBy: 0)
+            }
         }
         router.next.target = .allGroups
         // Later commands must not overtake it, also if it is sent again.
@@ -151,15 +185,19 @@ private struct Command {
 
     /// A cursor names a slot. A cluster client scans every node, so each node skips the slots of the others.
     private func scan(_ arguments: RequestArguments) -> Step? {
-        guard let cursor = UInt64(arguments.string(at: 1)).flatMap(SlotCursor.init(rawValue:)) else {
+        guard let cursor = UInt64(arguments.string(at: 1)).flatMap(SlotCursor.init(rawValue:))
+        else {
             return reject("ERR invalid cursor")
         }
         router.next.isForwarded = true
         let own: SlotOwners.Run? = table.map.owners.runs.first {
-            $0.slots.upperBound >= cursor.slot && (router.forwards || table.master(of: $0.group)?.id == table.node)
+            $0.slots.upperBound >= cursor.slot
+                && (router.forwards || table.master(of: $0.group)?.id == table.node)
         }
         guard let slot = own?.slots.lowerBound else {
-            return connection.answer { $0.append(.array([.bytes(Array("0".utf8)), .array([])]), to: &$1) }
+            return connection.answer {
+                $0.append(.array([.bytes(Array("0".utf8)), .array([])]), to: &$1)
+            }
         }
         guard slot > cursor.slot else { return route(to: cursor.slot) }
         let start: [UInt8] = Array(String(SlotCursor(slot: slot).rawValue).utf8)
@@ -173,7 +211,8 @@ private struct Command {
     /// Gives the directory the script of an `EVAL` first, so that `EVALSHA` finds it in every group.
     func registerScript(_ arguments: RequestArguments) -> Step? {
         guard !router.hasRegisteredScript, id.name == "eval" || id.name == "eval_ro",
-            connection.context.view.definitions?.hasScript(withText: arguments.bytes(at: 1)) == false,
+            connection.context.view.definitions?.hasScript(withText: arguments.bytes(at: 1))
+                == false,
             let load = CommandID(named: Array("script".utf8))
         else { return nil }
         guard connection.replies.isSettled else { return .wait }
@@ -192,7 +231,9 @@ private struct Command {
         SlotUse(slots: (1..<arguments.count).map { unsafe KeySlot.of(arguments[$0]) })
     }
 
-    private func reject(_ text: String) -> Step { TransactionCommands.reject(id, text, on: connection) }
+    private func reject(_ text: String) -> Step {
+        TransactionCommands.reject(id, text, on: connection)
+    }
 }
 
 extension RoutingTable {
@@ -201,14 +242,17 @@ extension RoutingTable {
     func refusal(of slot: UInt16, isForwarded: Bool) -> String? {
         let owner: GroupNumber = map.owners[slot].group
         guard let group = self[owner] else { return ErrorText.unreachable(owner) }
-        if !isForwarded, let place = redirection(for: group) { return "MOVED \(slot) \(place.clientAddress.name)" }
+        if !isForwarded, let place = redirection(for: group) {
+            return "MOVED \(slot) \(place.clientAddress.name)"
+        }
         return group.replicas.isEmpty ? ErrorText.unreachable(owner) : nil
     }
 
     /// The groups that a command for all keys covers.
     func groupsWithKeys(isForwarded: Bool) -> [Group] {
         groups.filter {
-            $0.digest != nil && (isForwarded || map.groups.count == 1 || master(of: $0.id)?.id == node)
+            $0.digest != nil
+                && (isForwarded || map.groups.count == 1 || master(of: $0.id)?.id == node)
         }
     }
 }
@@ -220,7 +264,8 @@ extension ErrorText {
 
     static func notServed(_ target: ConnectionRouter.Target) -> String {
         switch target {
-        case .slot(let slot): "TRYAGAIN slot \(slot) is moving, or its group is starting: retry; not executed"
+        case .slot(let slot):
+            "TRYAGAIN slot \(slot) is moving, or its group is starting: retry; not executed"
         case .replica(let group):
             "ERR this node has no running replica of group \(group): choose a node from KV.GROUP LIST"
         case .allGroups, .directory: "TRYAGAIN slots are moving, or a group is starting: retry"

@@ -26,7 +26,8 @@ final class DefinitionSync {
     }
 
     /// - Parameter bytes: A script, or a transaction with scripts, as it will stand in the log.
-    func prepare(_ command: CommandID, _ bytes: UnsafeRawBufferPointer, for client: Client) -> Step {
+    func prepare(_ command: CommandID, _ bytes: UnsafeRawBufferPointer, for client: Client) -> Step
+    {
         let wanted = client.outbox.directoryIndex
         if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value,
             member.now < wanted.since + Self.timeout
@@ -46,7 +47,8 @@ final class DefinitionSync {
             }
         }
         let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
-        for name in unsafe Definitions.scriptNames(in: command, arguments) where !proposedScripts.contains(name) {
+        for name in unsafe Definitions.scriptNames(in: command, arguments)
+        where !proposedScripts.contains(name) {
             guard isOutdated || !member.node.inspect({ $0.hasScript(named: name) }),
                 let load = definitions.load(scriptNamed: name)
             else { continue }

@@ -24,7 +24,8 @@ final class GroupCalls {
     /// Longer than a member waits for the outcome of a command.
     private static var timeout: UInt64 { 3500 }
 
-    init(from caller: GroupNumber, _ member: MemberState, _ switchboard: Switchboard, seed: UInt64) {
+    init(from caller: GroupNumber, _ member: MemberState, _ switchboard: Switchboard, seed: UInt64)
+    {
         self.caller = caller
         self.member = member
         self.switchboard = switchboard
@@ -51,8 +52,11 @@ final class GroupCalls {
         let node: MemberID = node ?? self.node(of: group) ?? switchboard.node
         lastNumber &+= 1
         pending.append(
-            Call(number: lastNumber, node: node, deadline: member.now + Self.timeout, completion: completion))
-        let id: GroupCallID = GroupCallID(node: switchboard.node, caller: caller, number: lastNumber)
+            Call(
+                number: lastNumber, node: node, deadline: member.now + Self.timeout,
+                completion: completion))
+        let id: GroupCallID = GroupCallID(
+            node: switchboard.node, caller: caller, number: lastNumber)
         switchboard.send(.call(id, group, command), to: node)
     }
 
@@ -97,7 +101,9 @@ final class RecentChanges {
         guard !changes.contains(where: { $0.change == change }) else { return }
         changes.append((change, .max))
         calls.change(change) { [weak self] _ in
-            guard let self, let index = changes.firstIndex(where: { $0.change == change }) else { return }
+            guard let self, let index = changes.firstIndex(where: { $0.change == change }) else {
+                return
+            }
             changes[index].until = member.now + 200
         }
     }

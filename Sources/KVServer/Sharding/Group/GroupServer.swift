@@ -36,12 +36,16 @@ package final class GroupServer {
     ///   - node: The caller keeps it alive.
     ///   - wake: Makes the event loop run an iteration. It is called on any thread.
     package init(
-        _ launch: GroupLaunch, node: any GroupNode, now: MonotonicTime, wake: @escaping @Sendable () -> Void
+        _ launch: GroupLaunch, node: any GroupNode, now: MonotonicTime,
+        wake: @escaping @Sendable () -> Void
     ) {
         self.launch = launch
-        backEnd = BackEnd(launch.options, node: node, frontEnds: 0, counter: ConnectionCounter(), now: now)
-        backEnd.admission.definitions = DefinitionSync(backEnd.member, backEnd.writes, launch.switchboard)
-        service = GroupService(launch.name.group, backEnd, launch.switchboard, seed: launch.seed, wake: wake)
+        backEnd = BackEnd(
+            launch.options, node: node, frontEnds: 0, counter: ConnectionCounter(), now: now)
+        backEnd.admission.definitions = DefinitionSync(
+            backEnd.member, backEnd.writes, launch.switchboard)
+        service = GroupService(
+            launch.name.group, backEnd, launch.switchboard, seed: launch.seed, wake: wake)
         launch.switchboard.agent.add(.replicaChanged)
     }
 

@@ -50,7 +50,8 @@ final class GroupService {
 
     var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
-            nextCheck, calls.nextTimeout, mover.nextCheck, backEnd.admission.definitions?.nextCheck ?? .max)
+            nextCheck, calls.nextTimeout, mover.nextCheck,
+            backEnd.admission.definitions?.nextCheck ?? .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
 
@@ -83,9 +84,13 @@ final class GroupService {
     func close() {
         switchboard.unregister(group)
         sendReplies()
-        for link in links { switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node) }
+        for link in links {
+            switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node)
+        }
         for message in inbox.take() {
-            if case .requests(let id, let batch) = message { switchboard.deliver(.requests(id, group, batch)) }
+            if case .requests(let id, let batch) = message {
+                switchboard.deliver(.requests(id, group, batch))
+            }
             if case .call(let id, _) = message { switchboard.send(.result(id, nil), to: id.node) }
         }
         links = []
@@ -112,7 +117,9 @@ final class GroupService {
             backEnd.dataLimit.policy = options.evictionPolicy
         case .retire:
             isRetiring = true
-            if backEnd.member.view.isLeader { backEnd.member.node.transferLeadership(to: nil) { _ in } }
+            if backEnd.member.view.isLeader {
+                backEnd.member.node.transferLeadership(to: nil) { _ in }
+            }
         }
     }
 
@@ -142,7 +149,9 @@ final class GroupService {
     }
 
     private func answer(_ id: GroupCallID, _ command: KVCommand?) {
-        let finish: (KVReply?) -> Void = { [switchboard] in switchboard.send(.result(id, $0), to: id.node) }
+        let finish: (KVReply?) -> Void = { [switchboard] in
+            switchboard.send(.result(id, $0), to: id.node)
+        }
         guard backEnd.hasCaughtUp else { return finish(nil) }
         guard let command else { return finish(.number(backEnd.member.node.inspect { $0.count })) }
         backEnd.writes.append(own: command, completion: finish)
@@ -161,7 +170,8 @@ final class GroupService {
         // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
         guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
         for message in messages where !message.isSharded {
-            if let command = try? KVCommand([Array("publish".utf8), message.channel, message.text]) {
+            if let command = try? KVCommand([Array("publish".utf8), message.channel, message.text])
+            {
                 calls.call(.directory, command) { _ in }
             }
         }
@@ -178,7 +188,8 @@ final class GroupService {
     func observe(_ status: NodeStatus) {
         let isLeader: Bool = status.role == .leader
         if isLeader { ledTerm = status.term }
-        let leader: MemberID? = group == .directory ? status.leader : status.leader.flatMap(status.node(of:))
+        let leader: MemberID? =
+            group == .directory ? status.leader : status.leader.flatMap(status.node(of:))
         let hasChanged: Bool = (report.leader, report.isServing) != (leader, backEnd.isServing)
         (report.leader, report.isServing, report.status) = (leader, backEnd.isServing, status)
         report.statistics = backEnd.member.node.inspect { $0.statistics }
@@ -189,15 +200,20 @@ final class GroupService {
         if isLeader, backEnd.hasCaughtUp { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
-        let isBusy: Bool = steward.review(status, table, mayAct: isLeader && backEnd.isServing && !isRetiring)
+        let isBusy: Bool = steward.review(
+            status, table, mayAct: isLeader && backEnd.isServing && !isRetiring)
         // A member without followers has no heartbeats to wake it.
-        if isBusy || status.voters.count == 1 { nextCheck = backEnd.member.now + (isBusy ? 50 : 500) }
+        if isBusy || status.voters.count == 1 {
+            nextCheck = backEnd.member.now + (isBusy ? 50 : 500)
+        }
     }
 }
 
 extension NodeStatus {
     /// The node of a data group's member, which is the member's address.
     func node(of member: MemberID) -> MemberID? {
-        configuration?.members.first { $0.id == member }.flatMap { UInt64($0.address) }.flatMap { MemberID($0) }
+        configuration?.members.first { $0.id == member }.flatMap { UInt64($0.address) }.flatMap {
+            MemberID($0)
+        }
     }
 }

@@ -25,7 +25,8 @@ struct GroupSteward {
     private static var leavingMilliseconds: UInt64 { 300 }
     private static var transferMilliseconds: UInt64 { 1000 }
 
-    init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard) {
+    init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard)
+    {
         self.group = group
         member = backEnd.member
         writes = backEnd.writes
@@ -35,7 +36,8 @@ struct GroupSteward {
 
     /// - Returns: True if something is left to do.
     mutating func review(_ status: NodeStatus, _ table: RoutingTable, mayAct: Bool) -> Bool {
-        guard mayAct, let record = table.map.group(group), let configuration = status.configuration else {
+        guard mayAct, let record = table.map.group(group), let configuration = status.configuration
+        else {
             (leadsSince, leavingSince) = (nil, [:])
             return false
         }
@@ -57,7 +59,8 @@ struct GroupSteward {
             propose(.discard(id: incoming.id))
             return true
         }
-        return reviewMembers(record, status, configuration, table) || reviewLeader(record, status, table)
+        return reviewMembers(record, status, configuration, table)
+            || reviewLeader(record, status, table)
     }
 
     private mutating func propose(_ step: MoveStep) {
@@ -72,7 +75,8 @@ struct GroupSteward {
 
     /// Adds the missing members first, and removes the others once those vote.
     private mutating func reviewMembers(
-        _ record: ClusterMap.Group, _ status: NodeStatus, _ configuration: Configuration, _ table: RoutingTable
+        _ record: ClusterMap.Group, _ status: NodeStatus, _ configuration: Configuration,
+        _ table: RoutingTable
     ) -> Bool {
         guard status.configuredAt <= status.commitIndex else { return true }
         let members: [MemberID] = configuration.members.map(\.id)
@@ -85,22 +89,29 @@ struct GroupSteward {
                 && ($0.state == .planned || $0.state == .created)
         }
         let others: [MemberID] = members.filter { id in !wanted.contains { $0.member == id } }
-        func isLeaving(_ id: MemberID) -> Bool { record.replicas.contains { $0.member == id && $0.state == .leaving } }
+        func isLeaving(_ id: MemberID) -> Bool {
+            record.replicas.contains { $0.member == id && $0.state == .leaving }
+        }
         if let node = record.placement.nodes.first(where: { node in
-            !wanted.contains { $0.node == node } && !others.contains { status.node(of: $0) == node && isLeaving($0) }
+            !wanted.contains { $0.node == node }
+                && !others.contains { status.node(of: $0) == node && isLeaving($0) }
         }) {
             if beginStep() { add(node) }
             return true
         }
         let areVoters: Bool = wanted.allSatisfy { configuration.voters.contains($0.member) }
         // A member that has no vote yet can go at any time.
-        guard let other = others.first(where: { areVoters || isLeaving($0) || !configuration.voters.contains($0) })
+        guard
+            let other = others.first(where: {
+                areVoters || isLeaving($0) || !configuration.voters.contains($0)
+            })
         else { return !record.isSettled || !areVoters }
         if other == status.member {
             transfer(to: wanted.map(\.member), status)
         } else if record.replicas.contains(where: { $0.member == other && $0.state == .created }) {
             changes.propose(.replicaState(group: group, member: other, .leaving))
-        } else if member.now >= leavingSince[other, default: member.now] + Self.leavingMilliseconds {
+        } else if member.now >= leavingSince[other, default: member.now] + Self.leavingMilliseconds
+        {
             if beginStep() { member.node.changeMembers([.remove(other)]) { _ in } }
         } else {
             leavingSince[other] = leavingSince[other] ?? member.now
@@ -111,21 +122,29 @@ struct GroupSteward {
     /// A member at the same address is replaced, unless it is running.
     private func add(_ node: MemberID) {
         member.node.changeMembers([.add(address: "\(node)")]) { [group, changes] result in
-            guard let outcome = try? result.get(), let invitation = outcome.invitations.first else { return }
+            guard let outcome = try? result.get(), let invitation = outcome.invitations.first else {
+                return
+            }
             var writer: ByteWriter = ByteWriter()
             invitation.write(to: &writer)
             let replica: ClusterMap.Replica = ClusterMap.Replica(
-                node: node, member: invitation.member, addedAt: outcome.index.rawValue, invitation: writer.bytes)
+                node: node, member: invitation.member, addedAt: outcome.index.rawValue,
+                invitation: writer.bytes)
             changes.propose(.replicaAdded(group: group, replica))
         }
     }
 
-    private mutating func reviewLeader(_ record: ClusterMap.Group, _ status: NodeStatus, _ table: RoutingTable) -> Bool {
-        guard let node = record.placement.nodes.first, node != table.node, table.place(of: node)?.isDown == false,
+    private mutating func reviewLeader(
+        _ record: ClusterMap.Group, _ status: NodeStatus, _ table: RoutingTable
+    ) -> Bool {
+        guard let node = record.placement.nodes.first, node != table.node,
+            table.place(of: node)?.isDown == false,
             let preferred = record.replica(on: node)
         else { return false }
         // A new leader would have to abort the move.
-        if table.map.move(involving: group)?.source != group { transfer(to: [preferred.member], status) }
+        if table.map.move(involving: group)?.source != group {
+            transfer(to: [preferred.member], status)
+        }
         return true
     }
 
@@ -142,7 +161,9 @@ struct GroupSteward {
 extension NodeStatus {
     /// True if a follower could take over at once, as its leader sees it.
     func canLead(_ member: MemberID) -> Bool {
-        guard voters.contains(member), let follower = followers.first(where: { $0.member == member }) else {
+        guard voters.contains(member),
+            let follower = followers.first(where: { $0.member == member })
+        else {
             return false
         }
         return !follower.isSentSnapshot && follower.silence < .milliseconds(200)

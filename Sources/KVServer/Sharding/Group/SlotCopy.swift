@@ -86,7 +86,9 @@ final class SlotCopy {
         }
         guard unansweredCount == 0 else { return .wait(until: deadline) }
         guard !isFinal else { return .release }
-        guard export.passBytes > limits.chunkBytes, passCount < Self.maximumPasses else { return .freeze }
+        guard export.passBytes > limits.chunkBytes, passCount < Self.maximumPasses else {
+            return .freeze
+        }
         passCount += 1
         export.beginPass(isFinal: false)
         return .wait(until: now)

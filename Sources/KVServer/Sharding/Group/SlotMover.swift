@@ -44,7 +44,8 @@ final class SlotMover {
     /// Takes the next step, if there is one.
     func advance() {
         nextCheck = .max
-        guard let move = calls.table?.map.move(involving: group), move.source == group, move.id > reportedMove,
+        guard let move = calls.table?.map.move(involving: group), move.source == group,
+            move.id > reportedMove,
             member.view.isLeader || copy != nil
         else { return copy = nil }
         guard !isBusy else { return }
@@ -60,11 +61,15 @@ final class SlotMover {
     }
 
     private func step(_ move: ClusterMap.Move, _ store: borrowing KVStore) {
-        guard let outgoing = store.slots?.outgoing, outgoing.id >= move.id else { return begin(move, store) }
+        guard let outgoing = store.slots?.outgoing, outgoing.id >= move.id else {
+            return begin(move, store)
+        }
         guard outgoing.id == move.id else { return }
         switch outgoing.stage {
         case .copying, .frozen:
-            guard let copy, copy.id == move.id, !move.isCancelled else { return propose(.abort(id: move.id)) }
+            guard let copy, copy.id == move.id, !move.isCancelled else {
+                return propose(.abort(id: move.id))
+            }
             let sent: Int = copy.sentBytes
             defer { statistics.sentBytes += copy.sentBytes - sent }
             switch copy.advance(in: store, isFrozen: outgoing.stage == .frozen, at: member.now) {
@@ -76,7 +81,8 @@ final class SlotMover {
         case .released(let handover):
             copy = nil
             isBusy = true
-            calls.call(move.target, KVCommand(MoveStep.own(id: move.id, handover))) { [weak self] reply in
+            calls.call(move.target, KVCommand(MoveStep.own(id: move.id, handover))) {
+                [weak self] reply in
                 guard reply == .ok else { return self?.finishStep(hasSucceeded: false) ?? () }
                 self?.report(move, .moved(handover.slots))
             }
@@ -87,9 +93,12 @@ final class SlotMover {
     }
 
     private func begin(_ move: ClusterMap.Move, _ store: borrowing KVStore) {
-        guard !move.isCancelled, let node = calls.node(of: move.target) else { return propose(.abort(id: move.id)) }
+        guard !move.isCancelled, let node = calls.node(of: move.target) else {
+            return propose(.abort(id: move.id))
+        }
         let limits: MoveLimits = member.options.moves
-        let slots: SlotRange = store.prefix(of: move.slots, keyCount: limits.keyCount, byteCount: limits.byteCount)
+        let slots: SlotRange = store.prefix(
+            of: move.slots, keyCount: limits.keyCount, byteCount: limits.byteCount)
         isBusy = true
         writes.append(own: KVCommand(MoveStep.begin(id: move.id, slots))) { [weak self] reply in
             guard let self else { return }

@@ -15,19 +15,26 @@ package struct ClusterPlanner {
     }
 
     private var placer: ReplicaPlacer {
-        ReplicaPlacer(map.nodes.filter { !plan.drainingNodes.contains($0.id) }, replicaCount: plan.replicaCount)
+        ReplicaPlacer(
+            map.nodes.filter { !plan.drainingNodes.contains($0.id) },
+            replicaCount: plan.replicaCount)
     }
 
-    private var stayingGroups: [GroupNumber] { plan.placements.filter { !$0.isRetiring }.map(\.group) }
+    private var stayingGroups: [GroupNumber] {
+        plan.placements.filter { !$0.isRetiring }.map(\.group)
+    }
 
     /// Adds groups, and gives all groups equal shares of the slots.
     package mutating func addGroups(_ count: Int) throws(KVError) {
         guard count > 0, count <= ClusterMap.maximumGroups - plan.placements.count,
             count < Int(GroupNumber.max - map.lastGroup)
         else {
-            throw KVError("ERR cannot add \(count) groups: a cluster has 1 to \(ClusterMap.maximumGroups)")
+            throw KVError(
+                "ERR cannot add \(count) groups: a cluster has 1 to \(ClusterMap.maximumGroups)")
         }
-        guard placer.nodeCount > 0 else { throw KVError("ERR no node can take a replica yet: retry") }
+        guard placer.nodeCount > 0 else {
+            throw KVError("ERR no node can take a replica yet: retry")
+        }
         let new: ClosedRange<GroupNumber> = map.lastGroup + 1...map.lastGroup + GroupNumber(count)
         plan.placements += new.map { ClusterMap.Placement(group: $0, nodes: []) }
         placer.fill(&plan.placements)
@@ -37,7 +44,9 @@ package struct ClusterPlanner {
 
     package mutating func remove(_ group: GroupNumber) throws(KVError) {
         let index: Int = try index(of: group)
-        guard stayingGroups != [group] else { throw KVError("ERR group \(group) is the last group, and cannot be removed") }
+        guard stayingGroups != [group] else {
+            throw KVError("ERR group \(group) is the last group, and cannot be removed")
+        }
         plan.placements[index].isRetiring = true
         balanceSlots()
     }
@@ -64,8 +73,11 @@ package struct ClusterPlanner {
     }
 
     package mutating func drain(_ node: MemberID, _ isDraining: Bool) throws(KVError) {
-        guard map.node(node) != nil else { throw KVError("ERR there is no node \(node): see KV.MEMBER LIST") }
-        plan.drainingNodes = (plan.drainingNodes.filter { $0 != node } + (isDraining ? [node] : [])).sorted()
+        guard map.node(node) != nil else {
+            throw KVError("ERR there is no node \(node): see KV.MEMBER LIST")
+        }
+        plan.drainingNodes = (plan.drainingNodes.filter { $0 != node } + (isDraining ? [node] : []))
+            .sorted()
         guard isDraining else { return }
         try requireNodes()
         placer.fill(&plan.placements)
@@ -77,25 +89,34 @@ package struct ClusterPlanner {
         for run in map.owners.runs { plan.goal.assign(run.slots, to: run.group) }
         for (index, group) in map.groups.enumerated() {
             if map.owners.count(of: group.id) > 0 { plan.placements[index].isRetiring = false }
-            let oldest: [MemberID] = group.replicas.filter { $0.state == .created }.sorted { $0.member < $1.member }
-                .prefix(plan.replicaCount).map(\.node)
-            guard oldest.count == plan.replicaCount, Set(oldest) != Set(group.placement.nodes) else { continue }
-            plan.placements[index].nodes = oldest.filter { $0 == group.leader } + oldest.filter { $0 != group.leader }
+            let oldest: [MemberID] = group.replicas.filter { $0.state == .created }.sorted {
+                $0.member < $1.member
+            }
+            .prefix(plan.replicaCount).map(\.node)
+            guard oldest.count == plan.replicaCount, Set(oldest) != Set(group.placement.nodes)
+            else { continue }
+            plan.placements[index].nodes =
+                oldest.filter { $0 == group.leader } + oldest.filter { $0 != group.leader }
         }
-        plan.drainingNodes.removeAll { node in plan.placements.contains { $0.nodes.contains(node) } }
+        plan.drainingNodes.removeAll { node in plan.placements.contains { $0.nodes.contains(node) }
+        }
     }
 
     /// Replaces the replicas of nodes that have left, and adds those for which there were too few nodes.
     /// - Returns: True if that has changed the plan.
     package mutating func repair() -> Bool {
         let placer: ReplicaPlacer = placer
-        guard placer.nodeCount > 0, !plan.placements.allSatisfy(placer.isFilled) else { return false }
+        guard placer.nodeCount > 0, !plan.placements.allSatisfy(placer.isFilled) else {
+            return false
+        }
         placer.fill(&plan.placements)
         return true
     }
 
     package static func check(replicaCount count: Int, nodeCount: Int) throws(KVError) {
-        guard 1...7 ~= count else { throw KVError("ERR invalid number of replicas \(count): expected 1 to 7") }
+        guard 1...7 ~= count else {
+            throw KVError("ERR invalid number of replicas \(count): expected 1 to 7")
+        }
         guard count <= nodeCount else {
             throw KVError(
                 "ERR \(count) replicas per group need \(count) nodes, but only \(nodeCount) would take replicas: add nodes, or lower the number of replicas"
@@ -116,11 +137,16 @@ package struct ClusterPlanner {
 
     /// Each group keeps its first slots up to its share, and the rest go to the groups that have too few.
     private mutating func balanceSlots() {
-        let counts: [(group: GroupNumber, count: Int)] = stayingGroups.map { ($0, map.owners.count(of: $0)) }
+        let counts: [(group: GroupNumber, count: Int)] = stayingGroups.map {
+            ($0, map.owners.count(of: $0))
+        }
         var lacking: [GroupNumber: Int] = [:]
         // The groups with the most slots get the remainder.
-        for (rank, entry) in counts.sorted(by: { ($1.count, $0.group) < ($0.count, $1.group) }).enumerated() {
-            lacking[entry.group] = KeySlot.count / counts.count + (rank < KeySlot.count % counts.count ? 1 : 0)
+        for (rank, entry) in counts.sorted(by: { ($1.count, $0.group) < ($0.count, $1.group) })
+            .enumerated()
+        {
+            lacking[entry.group] =
+                KeySlot.count / counts.count + (rank < KeySlot.count % counts.count ? 1 : 0)
         }
         func give(_ slots: inout Slice<SlotRange>, to group: GroupNumber) {
             let count: Int = min(slots.count, lacking[group] ?? 0)
@@ -143,7 +169,9 @@ package struct ClusterPlanner {
 extension ClusterPlan {
     /// What is left to do to carry the plan out, in sentences.
     package func steps(from map: ClusterMap) -> [String] {
-        func list(_ nodes: [MemberID]) -> String { nodes.sorted().map { "\($0)" }.joined(separator: ", ") }
+        func list(_ nodes: [MemberID]) -> String {
+            nodes.sorted().map { "\($0)" }.joined(separator: ", ")
+        }
         var steps: [String] = []
         for placement in placements where !placement.isRetiring {
             let name: String = "group \(placement.group)"

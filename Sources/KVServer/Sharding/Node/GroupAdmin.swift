@@ -22,7 +22,8 @@ final class GroupAdmin {
 
     /// Starts from the current map, or from the local one if the directory has no leader.
     func start(_ request: GroupRequest, _ ticket: Ticket) {
-        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) { [weak self] _, _ in
+        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) {
+            [weak self] _, _ in
             self?.answer(request, ticket, isCurrent: true)
             return true
         } failure: { [weak self] _ in
@@ -44,20 +45,27 @@ final class GroupAdmin {
                 )
             }
             do throws(KVError) {
-                guard let map, map.initialGroupCount == 0 else { return try enable(change, options, ticket) }
+                guard let map, map.initialGroupCount == 0 else {
+                    return try enable(change, options, ticket)
+                }
                 let plan: ClusterPlan = try Self.plan(change, options, map)
                 let steps: KVReply = .array(plan.steps(from: map).map(KVReply.text))
                 guard !options.isDryRun else { return ticket.send(.output(steps)) }
-                propose(.plan(plan), answering: steps, ticket) { [weak self] in self?.start(request, ticket) }
+                propose(.plan(plan), answering: steps, ticket) { [weak self] in
+                    self?.start(request, ticket)
+                }
             } catch {
                 ticket.refuse(error.text)
             }
         }
     }
 
-    private static let notSharded: String = "ERR the cluster has only one group: add groups with kvcli group add"
+    private static let notSharded: String =
+        "ERR the cluster has only one group: add groups with kvcli group add"
 
-    private static func plan(_ change: GroupRequest.Change, _ options: GroupRequest.Options, _ map: ClusterMap)
+    private static func plan(
+        _ change: GroupRequest.Change, _ options: GroupRequest.Options, _ map: ClusterMap
+    )
         throws(KVError) -> ClusterPlan
     {
         var planner: ClusterPlanner = ClusterPlanner(map)
@@ -74,27 +82,37 @@ final class GroupAdmin {
     }
 
     /// Takes a change while the cluster has no data groups.
-    private func enable(_ change: GroupRequest.Change, _ options: GroupRequest.Options, _ ticket: Ticket)
+    private func enable(
+        _ change: GroupRequest.Change, _ options: GroupRequest.Options, _ ticket: Ticket
+    )
         throws(KVError)
     {
-        guard map == nil else { throw KVError("TRYAGAIN the first groups are being planned: retry; not executed") }
+        guard map == nil else {
+            throw KVError("TRYAGAIN the first groups are being planned: retry; not executed")
+        }
         guard case .add(let count) = change else {
             // One group is always balanced.
-            if case .rebalance = change, options.replicaCount == nil { return ticket.send(.output(.array([]))) }
+            if case .rebalance = change, options.replicaCount == nil {
+                return ticket.send(.output(.array([])))
+            }
             throw KVError(Self.notSharded)
         }
         guard member.view.supports(KVStore.shardingVersion) else {
             throw KVError(ErrorText.notInForce("kv.group", KVStore.shardingVersion))
         }
         guard 1..<ClusterMap.maximumGroups ~= count else {
-            throw KVError("ERR cannot add \(count) groups: a cluster has 1 to \(ClusterMap.maximumGroups)")
+            throw KVError(
+                "ERR cannot add \(count) groups: a cluster has 1 to \(ClusterMap.maximumGroups)")
         }
-        guard member.node.inspect({ $0.keyspace.allSatisfy { $0.database == 0 } }) else { throw .otherDatabasesInUse }
+        guard member.node.inspect({ $0.keyspace.allSatisfy { $0.database == 0 } }) else {
+            throw .otherDatabasesInUse
+        }
         let nodeCount: Int = member.status?.configuration?.members.count ?? 1
         let replicas: Int = options.replicaCount ?? min(3, nodeCount)
         try ClusterPlanner.check(replicaCount: replicas, nodeCount: nodeCount)
         let steps: KVReply = .array([
-            .text("create \(count + 1) groups with \(replicas) replicas each"), .text("move all slots to them"),
+            .text("create \(count + 1) groups with \(replicas) replicas each"),
+            .text("move all slots to them"),
         ])
         guard !options.isDryRun else { return ticket.send(.output(steps)) }
         guard options.isConfirmed else { throw KVError(Self.confirmation) }
@@ -114,14 +132,17 @@ final class GroupAdmin {
 
     /// - Parameter whenOutdated: Called if another change came first.
     private func propose(
-        _ change: DirectoryChange, answering answer: KVReply, _ ticket: Ticket, whenOutdated: @escaping () -> Void
+        _ change: DirectoryChange, answering answer: KVReply, _ ticket: Ticket,
+        whenOutdated: @escaping () -> Void
     ) {
         calls.change(change) { reply in
             switch reply {
             case .ok: ticket.send(.output(answer))
             case .error(.outdatedStep): whenOutdated()
             case let reply?: ticket.send(.output(reply))
-            case nil: ticket.refuse("INDOUBT the change may or may not take effect: check KV.GROUP STATUS")
+            case nil:
+                ticket.refuse(
+                    "INDOUBT the change may or may not take effect: check KV.GROUP STATUS")
             }
         }
     }
@@ -132,10 +153,16 @@ final class GroupAdmin {
     private func list(_ ticket: Ticket) {
         let nodes: [MemberID] = member.status?.configuration?.members.map(\.id) ?? []
         let owners: SlotOwners = map?.owners ?? SlotOwners(.directory)
-        var groups: [(id: GroupNumber, leader: MemberID?, members: [MemberID])] = (map?.groups ?? []).map {
-            ($0.id, member.view.routing?[$0.id]?.leader, $0.replicas.filter { $0.state != .planned }.map(\.node))
+        var groups: [(id: GroupNumber, leader: MemberID?, members: [MemberID])] =
+            (map?.groups ?? []).map {
+                (
+                    $0.id, member.view.routing?[$0.id]?.leader,
+                    $0.replicas.filter { $0.state != .planned }.map(\.node)
+                )
+            }
+        if owners.count(of: .directory) > 0 {
+            groups.insert((.directory, member.status?.leader, nodes), at: 0)
         }
-        if owners.count(of: .directory) > 0 { groups.insert((.directory, member.status?.leader, nodes), at: 0) }
         var rows: [KVReply?] = Array(repeating: nil, count: groups.count)
         for (index, group) in groups.enumerated() {
             let isUp: Bool = member.view.routing?.place(of: group.leader)?.isDown != true
@@ -146,7 +173,8 @@ final class GroupAdmin {
                 rows[index] = .map([
                     "id": .number(group.id), "slots": .array(slots),
                     "leader": isUp ? group.leader.map { .number($0.rawValue) } ?? .null : .null,
-                    "members": .array(group.members.map { .number($0.rawValue) }), "keys": keys ?? .null,
+                    "members": .array(group.members.map { .number($0.rawValue) }),
+                    "keys": keys ?? .null,
                 ])
                 if !rows.contains(nil) { ticket.send(.output(.array(rows.compactMap { $0 }))) }
             }
@@ -156,14 +184,17 @@ final class GroupAdmin {
     private var status: KVReply {
         let moves: [KVReply] = (map?.moves ?? []).map {
             .map([
-                "id": .number($0.id), "first": .number($0.slots.lowerBound), "last": .number($0.slots.upperBound),
+                "id": .number($0.id), "first": .number($0.slots.lowerBound),
+                "last": .number($0.slots.upperBound),
                 "source": .number($0.source), "target": .number($0.target),
             ])
         }
         let nodes: [KVReply] = (map?.nodes ?? []).map { node in
-            let groups: [ClusterMap.Group] = map?.groups.filter { $0.replica(on: node.id) != nil } ?? []
+            let groups: [ClusterMap.Group] =
+                map?.groups.filter { $0.replica(on: node.id) != nil } ?? []
             return .map([
-                "id": .number(node.id.rawValue), "zone": .text(node.zone), "draining": .number(node.isDraining ? 1 : 0),
+                "id": .number(node.id.rawValue), "zone": .text(node.zone),
+                "draining": .number(node.isDraining ? 1 : 0),
                 "groups": .array(groups.map { .number($0.id) }),
                 "leads": .array(groups.filter { $0.leader == node.id }.map { .number($0.id) }),
             ])
@@ -171,11 +202,14 @@ final class GroupAdmin {
         var steps: [String] = map.map { ClusterPlan(of: $0).steps(from: $0) } ?? []
         if let count = map?.initialGroupCount, count > 0 { steps = ["plan \(count) groups"] }
         return .map([
-            "sharded": .number(map == nil ? 0 : 1), "settled": .number(map?.isSettled == false ? 0 : 1),
+            "sharded": .number(map == nil ? 0 : 1),
+            "settled": .number(map?.isSettled == false ? 0 : 1),
             "replicas": .number(map?.replicaCount ?? member.status?.voters.count ?? 0),
             "slots_planned": .number(map?.plannedSlotCount ?? 0),
-            "slots_remaining": .number(map?.remainingSlotCount ?? 0), "last_move": .number(map?.lastMove ?? 0),
-            "paused": .number(map?.pausedUntil ?? 0 > member.clusterTime ? 1 : 0), "moves": .array(moves),
+            "slots_remaining": .number(map?.remainingSlotCount ?? 0),
+            "last_move": .number(map?.lastMove ?? 0),
+            "paused": .number(map?.pausedUntil ?? 0 > member.clusterTime ? 1 : 0),
+            "moves": .array(moves),
             "nodes": .array(nodes), "steps": .array(steps.map(KVReply.text)),
         ])
     }
@@ -184,7 +218,8 @@ final class GroupAdmin {
     func statistics(ofLeadersOnly: Bool) -> KVStore.Statistics? {
         guard map != nil else { return nil }
         var sum: KVStore.Statistics = KVStore.Statistics()
-        for report in switchboard.reports where !ofLeadersOnly || report.leader == switchboard.node {
+        for report in switchboard.reports where !ofLeadersOnly || report.leader == switchboard.node
+        {
             sum.keys += report.statistics.keys
             sum.keysWithDeadline += report.statistics.keysWithDeadline
             sum.payloadBytes += report.statistics.payloadBytes
@@ -202,19 +237,27 @@ final class GroupAdmin {
         guard let map else { return nil }
         for case .remove(let node) in changes {
             for group in map.groups where group.replica(on: node) != nil {
-                let rest: Int = group.replicas.count { $0.node != node && $0.state == .created && map.node($0.node) != nil }
-                guard 2 * rest <= group.replicas.count(where: { $0.state != .planned }) else { continue }
-                return "ERR group \(group.id) would lose its majority: run kvcli drain \(node) first"
+                let rest: Int = group.replicas.count {
+                    $0.node != node && $0.state == .created && map.node($0.node) != nil
+                }
+                guard 2 * rest <= group.replicas.count(where: { $0.state != .planned }) else {
+                    continue
+                }
+                return
+                    "ERR group \(group.id) would lose its majority: run kvcli drain \(node) first"
             }
         }
         return nil
     }
 
     func adjusted(_ changes: [MembershipChange]) -> [MembershipChange] {
-        guard map != nil, member.status?.voters.count ?? 0 >= Self.maximumVoters else { return changes }
+        guard map != nil, member.status?.voters.count ?? 0 >= Self.maximumVoters else {
+            return changes
+        }
         return changes.map { change in
             guard case .add(let address, _) = change,
-                member.status?.configuration?.members.contains(where: { $0.address == address }) == false
+                member.status?.configuration?.members.contains(where: { $0.address == address })
+                    == false
             else { return change }
             return .add(address: address, isLearner: true)
         }

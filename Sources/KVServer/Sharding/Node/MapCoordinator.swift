@@ -25,8 +25,10 @@ struct MapCoordinator {
     }
 
     mutating func review(_ map: ClusterMap, _ places: [MemberPlace]) {
-        guard let status = member.status, let members = status.configuration?.members.map(\.id) else { return }
-        for node in map.nodes where !members.contains(node.id) && status.configuredAt <= status.commitIndex {
+        guard let status = member.status, let members = status.configuration?.members.map(\.id)
+        else { return }
+        for node in map.nodes
+        where !members.contains(node.id) && status.configuredAt <= status.commitIndex {
             changes.propose(.nodeRemoved(node.id))
         }
         var planner: ClusterPlanner = ClusterPlanner(map)

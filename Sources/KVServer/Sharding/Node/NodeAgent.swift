@@ -42,9 +42,11 @@ final class NodeAgent {
         switchboard = Switchboard(
             node: options.node, frontEnds: (0..<frontEnds).map { number in Inbox { wake(number) } },
             agent: Inbox(wake: options.wakeGateway))
-        service = GroupService(.directory, backEnd, switchboard, seed: random.next(), wake: options.wakeGateway)
+        service = GroupService(
+            .directory, backEnd, switchboard, seed: random.next(), wake: options.wakeGateway)
         changes = RecentChanges(service.calls, backEnd.member)
-        replicas = ReplicaManager(services, backEnd.member, switchboard, changes, seed: random.next())
+        replicas = ReplicaManager(
+            services, backEnd.member, switchboard, changes, seed: random.next())
         coordinator = MapCoordinator(backEnd.member, changes)
         admin = GroupAdmin(backEnd.member, service.calls, switchboard)
         nextReview = options.initialGroupCount > 1 ? 0 : .max
@@ -57,16 +59,21 @@ final class NodeAgent {
 
     /// False while nothing but ``GroupService/receive()`` has to be called.
     @inline(__always)
-    var isActive: Bool { nextReview != .max || service.calls.nextTimeout != .max || nextTransmission != .max }
+    var isActive: Bool {
+        nextReview != .max || service.calls.nextTimeout != .max || nextTransmission != .max
+    }
 
     /// True while a new cluster has yet to create its initial groups and give them their slots.
     var awaitsInitialGroups: Bool {
-        guard options.initialGroupCount > 1, backEnd.member.node.inspect({ $0.statistics.keys }) == 0 else {
+        guard options.initialGroupCount > 1,
+            backEnd.member.node.inspect({ $0.statistics.keys }) == 0
+        else {
             return false
         }
         guard let table = backEnd.view.routing else { return true }
-        return table.map.initialGroupCount > 0 || table.map.planNumber == 1 && !table.map.isSettled
-            && table.map.owners.count(of: .directory) > 0
+        return table.map.initialGroupCount > 0
+            || table.map.planNumber == 1 && !table.map.isSettled
+                && table.map.owners.count(of: .directory) > 0
     }
 
     var nextDeadline: MonotonicTime? {
@@ -97,7 +104,9 @@ final class NodeAgent {
         }
         switchboard.directoryIndex.store(index.rawValue, ordering: .releasing)
         guard !isNext || store.shardChanges.map != mapChanges else { return }
-        if map == nil { services.log("the cluster is sharded", isWarning: false, ["index": "\(index)"]) }
+        if map == nil {
+            services.log("the cluster is sharded", isWarning: false, ["index": "\(index)"])
+        }
         (map, mapChanges) = (store.clusterMap, store.shardChanges.map)
         (isOutdated, nextReview) = (true, 0)
         // At once, so that an operator's next command starts from it.
@@ -130,7 +139,8 @@ final class NodeAgent {
         nextReview = backEnd.member.now + Self.reviewMilliseconds
         guard let map else { return createInitialGroups() }
         let found: [MemberPlace] = backEnd.member.locate?() ?? []
-        for place in places where !place.isDown && found.first(where: { $0.id == place.id })?.isDown != false {
+        for place in places
+        where !place.isDown && found.first(where: { $0.id == place.id })?.isDown != false {
             update(place.id) { channel, output in
                 channel.reset(into: &output)
                 output.wasReset = true
@@ -139,7 +149,9 @@ final class NodeAgent {
         if found != places { (places, isOutdated) = (found, true) }
         replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp)
         guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }
-        if map.node(options.node)?.zone != options.zone { changes.propose(.node(options.node, zone: options.zone)) }
+        if map.node(options.node)?.zone != options.zone {
+            changes.propose(.node(options.node, zone: options.zone))
+        }
         if backEnd.view.isLeader { coordinator.review(map, places) }
     }
 
@@ -147,7 +159,9 @@ final class NodeAgent {
         guard backEnd.hasCaughtUp, let status = backEnd.member.status else { return }
         guard awaitsInitialGroups else {
             if options.initialGroupCount > 1 {
-                services.log("ignoring --groups because the cluster has data; use kvcli group add", isWarning: true, [:])
+                services.log(
+                    "ignoring --groups because the cluster has data; use kvcli group add",
+                    isWarning: true, [:])
             }
             return nextReview = .max
         }
@@ -159,12 +173,15 @@ final class NodeAgent {
     private func publishTable() {
         isOutdated = false
         guard let map else { return }
-        let table: RoutingTable = RoutingTable(node: options.node, map: map, places: places, reports: switchboard.reports)
+        let table: RoutingTable = RoutingTable(
+            node: options.node, map: map, places: places, reports: switchboard.reports)
         backEnd.member.changeView { $0.routing = table }
         for report in switchboard.reports {
             // A follower does nothing with it, except to send its blocked clients away when it is leaving.
-            let isLeaving: Bool = map.group(report.group)?.replica(on: options.node)?.state == .leaving
-            switchboard.tell(report.group, .table(table), isUrgent: report.leader == options.node || isLeaving)
+            let isLeaving: Bool =
+                map.group(report.group)?.replica(on: options.node)?.state == .leaving
+            switchboard.tell(
+                report.group, .table(table), isUrgent: report.leader == options.node || isLeaving)
         }
     }
 
@@ -175,10 +192,13 @@ final class NodeAgent {
         guard backEnd.dataLimit.own != nil || datasetShare?.maximumBytes != nil else { return }
         let count: Int = max(1, map.groups.count { $0.placement.nodes.contains(options.node) })
         let share: DatasetOptions = DatasetOptions(
-            maximumBytes: backEnd.dataLimit.own.map { max(1, $0 / count) }, evictionPolicy: backEnd.dataLimit.policy)
+            maximumBytes: backEnd.dataLimit.own.map { max(1, $0 / count) },
+            evictionPolicy: backEnd.dataLimit.policy)
         guard share != datasetShare else { return }
         datasetShare = share
-        for report in switchboard.reports.dropFirst() { switchboard.tell(report.group, .limit(share)) }
+        for report in switchboard.reports.dropFirst() {
+            switchboard.tell(report.group, .limit(share))
+        }
     }
 
     // MARK: Other nodes
@@ -203,7 +223,9 @@ final class NodeAgent {
 
     var hasWork: Bool { isOutdated }
 
-    private func update(_ node: MemberID, _ body: (inout PeerChannel, inout PeerChannel.Output) -> Void) {
+    private func update(
+        _ node: MemberID, _ body: (inout PeerChannel, inout PeerChannel.Output) -> Void
+    ) {
         var output: PeerChannel.Output = PeerChannel.Output()
         let seed: UInt64 = random.next()
         body(&channels[node, default: PeerChannel(seed: seed)], &output)
@@ -213,7 +235,9 @@ final class NodeAgent {
             do throws(DecodingFailure) {
                 switchboard.deliver(try NodeMessage(bytes))
             } catch {
-                services.log("received a damaged message", isWarning: true, ["node": "\(node)", "error": "\(error)"])
+                services.log(
+                    "received a damaged message", isWarning: true,
+                    ["node": "\(node)", "error": "\(error)"])
                 return update(node) { $0.reset(into: &$1) }
             }
         }

@@ -13,7 +13,9 @@ package struct ReplicaName: Hashable, Comparable, Sendable {
         self.member = member
     }
 
-    package static func < (a: ReplicaName, b: ReplicaName) -> Bool { (a.group, a.member) < (b.group, b.member) }
+    package static func < (a: ReplicaName, b: ReplicaName) -> Bool {
+        (a.group, a.member) < (b.group, b.member)
+    }
 }
 
 /// What the data directory of a new replica starts with. A member's address is the id of its node.
@@ -31,7 +33,8 @@ package protocol NodeServices: AnyObject {
     var storedReplicas: [ReplicaName] { get }
 
     /// Creates a data directory durably, in place of an incomplete one.
-    func createReplica(_ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void)
+    func createReplica(
+        _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void)
     /// Runs a replica with a ``GroupServer``, whose `close(because:)` reports the end.
     func startReplica(_ launch: GroupLaunch)
     func stopReplica(_ name: ReplicaName)

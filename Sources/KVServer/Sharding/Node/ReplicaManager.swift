@@ -33,7 +33,8 @@ final class ReplicaManager {
     private static var retryMilliseconds: UInt64 { 3000 }
 
     init(
-        _ services: any NodeServices, _ member: MemberState, _ switchboard: Switchboard, _ changes: RecentChanges,
+        _ services: any NodeServices, _ member: MemberState, _ switchboard: Switchboard,
+        _ changes: RecentChanges,
         seed: UInt64
     ) {
         self.services = services
@@ -57,22 +58,29 @@ final class ReplicaManager {
         guard isCurrent else { return }
         for name in states.keys.sorted() where !listed.contains(name) {
             // A directory that the map has never known is left alone: the map may be the one that is out of date.
-            guard map.group(name.group)?.hasHad(name.member) ?? (name.group <= map.lastGroup) else { continue }
+            guard map.group(name.group)?.hasHad(name.member) ?? (name.group <= map.lastGroup) else {
+                continue
+            }
             remove(name)
         }
     }
 
     func stopped(_ name: ReplicaName, _ error: RaftError?) {
         let wasAsked: Bool = states[name] == .stopping || error?.code == .removed
-        states[name] = error?.code == .logDamaged ? .damaged : .stored(from: member.now + Self.retryMilliseconds)
+        states[name] =
+            error?.code == .logDamaged
+            ? .damaged : .stored(from: member.now + Self.retryMilliseconds)
         if let error, !wasAsked { log("a replica has stopped", name, error) }
     }
 
     private func reconcile(
-        _ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group, isCurrent: Bool
+        _ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group,
+        isCurrent: Bool
     ) {
         func report(_ state: ClusterMap.Replica.State) {
-            if isCurrent { changes.propose(.replicaState(group: name.group, member: name.member, state)) }
+            if isCurrent {
+                changes.propose(.replicaState(group: name.group, member: name.member, state))
+            }
         }
         switch (replica.state, states[name]) {
         case (.planned, nil): if isCurrent { create(name, replica, of: group) }
@@ -80,14 +88,18 @@ final class ReplicaManager {
         case (.planned, .stored): report(.created)
         case (.created, .stored(let time)), (.leaving, .stored(let time)):
             // A node runs one member of a group at a time.
-            let isFree: Bool = !states.contains { $0.key.group == name.group && ($0.value == .running || $0.value == .stopping) }
+            let isFree: Bool = !states.contains {
+                $0.key.group == name.group && ($0.value == .running || $0.value == .stopping)
+            }
             if isFree, member.now >= time { start(name) }
         case (.created, nil), (.created, .damaged): report(.lost)
         case (.planned, _), (.created, _), (.leaving, _), (.lost, _): break
         }
     }
 
-    private func create(_ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group) {
+    private func create(
+        _ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group
+    ) {
         guard let cluster = member.status?.cluster else { return }
         var reader: ByteReader = ByteReader(replica.invitation)
         let origin: ReplicaOrigin
@@ -95,7 +107,9 @@ final class ReplicaManager {
             let members: [Peer] = group.initialNodes.enumerated().compactMap { index, node in
                 MemberID(UInt64(index + 1)).map { Peer(id: $0, address: "\(node)") }
             }
-            origin = .initial(ClusterID(high: cluster.high, low: cluster.low &+ UInt64(group.id)), members: members)
+            origin = .initial(
+                ClusterID(high: cluster.high, low: cluster.low &+ UInt64(group.id)),
+                members: members)
         } else {
             guard let invitation = try? Invitation(from: &reader) else { return }
             origin = .invited(invitation)
@@ -103,8 +117,12 @@ final class ReplicaManager {
         states[name] = .changing
         services.createReplica(name, from: origin) { [weak self] error in
             guard let self else { return }
-            states[name] = error == nil ? .stored(from: 0) : .missing(until: member.now + Self.retryMilliseconds)
-            log(error == nil ? "created a replica" : "cannot create a replica; will try again", name, error)
+            states[name] =
+                error == nil
+                ? .stored(from: 0) : .missing(until: member.now + Self.retryMilliseconds)
+            log(
+                error == nil ? "created a replica" : "cannot create a replica; will try again",
+                name, error)
             onChange()
         }
     }
@@ -116,7 +134,9 @@ final class ReplicaManager {
         // The front ends' own memory is counted by the directory's back end.
         options.clientMemory /= 4
         options.dataset = DatasetOptions()
-        services.startReplica(GroupLaunch(name: name, options: options, switchboard: switchboard, seed: random.next()))
+        services.startReplica(
+            GroupLaunch(name: name, options: options, switchboard: switchboard, seed: random.next())
+        )
     }
 
     private func remove(_ name: ReplicaName) {
@@ -128,7 +148,8 @@ final class ReplicaManager {
             states[name] = .changing
             services.deleteReplica(name) { [weak self] error in
                 self?.states[name] = nil
-                self?.log(error == nil ? "deleted a replica" : "cannot delete a replica", name, error)
+                self?.log(
+                    error == nil ? "deleted a replica" : "cannot delete a replica", name, error)
                 self?.onChange()
             }
         case .missing: states[name] = nil
@@ -139,7 +160,8 @@ final class ReplicaManager {
     private func log(_ message: String, _ name: ReplicaName, _ error: RaftError?) {
         let (group, id): (String, String) = ("\(name.group)", "\(name.member)")
         if let error {
-            services.log(message, isWarning: true, ["group": group, "member": id, "error": error.message])
+            services.log(
+                message, isWarning: true, ["group": group, "member": id, "error": error.message])
         } else {
             services.log(message, isWarning: false, ["group": group, "member": id])
         }

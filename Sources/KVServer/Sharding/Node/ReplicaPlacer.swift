@@ -29,13 +29,17 @@ struct ReplicaPlacer {
         for index in placements.indices {
             var chosen: [MemberID] = placements[index].nodes
             func isBetter(_ a: MemberID, _ b: MemberID) -> Bool {
-                (shared(a, chosen), load[a, default: 0], a) < (shared(b, chosen), load[b, default: 0], b)
+                (shared(a, chosen), load[a, default: 0], a) < (
+                    shared(b, chosen), load[b, default: 0], b
+                )
             }
             while chosen.count > replicaCount, let worst = chosen.max(by: isBetter) {
                 chosen.removeAll { $0 == worst }
                 load[worst, default: 0] -= 1
             }
-            while chosen.count < replicaCount, let best = nodes.filter({ !chosen.contains($0) }).min(by: isBetter) {
+            while chosen.count < replicaCount,
+                let best = nodes.filter({ !chosen.contains($0) }).min(by: isBetter)
+            {
                 chosen.append(best)
                 load[best, default: 0] += 1
             }
@@ -45,7 +49,8 @@ struct ReplicaPlacer {
 
     /// Moves single replicas for as long as that spreads a group over more zones, or evens out two nodes.
     func balanceReplicas(_ placements: inout [ClusterMap.Placement]) {
-        var load: [MemberID: Int] = Self.count(placements.filter { !$0.isRetiring }.flatMap(\.nodes))
+        var load: [MemberID: Int] = Self.count(
+            placements.filter { !$0.isRetiring }.flatMap(\.nodes))
         var hasMoved: Bool = true
         while hasMoved {
             hasMoved = false
@@ -56,7 +61,8 @@ struct ReplicaPlacer {
                     let rest: [MemberID] = chosen.filter { $0 != old }
                     for new in nodes where !chosen.contains(new) {
                         let gain: (Int, Int) = (
-                            shared(old, rest) - shared(new, rest), load[old, default: 0] - load[new, default: 0] - 1
+                            shared(old, rest) - shared(new, rest),
+                            load[old, default: 0] - load[new, default: 0] - 1
                         )
                         if gain > best?.gain ?? (0, 0) { best = (gain, position, new) }
                     }
@@ -80,21 +86,25 @@ struct ReplicaPlacer {
     }
 
     /// New leaders of groups that together take one leadership from a node, and give it to one that has two fewer.
-    private func leaderChain(in placements: [ClusterMap.Placement]) -> [(index: Int, node: MemberID)]? {
+    private func leaderChain(in placements: [ClusterMap.Placement]) -> [(
+        index: Int, node: MemberID
+    )]? {
         var led: [MemberID: [Int]] = [:]
         for (index, placement) in placements.enumerated() where !placement.isRetiring {
             if let leader = placement.nodes.first { led[leader, default: []].append(index) }
         }
         for start in nodes {
             let most: Int = led[start, default: []].count - 2
-            var chains: [(end: MemberID, steps: [(index: Int, node: MemberID)])] = most < 0 ? [] : [(start, [])]
+            var chains: [(end: MemberID, steps: [(index: Int, node: MemberID)])] =
+                most < 0 ? [] : [(start, [])]
             var next: Int = 0
             while next < chains.count {
                 let (end, steps) = chains[next]
                 next += 1
                 if led[end, default: []].count <= most { return steps }
                 for index in led[end, default: []] {
-                    for node in placements[index].nodes where !chains.contains(where: { $0.end == node }) {
+                    for node in placements[index].nodes
+                    where !chains.contains(where: { $0.end == node }) {
                         chains.append((node, steps + [(index, node)]))
                     }
                 }

@@ -42,7 +42,9 @@ public struct CachedOutputs: Sendable {
         sessions = table.openSessions.map { session in
             Session(
                 id: session.id, acknowledgedThrough: session.acknowledgedThrough,
-                outputs: session.replies.map { ($0.sequence, Output(index: $0.index, bytes: $0.bytes)) })
+                outputs: session.replies.map {
+                    ($0.sequence, Output(index: $0.index, bytes: $0.bytes))
+                })
         }
         tokens = table.tokens.uses.map {
             Token(bytes: $0.token, end: $0.end, output: Output(index: $0.index, bytes: $0.reply))

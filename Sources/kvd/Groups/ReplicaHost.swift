@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import KVStateMachine
+import Raft
+import SwiftRaftPlatform
+
+/// Runs this node's replicas of data groups for the gateway. Confined to the directory's event loop.
+final class ReplicaHost: NodeServices, @unchecked Sendable {
+    let host: RaftHost
+    let storedReplicas: [ReplicaName]
+    private let options: ServerOptions
+    private let directories: ReplicaDirectories
+    private let loop: EventLoop
+    private let logger: Log
+    private var nodes: [ReplicaName: RaftNode<KVStore>] = [:]
+    private var onStopped: (() -> Void)?
+    /// Creates and deletes directories. It starts with the first such job.
+    private lazy var worker: Worker<@Sendable () -> Void> = Worker(
+        name: "kvd-files", capacity: 1 << 12
+    ) {
+        [directories] jobs in
+        directories.removeIncomplete()
+        for job in jobs { job() }
+    }
+
+    init(_ options: ServerOptions, transport: any Transport, loop: EventLoop, log: Log)
+        throws(RaftError)
+    {
+        self.options = options
+        self.loop = loop
+        logger = log
+        directories = ReplicaDirectories(in: options.dataDirectory)
+        host = try RaftHost(
+            transport: transport,
+            threads: options.sharding.threadCount ?? min(max(2, UsableCores.ofProcess()), 16))
+        do throws(SystemError) { storedReplicas = try directories.list() } catch {
+            throw RaftError(.directoryUnusable, "\(error)")
+        }
+        // A new directory group would give out the same group numbers and member ids again.
+        if !storedReplicas.isEmpty,
+            try StoredMember.read(from: POSIXFileSystem(directory: options.dataDirectory)) == nil
+        {
+            throw RaftError(
+                .directoryUnusable,
+                "\(options.dataDirectory) holds replicas in groups/ but no identity file; start with an empty directory"
+            )
+        }
+    }
+
+    /// Lets a gateway use the replicas. Call it before the loop runs.
+    func attach(_ gateway: Gateway, node: MemberID, threads: ClientThreads) {
+        var settings: NodeOptions = NodeOptions(
+            node: node, seed: SystemRandom.uint64(), wakeGateway: { [loop] in loop.wake() },
+            wakeFrontEnd: threads.wake)
+        settings.zone = options.sharding.zone
+        settings.initialGroupCount = options.sharding.groupCount
+        settings.replicaCount = options.sharding.replicaCount
+        gateway.allowSharding(self, settings)
+        nonisolated(unsafe) let gateway: Gateway = gateway
+        host.onPacket { [loop] sender, packet in
+            gateway.receive(packet: packet, from: sender, now: MonotonicTime(nanoseconds: loop.now))
+        }
+    }
+
+    /// Stops all replicas, and calls back when they have closed their logs.
+    func stop(then done: @escaping () -> Void) {
+        guard !nodes.isEmpty else { return done() }
+        onStopped = done
+        for node in nodes.values { node.stop() }
+    }
+
+    func createReplica(
+        _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void
+    ) {
+        onWorker(completion) { [directories] () throws(RaftError) in
+            try directories.create(name, from: origin)
+        }
+    }
+
+    func deleteReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void) {
+        onWorker(completion) { [directories] () throws(RaftError) in try directories.delete(name) }
+    }
+
+    func startReplica(_ launch: GroupLaunch) {
+        var configuration: NodeConfiguration = options.nodeConfiguration(member: launch.name.member)
+        // A node has many of them.
+        configuration.options.windowBytes /= 4
+        configuration.segmentBytes = min(configuration.segmentBytes, 16 << 20)
+        do throws(RaftError) {
+            nodes[launch.name] = try HostedReplica(launch, log: logger).start(
+                on: host, configuration, directory: directories.path(of: launch.name)
+            ) { [self] in loop.perform { [self] in ended(launch.name) } }
+        } catch {
+            launch.fail(error)
+        }
+    }
+
+    func stopReplica(_ name: ReplicaName) { nodes[name]?.stop() }
+
+    func send(packet: [UInt8], to node: MemberID) { host.send(packet: packet, to: node) }
+
+    func log(_ message: String, isWarning: Bool, _ fields: KeyValuePairs<String, String>) {
+        logger.write(
+            isWarning ? .warning : .info,
+            LogRecord(
+                message, pairs: fields.map { ($0, Int($1) ?? $1 as any CustomStringConvertible) }))
+    }
+
+    private func ended(_ name: ReplicaName) {
+        nodes[name] = nil
+        if nodes.isEmpty { onStopped.take()?() }
+    }
+
+    private func onWorker(
+        _ completion: @escaping (RaftError?) -> Void,
+        _ job: @escaping @Sendable () throws(RaftError) -> Void
+    ) {
+        nonisolated(unsafe) let completion: (RaftError?) -> Void = completion
+        let finish: @Sendable (RaftError?) -> Void = { [loop] error in
+            loop.perform { completion(error) }
+        }
+        let isQueued: Bool = worker.submit {
+            do throws(RaftError) { try job() } catch { return finish(error) }
+            finish(nil)
+        }
+        if !isQueued {
+            finish(RaftError(.inputOutput, "too many directories are waiting for the disk"))
+        }
+    }
+}
+
+extension ServerOptions {
+    /// The settings that the directory and the data groups have in common.
+    func nodeConfiguration(member: MemberID) -> NodeConfiguration {
+        var configuration: NodeConfiguration = NodeConfiguration(member: member)
+        // Members join with KV.MEMBER ADD, which is subject to ACL rules and the audit log.
+        configuration.acceptsJoinRequests = false
+        if let limit = clockJumpLimit { configuration.options.clockJumpLimit = limit }
+        configuration.options.core.setElectionTimeout(electionTimeout)
+        configuration.options.core.usesLeases = usesLeases
+        configuration.options.windowBytes = 32 << 20
+        configuration.options.snapshotLogBytes = snapshotLogBytes
+        configuration.segmentBytes = min(configuration.segmentBytes, snapshotLogBytes)
+        return configuration
+    }
+}
