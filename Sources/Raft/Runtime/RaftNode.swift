@@ -103,7 +103,12 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// timeouts. A hung disk delays the return, because the data directory stays locked while a
     /// write may still reach it.
     /// - Throws: The reason why the member failed to start or had to stop.
-    public func run() async throws(RaftError) {
+    public func run() async throws(RaftError) { try await run { _ in } }
+
+    /// Runs the node like ``run()``, and lets code that shares its event loop clean up there.
+    /// - Parameter onStop: Called on the event loop after the node's last callback, with the error that stopped it.
+    /// - Throws: The reason why the member failed to start or had to stop.
+    public func run(onStop: @escaping @Sendable (RaftError?) -> Void) async throws(RaftError) {
         let isFirst = hasRun.withLock { hasRun in
             defer { hasRun = true }
             return !hasRun
@@ -116,14 +121,19 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         defer { lane.transport.acceptJoinRequests(nil) }
         let outcome = await withTaskCancellationHandler {
             await withCheckedContinuation { (done: CheckedContinuation<RaftError?, Never>) in
-                loop.perform { lane.start { done.resume(returning: $0) } }
+                loop.perform { [slot] in
+                    lane.start { error in
+                        slot?.release()
+                        onStop(error)
+                        done.resume(returning: error)
+                    }
+                }
                 if ownsLoop { loop.start() }
             }
         } onCancel: {
             stop()
         }
         if ownsLoop { loop.stop() }
-        slot?.release()
         news.end(outcome.map { .failure($0) } ?? .success(()))
         if let outcome { throw outcome }
     }

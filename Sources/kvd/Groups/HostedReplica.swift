@@ -31,14 +31,13 @@ final class HostedReplica: @unchecked Sendable {
             group: GroupID(UInt64(launch.name.group)), configuration, environment: (),
             fileSystem: POSIXFileSystem(directory: directory)
         ) { [weak self] in self?.observe($0) }
-        let loop: EventLoop = node.loop
+        let loop: EventLoop = node.eventLoop
         loop.perform { [self] in serve(node, on: loop) }
         Task.detached { [self] in
-            var failure: RaftError?
-            do throws(RaftError) { try await node.run() } catch { failure = error }
-            loop.perform { [self, failure] in
+            // The error reaches the gateway through the server.
+            try? await node.run { [self] error in
                 onEnd()
-                close(because: failure, on: loop)
+                close(because: error, on: loop)
             }
         }
         return node

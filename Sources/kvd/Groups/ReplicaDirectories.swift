@@ -44,7 +44,8 @@ struct ReplicaDirectories: Sendable {
             case .invited(let invitation): invitation
             case .initial(let cluster, let members):
                 try Invitation(
-                    initialMember: name.member, of: members, cluster: cluster,
+                    initialMember: name.member, of: members, group: GroupID(UInt64(name.group)),
+                    cluster: cluster,
                     machineVersion: KVStore.shardingVersion)
             }
         try invitation.accept(in: POSIXFileSystem(directory: temporary))

@@ -58,7 +58,7 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         settings.replicaCount = options.sharding.replicaCount
         gateway.allowSharding(self, settings)
         nonisolated(unsafe) let gateway: Gateway = gateway
-        host.onPacket { [loop] sender, packet in
+        host.setPacketHandler { [loop] sender, packet in
             gateway.receive(packet: packet, from: sender, now: MonotonicTime(nanoseconds: loop.now))
         }
     }
@@ -86,7 +86,6 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         var configuration: NodeConfiguration = options.nodeConfiguration(member: launch.name.member)
         // A node has many of them.
         configuration.options.windowBytes /= 4
-        configuration.segmentBytes = min(configuration.segmentBytes, 16 << 20)
         do throws(RaftError) {
             nodes[launch.name] = try HostedReplica(launch, log: logger).start(
                 on: host, configuration, directory: directories.path(of: launch.name)
