@@ -101,8 +101,8 @@ public final class EventLoop: @unchecked Sendable {
     package init(name: String, pool: ThreadPool) {
         self.name = name
         poolTask = PoolTask(pool: pool)
-        epoll = FileDescriptor(rawValue: -1)
-        wakeEvent = FileDescriptor(rawValue: -1)
+        epoll = FileDescriptor(rawValue: .max)
+        wakeEvent = FileDescriptor(rawValue: .max)
         events = .allocate(capacity: 1)
         now = SystemClock.monotonicNanoseconds()
     }
