@@ -11,9 +11,6 @@ extension EventLoop {
         _ fd: FileDescriptor, interest: Interest, handler: any IOHandler
     ) throws(SystemError) -> Registration {
         checkThread()
-        guard poolTask == nil else {
-            throw SystemError(call: "epoll_ctl", errno: EOPNOTSUPP, subject: name)
-        }
         let registration = handlers.insert(handler, descriptor: fd, interest: interest)
         do throws(SystemError) {
             try control(EPOLL_CTL_ADD, registration, interest)
@@ -51,6 +48,9 @@ extension EventLoop {
     private func control(
         _ operation: Int32, _ registration: Registration, _ interest: Interest
     ) throws(SystemError) {
+        guard let epoll else {
+            throw SystemError(call: "epoll_ctl", errno: EOPNOTSUPP, subject: name)
+        }
         var event = epoll_event()
         event.events = interest.epollEvents
         event.data.u64 = registration.token

@@ -18,13 +18,13 @@ extension EventLoop {
     ///
     /// At the end all turn takers and handlers are forgotten, registrations end, descriptors stay open.
     public func run() {
-        precondition(poolTask == nil, "event loop \(name) can run only on its pool")
+        guard let epoll else { preconditionFailure("event loop \(name) can run only on its pool") }
         markStarted()
         thread.store(UInt(pthread_self()), ordering: .releasing)
         // The first turn comes at once: turn takers learn the time and say when they want to be called.
         var wait = Wait.none
         while !isStopping.load(ordering: .acquiring) {
-            let count = waitForEvents(wait)
+            let count = waitForEvents(wait, on: epoll)
             turnCount &+= 1
             dispatch(count)
             runPerformed()
@@ -106,7 +106,7 @@ extension EventLoop {
         }
     }
 
-    private func waitForEvents(_ wait: Wait) -> Int {
+    private func waitForEvents(_ wait: Wait, on epoll: FileDescriptor) -> Int {
         let start = SystemClock.monotonicNanoseconds()
         var nanoseconds: Int64 = 0
         switch wait {
@@ -121,7 +121,7 @@ extension EventLoop {
                 ordering: .acquiringAndReleasing)
             if !asleep { nanoseconds = 0 }
         }
-        let count = pollEvents(nanoseconds)
+        let count = pollEvents(nanoseconds, on: epoll)
         // Acquires what the wakers wrote before they woke us; what comes later wakes us again.
         _ = state.exchange(WakeState.awake.rawValue, ordering: .acquiringAndReleasing)
         refreshNow()
@@ -130,7 +130,7 @@ extension EventLoop {
     }
 
     /// Waits that long (negative: for ever); an interrupted wait is one without events.
-    private func pollEvents(_ nanoseconds: Int64) -> Int {
+    private func pollEvents(_ nanoseconds: Int64, on epoll: FileDescriptor) -> Int {
         let maximum = Int32(EventLoop.maximumEvents)
         var result: Int32
         if nanoseconds > 0 && !isPreciseWaitMissing {

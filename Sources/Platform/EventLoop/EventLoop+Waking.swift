@@ -24,7 +24,10 @@ extension EventLoop {
             wantsAnotherTurn = true
             return
         }
-        if let poolTask { return poolTask.schedule() }
+        guard let wakeEvent else {
+            poolTask?.schedule()
+            return
+        }
         let old = state.exchange(WakeState.notified.rawValue, ordering: .acquiringAndReleasing)
         guard old == WakeState.asleep.rawValue else { return }
         var one: UInt64 = 1

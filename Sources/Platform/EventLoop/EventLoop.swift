@@ -41,12 +41,14 @@ public final class EventLoop: @unchecked Sendable {
     static let maximumEvents = 512
     static let wakeToken = UInt64.max
 
-    /// The task that runs the turns of a pooled loop, whose two descriptors are invalid.
+    /// The task that runs the turns of a pooled loop.
     let poolTask: PoolTask?
     /// When the last turn of a pooled loop ended, if it left nothing to do.
     var idleSince: UInt64?
-    let epoll: FileDescriptor
-    let wakeEvent: FileDescriptor
+    /// Nil for a pooled loop.
+    let epoll: FileDescriptor?
+    /// Nil for a pooled loop.
+    let wakeEvent: FileDescriptor?
     let events: UnsafeMutablePointer<epoll_event>
     var handlers = HandlerTable()
     var turnTakers = TurnTakerTable()
@@ -101,17 +103,16 @@ public final class EventLoop: @unchecked Sendable {
     package init(name: String, pool: ThreadPool) {
         self.name = name
         poolTask = PoolTask(pool: pool)
-        epoll = FileDescriptor(rawValue: -1)
-        wakeEvent = FileDescriptor(rawValue: -1)
+        epoll = nil
+        wakeEvent = nil
         events = .allocate(capacity: 1)
         now = SystemClock.monotonicNanoseconds()
     }
 
     deinit {
         events.deallocate()
-        guard poolTask == nil else { return }
-        wakeEvent.close()
-        epoll.close()
+        wakeEvent?.close()
+        epoll?.close()
     }
 
     /// Whether the caller is on the loop's thread.

@@ -29,9 +29,15 @@ final class GatedFileSystem: FileSystem {
     let opening = Barrier()
     private let files: POSIXFileSystem
     private let held: String?
+    private let onSync: @Sendable () -> Void
 
-    /// - Parameter held: The file that waits for ``opening``.
-    init(directory: String, holding held: String? = nil) {
+    /// - Parameters:
+    ///   - held: The file that waits for ``opening``.
+    ///   - onSync: Called on the thread that syncs a file.
+    init(
+        directory: String, holding held: String? = nil, onSync: @escaping @Sendable () -> Void = {}
+    ) {
+        self.onSync = onSync
         files = POSIXFileSystem(directory: directory)
         self.held = held
     }
@@ -69,7 +75,10 @@ final class GatedFileSystem: FileSystem {
         try files.write(file, at: offset, bytes)
     }
 
-    func sync(_ file: FileHandle) throws(FileError) { try files.sync(file) }
+    func sync(_ file: FileHandle) throws(FileError) {
+        onSync()
+        try files.sync(file)
+    }
 
     func truncate(_ file: FileHandle, to size: Int) throws(FileError) {
         try files.truncate(file, to: size)
