@@ -42,6 +42,22 @@ import Testing
         #expect(violations.withLock { $0 } == 0)
     }
 
+    @Test func `runs a task at the same stack depth every time`() async throws {
+        let pool = ThreadPool(name: "test", threads: 1)
+        defer { pool.stop() }
+        let (addresses, done) = (Locked<[Int]>([]), Gate())
+        PoolTask(pool: pool).start {
+            var local = 0
+            let address = withUnsafeMutablePointer(to: &local) { Int(bitPattern: $0) }
+            addresses.withLock { $0.append(address) }
+            guard addresses.withLock({ $0.count }) == 3 else { return .again }
+            done.open()
+            return .finished
+        }
+        try await onThread { done.wait() }
+        #expect(addresses.withLock { Set($0).count } == 1)
+    }
+
     @Test func `serves an early deadline while it waits for a later one`() async throws {
         let pool = ThreadPool(name: "test", threads: 1, hasTimer: true)
         defer { pool.stop() }

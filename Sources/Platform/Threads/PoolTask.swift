@@ -28,9 +28,11 @@ package final class PoolTask: @unchecked Sendable {
 
     private let pool: ThreadPool
 
+    /// Set when the task starts. After that, only the thread that runs the task touches it.
+    var body: (@Sendable () -> Next)?
+
     // The pool's lock guards these properties.
     var state = State.inactive
-    var body: (@Sendable () -> Next)?
     /// The task behind this one in the run queue.
     var successor: PoolTask?
     /// When the timer schedules the task, or `UInt64.max` for never.

@@ -98,13 +98,11 @@ package final class ThreadPool: @unchecked Sendable {
     private func runTasks() {
         lock.lock()
         while let task = waitForTask() {
-            var body = task.body.take()
             unlockAndWake()
-            let next = body?() ?? .finished
+            let next = task.body?() ?? .finished
             // Outside the lock, because a deinitializer may use the pool.
-            if case .finished = next { body = nil }
+            if case .finished = next { task.body = nil }
             lock.lock()
-            task.body = body.take()
             finishRun(of: task, next)
         }
         lock.unlock()
