@@ -109,11 +109,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// - Parameter onStop: Called on the event loop after the node's last callback, with the error that stopped it.
     /// - Throws: The reason why the member failed to start or had to stop.
     public func run(onStop: @escaping @Sendable (RaftError?) -> Void) async throws(RaftError) {
-        let isFirst = hasRun.withLock { hasRun in
-            defer { hasRun = true }
-            return !hasRun
-        }
-        guard isFirst else {
+        guard !hasRun.withLock({ exchange(&$0, with: true) }) else {
             throw RaftError(.invalidConfiguration, "a node can be run only once")
         }
         let lane = lane
