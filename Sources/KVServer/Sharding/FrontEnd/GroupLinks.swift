@@ -56,13 +56,19 @@ final class GroupLinks {
     /// The link for a group's requests; nil if no replica is reachable.
     @inline(__always)
     func link(to group: RoutingTable.Group) -> GroupLink? {
-        guard !group.replicas.isEmpty else { return nil }
-        let skipped: Int = refusals.isEmpty ? 0 : refusals[group.id, default: 0]
-        let node: MemberID = group.replicas[skipped % group.replicas.count]
+        guard let node = node(of: group) else { return nil }
         if group.id < recent.count, let link = recent[Int(group.id)], link.node == node {
             return link
         }
         return link(to: group.id, on: node)
+    }
+
+    /// The node of the replica that gets a group's requests.
+    @inline(__always)
+    private func node(of group: RoutingTable.Group) -> MemberID? {
+        guard !group.replicas.isEmpty else { return nil }
+        let skipped: Int = refusals.isEmpty ? 0 : refusals[group.id, default: 0]
+        return group.replicas[skipped % group.replicas.count]
     }
 
     func link(to group: GroupNumber, on node: MemberID) -> GroupLink {
@@ -187,7 +193,10 @@ final class GroupLinks {
     private func close(_ link: GroupLink, wasRefused: Bool) {
         links.removeAll { $0 === link }
         if recent[Int(link.group)] === link { recent[Int(link.group)] = nil }
-        if wasRefused { refusals[link.group, default: 0] += 1 }
+        // If another link is in use, a change of replica would let new requests overtake those in flight on it.
+        if wasRefused, let group = context.view.routing?[link.group], node(of: group) == link.node {
+            refusals[link.group, default: 0] += 1
+        }
         if link.node == switchboard.node
             || context.view.routing?.place(of: link.node)?.isDown == false
         {
