@@ -86,7 +86,9 @@ final class WriteAdmission {
     ) -> Step? {
         let client = ticket.client
         if command.hasScripts {
-            if unsafe definitions?.prepare(command.id, bytes, for: client) == .wait { return .wait }
+            if let step = unsafe definitions?.prepare(command.id, bytes, for: ticket) {
+                return step
+            }
             reservation.scriptTime = member.node.inspect { $0.expectedScriptTime }
             guard writes.scripts.admits(reservation.scriptTime, of: client) else { return .wait }
         }

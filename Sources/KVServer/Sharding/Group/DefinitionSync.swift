@@ -26,17 +26,23 @@ final class DefinitionSync {
     }
 
     /// - Parameter bytes: A script, or a transaction with scripts, as it will stand in the log.
-    func prepare(_ command: CommandID, _ bytes: UnsafeRawBufferPointer, for client: Client) -> Step
+    /// - Returns: nil if the command may be proposed.
+    func prepare(_ command: CommandID, _ bytes: UnsafeRawBufferPointer, for ticket: Ticket) -> Step?
     {
-        let wanted = client.outbox.directoryIndex
-        if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value,
-            member.now < wanted.since + Self.timeout
-        {
-            waiting.add(client)
+        let wanted = ticket.client.outbox.directoryIndex
+        if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value {
+            // The script could run with permissions that have been revoked, or call a function that has been replaced.
+            guard member.now < wanted.since + Self.timeout else {
+                ticket.refuse(
+                    "TRYAGAIN node \(switchboard.node) lacks the latest users, functions or scripts: retry; not executed"
+                )
+                return .done
+            }
+            waiting.add(ticket.client)
             nextCheck = min(nextCheck, member.now + 2)
             return .wait
         }
-        guard let definitions = switchboard.definitions.withLock({ $0 }) else { return .done }
+        guard let definitions = switchboard.definitions.withLock({ $0 }) else { return nil }
         let version: UInt64 = definitions.version
         let isOutdated: Bool = member.node.inspect { $0.definitionsVersion } < version
         if isOutdated, proposedVersion != version {
@@ -55,7 +61,7 @@ final class DefinitionSync {
             proposedScripts.insert(name)
             writes.append(own: load) { [weak self] _ in self?.proposedScripts.remove(name) }
         }
-        return .done
+        return nil
     }
 
     func resume() {
