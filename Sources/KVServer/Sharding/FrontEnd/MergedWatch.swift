@@ -53,7 +53,7 @@ final class MergedWatch {
         let watch: MergedWatch = MergedWatch(router, prefix: prefix, table)
         router.repeatToGroups(.stoppedWatching)
         watch.startsNow = revision?.uppercased() == "NOW"
-        if let positions = revision.flatMap({ watch.positions(in: $0) }) {
+        if let positions = revision.flatMap({ watch.positions(in: $0, table.map) }) {
             watch.streams = positions.map { Stream($0.group, at: $0.position) }
             watch.isReady = true
         } else {
@@ -89,11 +89,13 @@ final class MergedWatch {
         return (group, position)
     }
 
-    /// nil if the revision is from another cluster, or from before it was sharded.
-    private func positions(in revision: String) -> [(group: GroupNumber, position: ChangePosition)]?
-    {
+    /// nil if the revision is from another cluster, is from before it was sharded, or names a group that never existed.
+    private func positions(in revision: String, _ map: ClusterMap) -> [(
+        group: GroupNumber, position: ChangePosition
+    )]? {
         guard Self.isRevision(revision), revision.hasSuffix(suffix) else { return nil }
         let found = revision.split(separator: ",").compactMap(Self.parse)
+        guard found.allSatisfy({ $0.group <= map.lastGroup }) else { return nil }
         return zip(found, found.dropFirst()).allSatisfy { $0.group < $1.group } ? found : nil
     }
 
