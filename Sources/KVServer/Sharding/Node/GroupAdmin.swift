@@ -52,6 +52,12 @@ final class GroupAdmin {
                 let steps: KVReply = .array(plan.steps(from: map).map(KVReply.text))
                 guard !options.isDryRun else { return ticket.send(.output(steps)) }
                 propose(.plan(plan), answering: steps, ticket) { [weak self] in
+                    // Unless another plan came first, the same plan would be made and refused again.
+                    guard self?.map?.planNumber != plan.replaces else {
+                        return ticket.refuse(
+                            "ERR the directory has refused the plan: check KV.GROUP STATUS; not executed"
+                        )
+                    }
                     self?.start(request, ticket)
                 }
             } catch {
