@@ -132,6 +132,7 @@ enum ConnectionCommands {
         OperatorCommands.stopMonitoring(connection)
         TransactionCommands.end(on: connection)
         connection.database = 0
+        connection.router?.selectedGroup = nil
         connection.version = .resp2
         connection.consistency = .linearizable
         connection.info.name = ""
