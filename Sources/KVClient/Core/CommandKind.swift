@@ -85,7 +85,7 @@ enum CommandKind: Sendable, Equatable {
         HELLO AUTH SELECT READONLY READWRITE RESET QUIT COMMAND INFO TIME ROLE
         SSUBSCRIBE SUNSUBSCRIBE
         LASTSAVE LOLWUT MODULE REPLCONF SYNC PSYNC
-        KV.REVISION KV.WATCH KV.HASH KV.AGE KV.SNAPSHOT
+        KV.REVISION KV.WATCH KV.HASH KV.AGE KV.SNAPSHOT KV.FORWARD
         """
 
     /// Commands with some subcommands that change the server. Those listed here do not.
@@ -99,6 +99,7 @@ enum CommandKind: Sendable, Equatable {
         "CONFIG": ["GET", "HELP"],
         "LATENCY": ["DOCTOR", "GRAPH", "HELP", "HISTOGRAM", "HISTORY", "LATEST"],
         "SLOWLOG": ["GET", "HELP", "LEN"],
+        "KV.GROUP": ["HELP", "LIST", "STATUS"],
         "KV.MEMBER": ["HELP", "LIST"],
         "SENTINEL": [
             "CKQUORUM", "GET-MASTER-ADDR-BY-NAME", "HELP", "MASTER", "MASTERS", "MYID", "REPLICAS",

@@ -14,7 +14,7 @@ package enum GatewayCommand: Equatable, Sendable {
     case command, config, info, time, hash, age, snapshot, moveLeader, member
     case operations(OperatorCommand)
     /// The groups and slots of a sharded cluster.
-    case group
+    case group, forward
     /// Who may use it, and what for.
     case acl
     // Messages.
@@ -237,6 +237,10 @@ extension CommandSpec {
                 SELECT group
                 """,
             complexity: subcommand),
+        gateway(
+            .forward, "kv.forward", 1, always, .cluster, since: "1.0.0",
+            "Forward this connection's commands to any group; return 1 if the cluster is sharded",
+            syntax: ""),
         gateway(
             .acl, "acl", -2, [.admin, .noscript], .server, since: "6.0.0",
             "Manage users and their permissions",

@@ -217,7 +217,7 @@ extension KVStore {
         switch command.spec.action {
         case .gateway(.operations), .gateway(.replconf), .gateway(.sync), .gateway(.psync):
             return version >= Self.redis8Version
-        case .gateway(.group): return version >= Self.shardingVersion
+        case .gateway(.group), .gateway(.forward): return version >= Self.shardingVersion
         case .gateway, .read, .write, .longWrite, .transaction:
             return command.spec.version <= max(version, Self.scriptVersion)
         }

@@ -336,7 +336,7 @@ struct ScriptRun: LongWork {
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
             .snapshot, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
-            .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group:
+            .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group, .forward:
             throw .notInScript
         }
     }

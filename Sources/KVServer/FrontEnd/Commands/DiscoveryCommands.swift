@@ -56,7 +56,7 @@ enum DiscoveryCommands {
     ) -> Step? {
         guard let table = connection.context.view.routing else { return nil }
         // A client that can talk to a Redis Cluster would otherwise leave the proxy port.
-        if router.forwards, !arguments.matches(1, "KEYSLOT") {
+        if !connection.info.view.isClusterClient, !arguments.matches(1, "KEYSLOT") {
             return connection.refuse("ERR This instance has cluster support disabled")
         }
         switch (arguments.string(at: 1).lowercased(), arguments.count) {

@@ -196,6 +196,7 @@ enum Dispatcher {
         case .moveLeader: return MemberCommands.moveLeader(id, arguments, on: connection)
         case .member: return MemberCommands.member(arguments, on: connection)
         case .group: return GroupCommands.group(arguments, on: connection)
+        case .forward: return GroupCommands.forward(on: connection)
         case .sentinel: return DiscoveryCommands.sentinel(arguments, on: connection)
         case .cluster: return DiscoveryCommands.cluster(arguments, on: connection)
         case .replconf: return ExportCommands.configure(arguments, on: connection)

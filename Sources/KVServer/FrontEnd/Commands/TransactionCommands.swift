@@ -147,7 +147,8 @@ enum TransactionCommands {
                 }
             case .session, .hello, .auth, .readonly, .readwrite, .hash, .age, .snapshot,
                 .replconf, .sync, .psync,
-                .moveLeader, .member, .group, .acl, .sentinel, .cluster, .role, .subscribe,
+                .moveLeader, .member, .group, .forward, .acl, .sentinel, .cluster, .role,
+                .subscribe,
                 .unsubscribe,
                 .psubscribe, .punsubscribe, .ssubscribe, .sunsubscribe, .follow:
                 return reject(id, ErrorText.notInTransaction, on: connection)

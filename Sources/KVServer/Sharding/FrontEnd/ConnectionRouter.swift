@@ -57,8 +57,8 @@ final class ConnectionRouter {
 
     /// The target of the command that is being started, and whether it is forwarded. ``SlotDispatcher`` sets them.
     var next: (target: Target, isForwarded: Bool) = (.directory, false)
-    /// True if the client knows nothing of slots.
-    let forwards: Bool
+    /// True if the client is never sent to another node: it knows nothing of slots, or has sent `KV.FORWARD`.
+    var forwards: Bool
     /// Set by `KV.GROUP SELECT`.
     var selectedGroup: GroupNumber?
     /// True if a log command for the directory may be unanswered.

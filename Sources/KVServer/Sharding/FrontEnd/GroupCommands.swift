@@ -28,10 +28,19 @@ enum GroupRequest {
     case pause(milliseconds: Int64)
 }
 
-/// Validates `KV.GROUP`. It owns nothing.
+/// Validates `KV.GROUP` and answers `KV.FORWARD`. It owns nothing.
 enum GroupCommands {
     /// The longest pause of moves, so that a backup that has died does not stop them for good.
     private static var longestPause: UInt64 { 600_000 }
+
+    /// `KV.FORWARD` makes a connection route like one to the proxy port, until it is closed.
+    ///
+    /// The reply stays true for the connection, because enabling sharding closes all connections.
+    static func forward(on connection: Connection) -> Step {
+        connection.router?.forwards = true
+        let isSharded: Bool = connection.router != nil
+        return connection.answer { $0.integer(isSharded ? 1 : 0, to: &$1) }
+    }
 
     static func group(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let word: String = arguments.string(at: 1).lowercased()
