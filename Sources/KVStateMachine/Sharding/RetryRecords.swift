@@ -33,7 +33,11 @@ struct RetryRecords {
 
     private struct Session {
         var acknowledged: UInt64 = 0
+        /// The highest sequence number whose record has been dropped without being acknowledged.
+        var expired: UInt64 = 0
         var lastUse: Int64 = 0
+        /// A bit for each 256 slots, set if the session has had a record there. Only those sessions move with slots.
+        var regions: UInt64 = 0
         /// Sorted by sequence number, all above `acknowledged`.
         var records: [(sequence: UInt64, record: Record)] = []
     }
@@ -53,6 +57,8 @@ struct RetryRecords {
     private static var maximumSessions: Int { 100_000 }
     /// How long the records of an unused session are kept, in milliseconds.
     private static var sessionRetention: Int64 { 600_000 }
+    /// How long a session is remembered after that, so that a late retry is refused instead of executed again.
+    private static var sessionMemory: Int64 { 86_400_000 }
     private static var sweepInterval: Int64 { 1000 }
 
     var digest: UInt64 { sum &+ UInt64(bitPattern: lastSweep) }
@@ -80,10 +86,11 @@ struct RetryRecords {
             guard sessions[id] != nil || sessions.count < Self.maximumSessions else {
                 return .error(.retryRecordsFull)
             }
-            let (acknowledged, record) = use(
+            let (acknowledged, expired, record) = use(
                 id, acknowledging: stamp.acknowledgedThrough, at: now, finding: stamp.sequence)
             if let record { return Self.reply(of: record) }
             if stamp.sequence <= acknowledged { return .error(.acknowledged) }
+            if stamp.sequence <= expired { return .error(.recordExpired) }
             if stamp.sequence - acknowledged > Self.window { return .error(.outOfWindow) }
             return byteCount > Self.maximumBytes ? .error(.retryRecordsFull) : nil
         }
@@ -126,7 +133,7 @@ struct RetryRecords {
     private mutating func use(
         _ id: UInt64, acknowledging acknowledged: UInt64, at time: Int64,
         finding sequence: UInt64 = 0
-    ) -> (acknowledged: UInt64, record: Record?) {
+    ) -> (acknowledged: UInt64, expired: UInt64, record: Record?) {
         let known: Session? = sessions.removeValue(forKey: id)
         if let known { sum &-= Self.digest(of: known, id) }
         var session: Session = (consume known) ?? Session()
@@ -143,11 +150,17 @@ struct RetryRecords {
         sessions[id] = session
         // A new command has the highest number, so the search ends at once.
         let found = session.records.last { $0.sequence <= sequence }
-        return (session.acknowledged, found?.sequence == sequence ? found?.record : nil)
+        return (
+            session.acknowledged, session.expired, found?.sequence == sequence ? found?.record : nil
+        )
     }
 
     private mutating func add(_ record: Record, _ sequence: UInt64, to id: UInt64) {
         guard var session = sessions.removeValue(forKey: id) else { return }
+        sum &-= Self.digest(of: session, id)
+        session.regions |= Self.regions(
+            of: record.slot == Self.anySlot ? 0 ... .max : record.slot...record.slot)
+        sum &+= Self.digest(of: session, id)
         let before: Int? = session.records.lastIndex { $0.sequence <= sequence }
         if sequence > session.acknowledged, before.map({ session.records[$0].sequence }) != sequence
         {
@@ -155,6 +168,28 @@ struct RetryRecords {
             count(record, id &* 0x9E37_79B9_7F4A_7C15 &+ sequence, by: 1)
         }
         sessions[id] = session
+    }
+
+    /// Raises the parts of a session that only grow.
+    private mutating func raise(_ id: UInt64, expired: UInt64, regions: UInt64) {
+        guard var session = sessions.removeValue(forKey: id) else { return }
+        sum &-= Self.digest(of: session, id)
+        session.expired = max(session.expired, expired)
+        session.regions |= regions
+        sum &+= Self.digest(of: session, id)
+        sessions[id] = session
+    }
+
+    private mutating func removeRecords(of id: UInt64, where isRemoved: (Record) -> Bool) {
+        for (sequence, record) in sessions[id]?.records ?? [] where isRemoved(record) {
+            count(record, id &* 0x9E37_79B9_7F4A_7C15 &+ sequence, by: -1)
+        }
+        sessions[id]?.records.removeAll { isRemoved($0.record) }
+    }
+
+    private static func regions(of slots: SlotRange) -> UInt64 {
+        UInt64.max << (slots.lowerBound / 256) & UInt64.max
+            >> (63 - min(63, slots.upperBound / 256))
     }
 
     private mutating func count(_ token: Token, _ name: [UInt8], by sign: Int) {
@@ -173,7 +208,8 @@ struct RetryRecords {
 
     private static func digest(of session: Session, _ id: UInt64) -> UInt64 {
         ValueDigest.folded(
-            id &* 0x9FB2_1C65_1E98_DF25 &+ session.acknowledged,
+            id &* 0x9FB2_1C65_1E98_DF25 &+ session.acknowledged &+ session.expired &* 65_537
+                &+ session.regions &* 31,
             UInt64(bitPattern: session.lastUse) ^ 0xC2B2_AE3D_27D4_EB4F)
     }
 
@@ -189,10 +225,18 @@ struct RetryRecords {
             tokens.count > CommandToken.capacity * 3 / 4 || byteCount > Self.maximumBytes * 3 / 4
         let oldest: Int64 = isCrowded ? now - Int64(CommandToken.minimumRetention) : .min
         removeTokens { $0.end <= now || $0.begin <= oldest }
-        let idle = sessions.filter { now - $0.value.lastUse > Self.sessionRetention }
-        for id in idle.keys {  // unordered: all are removed
-            use(id, acknowledging: .max, at: 0)
-            if let session = sessions.removeValue(forKey: id) {
+        let memory: Int64 =
+            sessions.count > Self.maximumSessions * 3 / 4
+            ? Self.sessionRetention : Self.sessionMemory
+        let idle = sessions.filter {
+            now - $0.value.lastUse > ($0.value.records.isEmpty ? memory : Self.sessionRetention)
+        }
+        for (id, session) in idle {  // unordered: each is changed by itself
+            if let last = session.records.last {
+                removeRecords(of: id) { _ in true }
+                raise(id, expired: last.sequence, regions: 0)
+            } else {
+                sessions[id] = nil
                 sum &-= Self.digest(of: session, id)
             }
         }
@@ -222,6 +266,7 @@ struct RetryRecords {
         }
         for session in cached.sessions {
             use(session.id.rawValue, acknowledging: session.acknowledgedThrough, at: now)
+            raise(session.id.rawValue, expired: 0, regions: .max)
             for (sequence, output) in session.outputs {
                 if let record = record(output) { add(record, sequence, to: session.id.rawValue) }
             }
@@ -231,15 +276,13 @@ struct RetryRecords {
     /// Drops the records of slots that another group has taken over.
     mutating func remove(_ slots: SlotRange) {
         removeTokens { slots.contains($0.record.slot) }
-        for (id, session) in sessions {  // unordered: each is changed by itself
-            for (sequence, record) in session.records where slots.contains(record.slot) {
-                count(record, id &* 0x9E37_79B9_7F4A_7C15 &+ sequence, by: -1)
-            }
-            sessions[id]?.records.removeAll { slots.contains($0.record.slot) }
+        let affected = sessions.filter { $0.value.regions & Self.regions(of: slots) != 0 }
+        for id in affected.keys {  // unordered: each is changed by itself
+            removeRecords(of: id) { slots.contains($0.slot) }
         }
     }
 
-    /// Writes the records of some slots, and what every session has acknowledged.
+    /// Writes the records of some slots, and how far the sessions that have used them have come.
     ///
     /// That is the number of tokens in 4 bytes and the tokens, then the number of sessions and the sessions.
     func write(_ slots: SlotRange, to writer: inout ByteWriter) {
@@ -260,12 +303,17 @@ struct RetryRecords {
             writer.write(token.end)
             write(token.record)
         }
-        writer.write(UInt32(sessions.count))
-        for (id, session) in sessions.sorted(by: { $0.key < $1.key }) {
+        let affected = sessions.filter {
+            slots.upperBound == .max || $0.value.regions & Self.regions(of: slots) != 0
+        }
+        writer.write(UInt32(affected.count))
+        for (id, session) in affected.sorted(by: { $0.key < $1.key }) {
             let records = session.records.filter { isIncluded($0.record) }
             writer.write(id)
             writer.write(session.acknowledged)
             writer.write(session.lastUse)
+            writer.write(session.expired)
+            writer.write(session.regions)
             writer.write(UInt32(records.count))
             for (sequence, record) in records {
                 writer.write(sequence)
@@ -290,6 +338,7 @@ struct RetryRecords {
         for _ in 0..<(try reader.read(UInt32.self)) {
             let id: UInt64 = try reader.read()
             use(id, acknowledging: try reader.read(), at: try reader.read())
+            raise(id, expired: try reader.read(), regions: try reader.read())
             for _ in 0..<(try reader.read(UInt32.self)) {
                 let sequence: UInt64 = try reader.read()
                 add(try record(&reader), sequence, to: id)

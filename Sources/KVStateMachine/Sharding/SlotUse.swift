@@ -133,6 +133,9 @@ extension KVError {
     static let acknowledged: KVError = KVError(
         "ACKNOWLEDGED this sequence number was already acknowledged and its reply discarded: use a higher number for a new write; not executed again"
     )
+    static let recordExpired: KVError = KVError(
+        "INDOUBT the session's replies were dropped after 10 idle minutes: an earlier attempt of this write may have taken effect, so check its result"
+    )
     static let outOfWindow: KVError = KVError(
         "OUTOFWINDOW the sequence number is more than 1024 past the last acknowledged one: acknowledge earlier replies with ACK; not executed"
     )
