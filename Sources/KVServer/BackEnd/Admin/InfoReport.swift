@@ -99,7 +99,7 @@ struct InfoReport {
         [
             ("connected_clients", String(member.connectionCount)), ("cluster_connections", "0"),
             ("maxclients", String(member.view.maximumClients)),
-            ("blocked_clients", String(blocked.count)),
+            ("blocked_clients", String(blocked.count + (member.groups?.blockedCount ?? 0))),
             ("tracking_clients", String(member.tracking.clients)),
             ("paused_actions", member.view.pause?.rawValue ?? "none"),
         ]

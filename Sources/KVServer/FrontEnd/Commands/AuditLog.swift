@@ -37,6 +37,7 @@ enum AuditLog {
         case ("acl", _): word == "setuser" || word == "deluser"
         case ("config", _): word == "set"
         case ("kv.member", _): word != "list"
+        case ("kv.group", _): !["list", "status", "select"].contains(word)
         // A backup is read in many parts.
         case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")
         case ("slowlog", _), ("commandlog", _), ("latency", _): word == "reset"

@@ -12,6 +12,8 @@ package struct GroupReport: Sendable {
     package var leader: MemberID?
     package var status: NodeStatus?
     package var statistics: KVStore.Statistics = KVStore.Statistics()
+    /// The clients that wait in a blocking command at this replica.
+    var blockedCount: Int = 0
     /// What the group's back end has counted, such as keyspace hits and rounds of writes.
     package var requests: GatewayStatistics = GatewayStatistics()
     /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
@@ -50,7 +52,9 @@ final class Switchboard: Sendable {
 
     /// Sorted by group.
     var reports: [GroupReport] {
-        groups.withLock { $0.values.map(\.report).sorted { $0.group < $1.group } }  // unordered: sorted
+        groups.withLock {
+            $0.values.map(\.report).sorted { $0.group < $1.group }  // unordered: sorted
+        }
     }
 
     /// - Returns: False if the group has no replica on this node.

@@ -61,7 +61,10 @@ final class MergedWatch {
                 Stream($0.id, at: nil)
             }
         }
-        let number: UInt32 = connection.replies.owe(ReplyQueue.Slot(version: connection.version))
+        let number: UInt32 = connection.replies.owe(
+            ReplyQueue.Slot(
+                version: connection.version, kind: .read,
+                connection.context.meter.stamp(connection.calls.current), position: 0, count: 0))
         connection.expect(number, .watchChanges)
         watch.reply = number
         router.watch = watch

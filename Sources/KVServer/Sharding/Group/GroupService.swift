@@ -74,6 +74,10 @@ final class GroupService {
     }
 
     func sendReplies() {
+        if report.blockedCount != backEnd.blocked.count {
+            report.blockedCount = backEnd.blocked.count
+            switchboard.publish(report)
+        }
         for link in links where backEnd.clients.outboxes[link.index].hasWork {
             if let batch = backEnd.takeReplies(for: link.index) {
                 switchboard.send(.replies(link.id, batch), to: link.id.node)

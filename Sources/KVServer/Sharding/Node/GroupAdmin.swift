@@ -220,6 +220,11 @@ final class GroupAdmin {
         ])
     }
 
+    /// The clients that wait in a blocking command at this node's replicas of data groups.
+    var blockedCount: Int {
+        switchboard.reports.filter { $0.group != .directory }.reduce(0) { $0 + $1.blockedCount }
+    }
+
     /// The sum over this node's replicas, for `INFO`; nil unless the cluster is sharded.
     func statistics(ofLeadersOnly: Bool) -> KVStore.Statistics? {
         guard map != nil else { return nil }
