@@ -147,9 +147,9 @@ final class Watchers {
                     beginSync(watcher)
                 } else if let sync = watcher.sync, change.kind != .arrived {
                     // The sync will send the other keys as they are then.
-                    if sync.hasPassed(change.key) { send(change.kind.name, change, to: watcher) }
+                    if sync.hasPassed(change.key) { send(change.eventName, change, to: watcher) }
                 } else {
-                    send(change.kind.name, at: position, change, to: watcher)
+                    send(change.eventName, at: position, change, to: watcher)
                 }
                 return hasRoom(watcher)
             }
@@ -195,11 +195,11 @@ final class Watchers {
     }
 }
 
-extension Change.Kind {
-    /// The name of its event.
-    fileprivate var name: StaticString {
-        switch self {
-        case .set: "set"
+extension Change {
+    fileprivate var eventName: StaticString {
+        switch kind {
+        // A key that has arrived with its slot has not changed.
+        case .set: cause.command == nil && cause != .fieldExpiry ? "key" : "set"
         case .deleted: "deleted"
         case .expired: "expired"
         case .replaced: "begin"
