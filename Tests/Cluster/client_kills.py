@@ -125,13 +125,13 @@ class SwiftCounter:
     def is_running(self):
         return self.process.poll() is None
 
-    def stop(self):
+    def stop(self, allows_errors=False):
         """Waits for its end; what it counted, as a dictionary."""
         output, _ = self.process.communicate(timeout=60)
         expect(self.process.returncode == 0, f"{self.name} ended with {output}")
         lines = output.strip().splitlines()
-        expect(len(lines) == 1, f"{self.name} saw errors: {output[:1000]}")
-        return {name: int(value) for name, value in (f.split("=") for f in lines[0].split())}
+        expect(allows_errors or len(lines) == 1, f"{self.name} saw errors: {output[:1000]}")
+        return {name: int(value) for name, value in (f.split("=") for f in lines[-1].split())}
 
 
 def kill_and_return(cluster, victim, counters):

@@ -27,8 +27,11 @@ TAGS = ("snapshotted", "logged")
 
 
 def stored_cluster(folder):
+    return use_stored_addresses(Cluster(folder=folder))
+
+
+def use_stored_addresses(cluster):
     require_free(PEER_PORTS)
-    cluster = Cluster(folder=folder)
     for member, port in zip(cluster.members, PEER_PORTS, strict=True):
         member.peer_port = port
     cluster.introduce()
@@ -129,7 +132,7 @@ def write_fixture(release, binaries, folder):
 def start(cluster, members):
     for member in members:
         # Cluster time continues from the stored log, so sessions and tokens have not expired.
-        member.environment = {"KVD_CLOCK_JUMP_LIMIT": "0"}
+        member.environment |= {"KVD_CLOCK_JUMP_LIMIT": "0"}
         member.start()
     for member in members:
         member.wait_ready(30)
@@ -138,24 +141,28 @@ def start(cluster, members):
 
 def compare(member, expected):
     with member.connect() as connection:
-        for command, reply in expected["retries"]:
-            again = connection.call(*command)
-            expect(again == reply, f"the retry {command} is answered {again}, not {reply}")
-        found = sets.read_all(connection)
-        for key in sorted(found.keys() | expected["keys"].keys()):
-            has, had = (str(keys.get(key)) for keys in (found, expected["keys"]))
-            expect(has == had, f"key {key!r} is {has[:200]}, and was {had[:200]}")
-        if "users" not in expected:
-            return
-        users = sets.text(connection.call("ACL", "LIST"))
-        expect(users == expected["users"], f"the users are {users}")
-        digest = hashlib.sha1(sets.SCRIPT.encode()).hexdigest()
-        expect(connection.call("EVALSHA", digest, 0, "x") == b"script x", "the script is gone")
-        for tag in TAGS:
-            reply = connection.call("FCALL", tag, 0, "!")
-            expect(reply == f"{tag}!".encode(), f"function {tag} returns {reply}")
-        for tag in TAGS:
-            connection.call("AUTH", tag, f"password-{tag}")
+        compare_through(connection, expected)
+
+
+def compare_through(connection, expected, databases=16):
+    for command, reply in expected["retries"]:
+        again = connection.call(*command)
+        expect(again == reply, f"the retry {command} is answered {again}, not {reply}")
+    found = sets.read_all(connection, databases)
+    for key in sorted(found.keys() | expected["keys"].keys()):
+        has, had = (str(keys.get(key)) for keys in (found, expected["keys"]))
+        expect(has == had, f"key {key!r} is {has[:200]}, and was {had[:200]}")
+    if "users" not in expected:
+        return
+    users = sets.text(connection.call("ACL", "LIST"))
+    expect(users == expected["users"], f"the users are {users}")
+    digest = hashlib.sha1(sets.SCRIPT.encode()).hexdigest()
+    expect(connection.call("EVALSHA", digest, 0, "x") == b"script x", "the script is gone")
+    for tag in TAGS:
+        reply = connection.call("FCALL", tag, 0, "!")
+        expect(reply == f"{tag}!".encode(), f"function {tag} returns {reply}")
+    for tag in TAGS:
+        connection.call("AUTH", tag, f"password-{tag}")
 
 
 def start_upgraded(cluster, expected):

@@ -165,11 +165,11 @@ def read_strings(connection):
     return {f"0 {text(key)}": ["string", text(call("GET", key)), expiry(call, key)] for key in keys}
 
 
-def read_all(connection):
+def read_all(connection, databases=16):
     """Type, value and expiry time of every key in every database."""
     call = connection.call
     keys = {}
-    for database in reversed(range(16)):
+    for database in reversed(range(databases)):
         call("SELECT", database)
         for key in call("KEYS", "*"):
             found = [call("TYPE", key), value(call, key), call("PEXPIRETIME", key)]

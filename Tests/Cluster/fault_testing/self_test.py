@@ -24,7 +24,7 @@ def at(milliseconds: int) -> dict[str, int]:
 
 
 def event(name: str, key: str | None = None, value: str | None = None) -> tuple[str, Record]:
-    return "event", {"event": name, "key": key and f"watched:{key}", "value": value}
+    return "event", {"event": name, "key": key and "{watched}:" + key, "value": value}
 
 
 VALID = {
@@ -60,15 +60,15 @@ VALID = {
         ("final", {"token": 2}),
     ),
     "watchers": sequential(
-        ("write", {"key": "watched:0", "value": "a", "number": 1}),
-        ("write", {"key": "watched:0", "value": "b", "number": 2}),
+        ("write", {"key": "{watched}:0", "value": "a", "number": 1}),
+        ("write", {"key": "{watched}:0", "value": "b", "number": 2}),
         event("begin"),
         event("ready"),
         event("set", "count", "1"),
         event("set", "0", "1:a"),
         event("set", "count", "2"),
         event("set", "0", "2:b"),
-        ("final", {"state": {"watched:count": "2", "watched:0": "2:b"}}),
+        ("final", {"state": {"{watched}:count": "2", "{watched}:0": "2:b"}}),
     ),
 }
 

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the clients do. checkers.py has a checker for each workload."""
+"""What the clients do. checkers.py has a checker for each workload.
+
+Keys that are used together share a hash tag, so that the workloads also run on a sharded cluster.
+"""
 
 import itertools
 import json
@@ -15,7 +18,9 @@ from .history import ABORTED, COMMITTED, Record
 
 BLOCK_SECONDS = 1
 LOCK_TTL_MS = 1000
-WATCHED_COUNTER = "watched:count"
+WATCHED = "{watched}:"
+WATCHED_COUNTER = f"{WATCHED}count"
+LOCK, LOCK_TOKEN = "{lock}", "{lock}:token"
 
 
 @dataclass
@@ -75,8 +80,8 @@ class Transactions(Workload):
 
     def __init__(self) -> None:
         super().__init__()
-        self._lists = KeyPool("list", size=5, uses=60)
-        self._registers = KeyPool("cell", size=3, uses=60)
+        self._lists = KeyPool("list{transactions}", size=5, uses=60)
+        self._registers = KeyPool("cell{transactions}", size=3, uses=60)
 
     def roles(self) -> list[Role]:
         return [Role(self._transact, 6)]
@@ -175,30 +180,34 @@ class Queues(Workload):
 
     def finish(self, client: Client) -> None:
         def read(record: Record) -> None:
-            keys = ["plain", "reliable", "processing"]
-            lists = client.transaction([["LRANGE", key, 0, -1] for key in keys])
-            record |= dict(zip(keys, lists, strict=True))
+            names = ["plain", "reliable", "processing"]
+            lists = client.transaction([["LRANGE", self._key(name), 0, -1] for name in names])
+            record |= dict(zip(names, lists, strict=True))
 
         client.insist("final", read)
+
+    @staticmethod
+    def _key(name: str) -> str:
+        return "{queues}:" + name
 
     def _push(self, client: Client) -> None:
         queue = client.random.choice(["plain", "reliable"])
         with client.operation("push", queue=queue, value=str(next(self._values))) as record:
-            client.call("RPUSH", queue, record["value"])
+            client.call("RPUSH", self._key(queue), record["value"])
 
     def _pop(self, client: Client) -> None:
         with client.operation("pop", queue="plain") as record:
-            reply = client.call("BLPOP", "always-empty", "plain", BLOCK_SECONDS)
+            reply = client.call("BLPOP", self._key("empty"), self._key("plain"), BLOCK_SECONDS)
             record["value"] = reply and reply[1]
         self._work(client)
 
     def _move(self, client: Client) -> None:
         with client.operation("pop", queue="reliable") as record:
-            words = ("reliable", "processing", "LEFT", "RIGHT", BLOCK_SECONDS)
+            words = (self._key("reliable"), self._key("processing"), "LEFT", "RIGHT", BLOCK_SECONDS)
             record["value"] = client.call("BLMOVE", *words)
         if value := record.get("value"):
             with client.operation("remove", value=value):
-                client.call("LREM", "processing", 1, value)
+                client.call("LREM", self._key("processing"), 1, value)
         self._work(client)
 
     @staticmethod
@@ -284,19 +293,19 @@ class Locks(Workload):
 
     def finish(self, client: Client) -> None:
         def read(record: Record) -> None:
-            record["token"] = int(client.call("GET", "lock:token") or 0)
+            record["token"] = int(client.call("GET", LOCK_TOKEN) or 0)
 
         client.insist("final", read)
 
     def _hold(self, client: Client) -> None:
         owner = next(self._values)
         with client.operation("acquire", owner=owner, ttl_ms=LOCK_TTL_MS) as record:
-            words = (self.ACQUIRE, 2, "lock", "lock:token", owner, LOCK_TTL_MS)
+            words = (self.ACQUIRE, 2, LOCK, LOCK_TOKEN, owner, LOCK_TTL_MS)
             record["token"] = client.call("EVAL", *words)
         if record.get("token") and client.random.random() < 0.9:
             time.sleep(client.random.random() * 0.1)
             with client.operation("release", owner=owner) as record:
-                record["was_held"] = client.call("EVAL", self.RELEASE, 1, "lock", owner) == 1
+                record["was_held"] = client.call("EVAL", self.RELEASE, 1, LOCK, owner) == 1
 
 
 class Watcher:
@@ -311,7 +320,7 @@ class Watcher:
         client = self._client
         with client.operation("watch", since=self._revision):
             since = ["SINCE", self._revision] if self._revision else []
-            client.call("KV.WATCH", "PREFIX", "watched:", *since)
+            client.call("KV.WATCH", "PREFIX", WATCHED, *since)
             while not is_done() and client.random.random() > 0.04:
                 _, event, revision, key, value, _ = client.receive()
                 client.note("event", event=event, revision=revision, key=key, value=value)
@@ -326,7 +335,7 @@ class Watcher:
 class Watchers(Workload):
     """Write number n sets a counter to n, and then another key. So events have a known order."""
 
-    KEYS = (WATCHED_COUNTER, *(f"watched:{number}" for number in range(4)))
+    KEYS = (WATCHED_COUNTER, *(f"{WATCHED}{number}" for number in range(4)))
     SCRIPT = """
         local n = redis.call('INCR', KEYS[1])
         redis.call('SET', KEYS[2], n .. ':' .. ARGV[1])
