@@ -108,17 +108,21 @@ let package = Package(
         .target(
             name: "KVClient", dependencies: ["RESP", "SwiftRaftJSON", "SwiftRaftPlatform"],
             swiftSettings: strict),
+        // The backup files of sharded clusters, for kvd and kvcli.
+        .target(
+            name: "KVBackup", dependencies: ["KVStateMachine", "Raft", "SwiftRaftPlatform"],
+            swiftSettings: strict),
         .executableTarget(
             name: "kvd",
             dependencies: [
-                "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
+                "KVBackup",                 "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
                 "SwiftRaftPlatform",
             ],
             swiftSettings: common),
         .executableTarget(
             name: "kvcli",
             dependencies: [
-                "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
+                "KVBackup",                 "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
                 "SwiftRaftPlatform",
                 "SwiftRaftRDB", "SwiftRaftJSON",
             ],

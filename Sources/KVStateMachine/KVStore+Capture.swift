@@ -15,8 +15,8 @@ extension KVStore {
     static var secretInFormat: UInt8 { 2 }
     static var usersInFormat: UInt8 { 4 }
     static var librariesInFormat: UInt8 { 8 }
-    private static var limitInFormat: UInt8 { 16 }
-    private static var memberLimitsInFormat: UInt8 { 32 }
+    static var limitInFormat: UInt8 { 16 }
+    static var memberLimitsInFormat: UInt8 { 32 }
     static var shardingInFormat: UInt8 { 64 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }

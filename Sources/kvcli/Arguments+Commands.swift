@@ -134,9 +134,9 @@ extension Arguments {
         ownOptions = ["--keep"]
         let words = try takeWords(from: &rest)
         if action != .prompt { return }
-        guard words.count == 2, !takesValueFromInput else {
+        guard words.first == "merge" ? words.count > 2 : words.count == 2, !takesValueFromInput else {
             throw Self.usage(
-                "snapshot needs one of: save FILE, status FILE, restore FILE --data-dir DIR")
+                "snapshot needs one of: save FILE, status FILE, restore FILE --data-dir DIR, merge OUTPUT FILE...")
         }
         var count: Int?
         if ownValues["--keep"] != nil {
@@ -148,16 +148,17 @@ extension Arguments {
         switch (words[0], dataDirectory) {
         case ("save", nil): action = .snapshot(.save(words[1], keeping: count))
         case ("status", nil): action = .snapshot(.status(words[1]))
+        case ("merge", nil): action = .snapshot(.merge(Array(words[2...]), into: words[1]))
         case ("restore", let directory?):
             action = .snapshot(.restore(words[1], directory: directory))
         case ("restore", nil):
             throw Self.usage(
                 "snapshot restore needs --data-dir, the data directory of the new member")
-        case ("save", _), ("status", _):
+        case ("save", _), ("status", _), ("merge", _):
             throw Self.usage("--data-dir does not apply to snapshot \(words[0])")
         default:
             throw Self.usage(
-                "unknown snapshot command \"\(words[0])\": expected save, status or restore")
+                "unknown snapshot command \"\(words[0])\": expected save, status, restore or merge")
         }
     }
 

@@ -33,7 +33,7 @@ struct BackupFolder {
     /// - Parameter count: How many backups to keep; nil for all.
     func save(
         keeping count: Int?, _ arguments: Arguments
-    ) async throws(Complaint) -> (backup: Backup, file: String) {
+    ) async throws(Complaint) -> (backup: BackupFile, file: String) {
         let lock = try await SnapshotDestination.exclusively(path, arguments.timeout) {
             () throws(Complaint) -> FileDescriptor? in
             do throws(SystemError) {
@@ -63,7 +63,10 @@ struct BackupFolder {
         try changing { files throws(FileError) in
             let names = try files.list("").filter { $0 != newest }
             let older = names.filter { Self.isOwn($0, Self.ending) }.sorted()
-            let unfinished = names.filter { Self.isOwn($0, Self.ending + ".part") && $0 < newest }
+            let endings = [Self.ending + ".part", Self.ending + GroupDownloader.temporaryEnding + ".part"]
+            let unfinished = names.filter { name in
+                endings.contains { Self.isOwn(name, $0) } && name < newest
+            }
             for name in older.dropLast(count - 1) + unfinished { try files.remove(name) }
         }
     }

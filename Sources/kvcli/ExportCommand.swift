@@ -15,6 +15,9 @@ struct ExportCommand: Equatable {
     let path: String
     let format: RDBExport.Format
 
+    /// A node's refusal of `SYNC`, because it does not hold all data.
+    private struct ClusterIsSharded: Error {}
+
     /// How often a download to a file may break off before kvcli gives up.
     private static let maximumBrokenDownloads: Int = 3
 
@@ -46,6 +49,8 @@ struct ExportCommand: Equatable {
                     let header: String = try download(from: link, to: file, received: &received)
                     try file?.commitUnverified()
                     return report(header, byteCount: received)
+                } catch is ClusterIsSharded {
+                    return try write(try await ShardedExport(from: endpoint, arguments), to: file)
                 } catch let error as ServerLink.Broken {
                     // That a member has no leader says more than that another one is down.
                     if failure.code != .noLeader || received > 0 {
@@ -123,6 +128,22 @@ struct ExportCommand: Equatable {
         return header.text
     }
 
+    private func write(_ export: ShardedExport, to file: SnapshotDestination?) throws(Complaint) {
+        var (header, byteCount): ([UInt8], Int) = ([], 0)
+        do {
+            try export.convert(to: format) { part in
+                header += part.prefix(9 - header.count)
+                byteCount += part.count
+                try write(part, to: file)
+            }
+        } catch {
+            let cause: any Error = (error as? KVError).map { Self.refusal($0.message) } ?? error
+            throw cause as? Complaint ?? Complaint("cannot export: \(cause)", .inputOutput)
+        }
+        try file?.commitUnverified()
+        report(header.text, byteCount: byteCount)
+    }
+
     private func write(_ bytes: [UInt8], to file: SnapshotDestination?) throws(Complaint) {
         if let file { return try file.append(bytes) }
         guard Console.write(bytes, to: .standardOutput) else {
@@ -145,6 +166,7 @@ struct ExportCommand: Equatable {
         if Value.error(text).isPassingError || text.hasPrefix("NOSNAPSHOT") {
             return ServerLink.Broken(reason: text)
         }
+        if text.hasPrefix("ERR SYNC is not available in a sharded cluster") { return ClusterIsSharded() }
         if text.hasPrefix("NOFORMAT") {
             return Complaint(
                 """

@@ -28,6 +28,10 @@ enum Help {
             "snapshot restore FILE --data-dir DIR",
             "Create a data directory for a new cluster. Do this for each member, then start them all."
         ),
+        (
+            "snapshot merge OUTPUT FILE...",
+            "Make one backup of a sharded cluster from the files of kvd recover and earlier backups."
+        ),
         ("bench [-t set,get,mixed]", "Measure throughput and latency."),
         ("  [-c CLIENTS] [-n REQUESTS]", "Defaults: 50 clients, 100000 requests."),
         ("  [-d BYTES] [-P PIPELINE]", "Defaults: 3-byte values, no pipelining."),

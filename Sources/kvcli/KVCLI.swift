@@ -144,7 +144,7 @@ import SwiftRaftPlatform
     private static func run(
         _ command: SnapshotCommand, _ arguments: Arguments
     ) async throws(Complaint) -> ExitCode {
-        let backup: Backup
+        let backup: BackupFile
         var advice = ""
         switch command {
         case .save(let path, let count):
@@ -155,6 +155,9 @@ import SwiftRaftPlatform
                 backup = try await SnapshotSaver.save(to: path, arguments)
             }
         case .status(let path): backup = try SnapshotCommand.look(at: BackupFolder.backup(at: path))
+        case .merge(let inputs, let path):
+            backup = try await BackupMerge.run(
+                try inputs.map(BackupFolder.backup), into: path, timeout: arguments.timeout)
         case .restore(let path, let directory):
             backup = try SnapshotCommand.restore(
                 BackupFolder.backup(at: path), into: directory)

@@ -10,16 +10,17 @@ enum SnapshotCommand: Equatable {
     case save(String, keeping: Int? = nil)
     case status(String)
     case restore(String, directory: String)
+    case merge([String], into: String)
 
     /// Reads and verifies a backup.
-    static func look(at file: String) throws(Complaint) -> Backup {
-        do throws(RaftError) { return try Backup(file: file) } catch { throw Complaint(error) }
+    static func look(at file: String) throws(Complaint) -> BackupFile {
+        do throws(RaftError) { return try BackupFile(file) } catch { throw Complaint(error) }
     }
 
     /// Copies a backup into the data directory of a new member.
-    static func restore(_ file: String, into directory: String) throws(Complaint) -> Backup {
+    static func restore(_ file: String, into directory: String) throws(Complaint) -> BackupFile {
         do throws(RaftError) {
-            return try Backup.restore(file: file, into: POSIXFileSystem(directory: directory))
+            return try BackupFile.restore(file, into: directory)
         } catch {
             throw Complaint(error)
         }
@@ -79,7 +80,7 @@ extension Backup {
         }
     }
 
-    private static func hexadecimal(_ value: UInt32) -> String {
+    static func hexadecimal(_ value: UInt32) -> String {
         let digits = String(value, radix: 16)
         return String(repeating: "0", count: 8 - digits.count) + digits
     }

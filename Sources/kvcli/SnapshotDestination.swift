@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVBackup
 import Raft
 
 /// The file that a backup or an export is saved to: a `BackupWriter` with kvcli's waiting and exit codes.
 struct SnapshotDestination {
+    let path: String
     private let writer: BackupWriter
 
     /// Creates the partial file.
     /// - Parameter timeout: How long to wait for another process that saves to the same file.
     init(_ path: String, timeout: Duration) async throws(Complaint) {
+        self.path = path
         writer = try await Self.exclusively(path, timeout) {
             () throws(Complaint) -> BackupWriter? in
             do throws(RaftError) { return try BackupWriter(file: path) } catch {
@@ -28,12 +31,23 @@ struct SnapshotDestination {
         do throws(RaftError) { try writer.restart() } catch { throw Complaint(error) }
     }
 
-    /// Verifies the backup and gives it its name, durably.
-    func commit() throws(Complaint) -> Backup {
-        do throws(RaftError) { return try writer.commit() } catch { throw Complaint(error) }
+    /// Starts the file again, as the backup of a sharded cluster.
+    func beginShardedBackup() throws(RaftError) -> ShardedBackupWriter {
+        try ShardedBackupWriter(writer, file: path)
     }
 
-    /// Gives a file that is not a backup its name, durably.
+    /// Verifies the backup and gives it its name, durably.
+    func commit() throws(Complaint) -> BackupFile {
+        do throws(RaftError) {
+            let backup: BackupFile = try BackupFile(path + ".part")
+            try writer.commitUnverified()
+            return backup
+        } catch {
+            throw Complaint(error)
+        }
+    }
+
+    /// Gives a file that is not a backup, or has been verified, its name, durably.
     func commitUnverified() throws(Complaint) {
         do throws(RaftError) { try writer.commitUnverified() } catch { throw Complaint(error) }
     }

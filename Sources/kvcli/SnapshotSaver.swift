@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVBackup
 import KVClient
 import RESP
 import Raft
@@ -38,24 +39,27 @@ struct SnapshotSaver {
     /// Saves the data of the first endpoint that can write it down; for as long as the timeout, all are asked again.
     ///
     /// What had the file's name before is replaced when all of the new one has been found whole.
-    static func save(to path: String, _ arguments: Arguments) async throws(Complaint) -> Backup {
+    static func save(to path: String, _ arguments: Arguments) async throws(Complaint) -> BackupFile {
         let destination = try await SnapshotDestination(path, timeout: arguments.timeout)
         var last = ClientError.cancelled
         let start = ContinuousClock.now
         repeat {
             for endpoint in arguments.endpoints {
                 let saver: SnapshotSaver
-                let index: Int64
+                let index: Int64?
                 do throws(ClientError) {
                     saver = try SnapshotSaver(endpoint, arguments)
-                    index = try await saver.takeSnapshot()
+                    index = try await saver.isSharded() ? nil : try await saver.takeSnapshot()
                 } catch {
                     // That nobody leads says more than that some are down.
                     if case .notExecuted = last { continue }
                     last = error
                     continue
                 }
-                return try await saver.fetch(index, to: destination)
+                if let index { return try await saver.fetch(index, to: destination) }
+                let backup = try GroupDownloader.download(to: destination, from: endpoint, arguments)
+                try destination.commitUnverified()
+                return .sharded(backup)
             }
             try? await Task.sleep(for: .milliseconds(100))
         } while ContinuousClock.now - start < arguments.timeout
@@ -65,6 +69,10 @@ struct SnapshotSaver {
                 "; to save one member's data, which may be out of date, add --consistency stale"
         }
         throw complaint
+    }
+
+    private func isSharded() async throws(ClientError) -> Bool {
+        EndpointReport.fields(of: try await client.call("INFO", "raft"))["raft_sharded"] == "1"
     }
 
     /// Has the member write down at least what was acknowledged before, or if that is not asked for, what it has.
@@ -106,7 +114,7 @@ struct SnapshotSaver {
     /// Takes a snapshot away, and lets it have the file's name when it is there as a whole.
     private func fetch(
         _ first: Int64, to destination: SnapshotDestination
-    ) async throws(Complaint) -> Backup {
+    ) async throws(Complaint) -> BackupFile {
         var index = first
         var attempts = 1
         while try await !copy(index, to: destination) {

@@ -11,6 +11,8 @@ enum OperatorRequest {
     case histograms([CallID]?)
     case monitor
     case save
+    /// Like `save`, and replies with the snapshot's index.
+    case saveForDownload(isStale: Bool)
     /// Starts a snapshot, and replies with this status at once.
     case saveInBackground(reply: String)
     case lastSave

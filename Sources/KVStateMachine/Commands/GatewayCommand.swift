@@ -203,7 +203,7 @@ extension CommandSpec {
         gateway(
             .snapshot, "kv.snapshot", -1, [.noscript, .loading, .admin], .server, since: "1.0.0",
             "Start a snapshot on this member, or read a part of one",
-            syntax: "[READ index offset count]",
+            syntax: "[SAVE | READ index offset count]",
             complexity: subcommand),
         gateway(
             .moveLeader, "kv.moveleader", -1, [.noscript, .admin], .server, since: "1.0.0",

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftRDB
 
-/// Produces an RDB file from a snapshot file, in bounded memory and without I/O.
+/// Produces an RDB file from a snapshot file, or from one for each group, in bounded memory and without I/O.
 ///
 /// It reads the snapshot twice. The first pass finds the file's length and the RDB version that the data needs, and fails before
 /// any byte is sent if the snapshot is damaged or does not fit the format. The second pass produces the bytes.
@@ -25,7 +25,11 @@ package final class RDBExport {
         case done
     }
 
+    /// The position of the snapshot that ``Step/read(_:)`` refers to.
+    package private(set) var currentSnapshot: Int = 0
+
     private let format: Format
+    private let snapshotCount: Int
     /// nil once all bytes are in `output`.
     private var transcoder: SnapshotTranscoder?
     private var output: RDBOutput
@@ -36,11 +40,14 @@ package final class RDBExport {
     /// The version of Redis 5 and 6, whose files every current server and tool reads.
     private static let oldestVersion: Int = 9
 
-    /// - Parameter partBytes: How much is read, converted or sent at a time.
-    package init(ofSnapshotIn format: Format, partBytes: Int = 64 << 10) {
+    /// - Parameters:
+    ///   - snapshotCount: The number of snapshots. Functions are taken from the first only.
+    ///   - partBytes: How much is read, converted or sent at a time.
+    package init(ofSnapshotIn format: Format, snapshotCount: Int = 1, partBytes: Int = 64 << 10) {
+        self.snapshotCount = snapshotCount
         self.format = format
         self.partBytes = partBytes
-        transcoder = SnapshotTranscoder(partBytes: partBytes)
+        transcoder = SnapshotTranscoder(.keysAndFunctions, partBytes: partBytes)
         output = RDBOutput(format == .valkey ? .valkey : .redis)
         output.beginFile(version: Self.oldestVersion)
         measuredBytes = 0
@@ -49,6 +56,7 @@ package final class RDBExport {
     /// Exports only the function libraries. This needs no snapshot.
     package init(functionsOf store: borrowing KVStore) {
         format = .portable
+        snapshotCount = 0
         partBytes = 64 << 10
         output = RDBOutput(.redis)
         output.beginFile(version: 10)
@@ -61,7 +69,7 @@ package final class RDBExport {
     package func next() throws(KVError) -> Step {
         if measuredBytes != nil { return try measure() }
         if output.count == 0, transcoder != nil {
-            guard let wanted = try transcoder?.proceed(to: &output) else {
+            guard let wanted = try proceed() else {
                 transcoder = nil
                 return try next()
             }
@@ -75,9 +83,21 @@ package final class RDBExport {
         transcoder?.receive(bytes)
     }
 
+    /// - Returns: The range to read next, or nil once the file has been ended.
+    private func proceed() throws(KVError) -> Range<Int>? {
+        if let wanted = try transcoder?.proceed(to: &output) { return wanted }
+        guard currentSnapshot + 1 < snapshotCount else {
+            output.endFile()
+            return nil
+        }
+        currentSnapshot += 1
+        transcoder = SnapshotTranscoder(.keys, partBytes: partBytes)
+        return try proceed()
+    }
+
     private func measure() throws(KVError) -> Step {
         if transcoder != nil {
-            let wanted: Range<Int>? = try transcoder?.proceed(to: &output)
+            let wanted: Range<Int>? = try proceed()
             let version: Int = output.version
             guard format != .portable || version <= RDBOutput.newestSharedVersion else {
                 throw KVError(
@@ -86,7 +106,8 @@ package final class RDBExport {
             }
             measuredBytes? += output.discard()
             if let wanted { return .read(wanted) }
-            transcoder = SnapshotTranscoder(partBytes: partBytes)
+            currentSnapshot = 0
+            transcoder = SnapshotTranscoder(.keysAndFunctions, partBytes: partBytes)
             output = RDBOutput(output.dialect)
             output.beginFile(version: version)
         }

@@ -7,6 +7,15 @@ internal import SwiftRaftRDB
 ///
 /// The node verifies the file's checksum only at its end, so any byte before that may be damaged.
 struct SnapshotTranscoder {
+    /// What is taken from the snapshot.
+    enum Selection {
+        case keysAndFunctions
+        /// For a data group, whose functions are a copy of the directory's.
+        case keys
+        /// Only ``SnapshotTranscoder/outline``.
+        case outline
+    }
+
     /// What comes next in the snapshot. A count says how many items of a list remain.
     private enum Section {
         case preamble
@@ -16,7 +25,9 @@ struct SnapshotTranscoder {
         case databaseCount
         case scriptCount, userCount, libraryCount
         case scripts(UInt32), users(UInt32), libraries(UInt32)
+        case outline
         case rest
+        case end
     }
 
     /// A collection that is being converted, and the file offset of its first element.
@@ -26,6 +37,10 @@ struct SnapshotTranscoder {
         let start: Int
     }
 
+    /// Set at the end of a sharded store's snapshot, if it was selected.
+    private(set) var outline: SnapshotOutline?
+
+    private let selection: Selection
     private var window: SnapshotWindow
     private var preamble: SnapshotPreamble = SnapshotPreamble()
     private var section: Section = .preamble
@@ -36,17 +51,24 @@ struct SnapshotTranscoder {
     private var now: Int64 = 0
     /// nil until the keys of database 0 have been read.
     private var databasesLeft: UInt8?
+    /// True while the keys of the current database are left out.
+    private var skipsKeys: Bool = false
+    /// The number of keys in database 0.
+    private var keyCount: UInt64 = 0
+
+    private var isSharded: Bool { parts & KVStore.shardingInFormat != 0 }
 
     private static var damaged: KVError {
         KVError("ERR the snapshot for the export cannot be read; try another member")
     }
 
-    init(partBytes: Int) {
+    init(_ selection: Selection, partBytes: Int) {
+        self.selection = selection
         window = SnapshotWindow(partBytes: partBytes)
     }
 
     /// Converts what is in memory.
-    /// - Returns: The range of the file to pass to ``receive(_:)``, or nil once the RDB file has been ended.
+    /// - Returns: The range of the file to pass to ``receive(_:)``, or nil after the last record.
     mutating func proceed(to output: inout RDBOutput) throws(KVError) -> Range<Int>? {
         var steps: Int = 1 << 14
         while true {
@@ -65,7 +87,8 @@ struct SnapshotTranscoder {
                 // The RDB file gets its end only after the node has verified the snapshot.
                 window.skipToFurthest()
                 guard window.hasSeenEnd else { return try more() }
-                output.endFile()
+                return nil
+            } else if case .end = section {
                 return nil
             } else {
                 var reader: ByteReader = window.reader
@@ -118,12 +141,16 @@ struct SnapshotTranscoder {
             let number: UInt8 = if let known { known } else { try reader.read() }
             _ = try reader.skip(8)
             let count: UInt64 = try reader.read()
+            if number == 0 { keyCount = count }
+            // The other database of a sharded store holds copies of keys that are moving in.
+            skipsKeys = selection == .outline || isSharded && number != 0
+            section = .keys(count)
+            guard !skipsKeys else { return }
             output.write(.selectDatabase)
             output.write(count: Int(number))
             output.write(.databaseSize)
             output.write(number: count)
             output.write(count: 0)  // A hint: the keys with a TTL.
-            section = .keys(count)
         case .keys(0): section = .databaseCount
         case .keys(let count):
             try readKey(from: &reader, to: &output)
@@ -146,11 +173,26 @@ struct SnapshotTranscoder {
             section = .users(count - 1)
         case .libraryCount:
             section = .libraries(try count(of: KVStore.librariesInFormat, in: &reader))
-        case .libraries(0), .rest: section = .rest
+        case .libraries(0): section = selection == .outline ? .outline : .rest
         case .libraries(let count):
-            output.write(library: try reader.readCounted())
+            let code: [UInt8] = try reader.readCounted()
+            if selection == .keysAndFunctions { output.write(library: code) }
             section = .libraries(count - 1)
+        case .outline:
+            outline = try readOutline(from: &reader)
+            section = .end
+        case .rest, .end: break
         }
+    }
+
+    private func readOutline(from reader: inout ByteReader) throws(DecodingFailure)
+        -> SnapshotOutline
+    {
+        if parts & KVStore.limitInFormat != 0 { _ = try reader.skip(8) }
+        if parts & KVStore.memberLimitsInFormat != 0 { _ = try MemberLimits(restoring: &reader) }
+        _ = try reader.skip(8)
+        let (slots, map) = try ShardState.readSlotsAndMap(from: &reader)
+        return SnapshotOutline(slots: slots, map: map, keyCount: keyCount)
     }
 
     /// Reads the number of items of an optional section; 0 if the snapshot lacks the section.
@@ -167,6 +209,8 @@ struct SnapshotTranscoder {
         let now: Int64 = try reader.read()
         _ = try reader.skip(parts & KVStore.secretInFormat == 0 ? 8 : 16)
         (self.parts, self.now, section) = (parts, now, .database(0))
+        if selection == .outline, !isSharded { section = .end }
+        guard selection == .keysAndFunctions else { return }
         output.write(.auxiliary)
         output.write(string: Array("ctime".utf8))
         output.write(string: Array(String(now / 1000).utf8))
@@ -180,10 +224,10 @@ struct SnapshotTranscoder {
         let deadline: Int64? = flags & 1 == 0 ? nil : try reader.read()
         _ = try reader.skip(4)
         let key: RDBKey = RDBKey(try reader.readCounted(), expiry: deadline)
-        let isDue: Bool = deadline.map { $0 <= now } ?? false
+        let isSkipped: Bool = skipsKeys || deadline.map { $0 <= now } ?? false
         guard flags >= 2 else {
             let value: Range<Int> = try reader.readCountedRange()
-            guard !isDue else { return }
+            guard !isSkipped else { return }
             output.beginValue(.string, of: key)
             return unsafe reader.withBytes(in: value) { unsafe output.write(string: $0) }
         }
@@ -196,7 +240,7 @@ struct SnapshotTranscoder {
         else { throw DecodingFailure("a collection", at: start) }
         let layout: CollectionLayout = CollectionLayout(
             type: type, mainBytes: Int(mainBytes), expiringBytes: Int(expiringBytes))
-        guard !isDue else { return window.position += layout.byteCount }
+        guard !isSkipped else { return window.position += layout.byteCount }
         collection = OpenCollection(
             encoder: layout.encoder(of: key, at: now), layout: layout,
             start: window.position + reader.position - start)

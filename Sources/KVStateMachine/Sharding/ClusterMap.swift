@@ -48,7 +48,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
     /// The nodes on which the plan wants a group.
     package struct Placement: Codable, Equatable, Sendable {
         package let group: GroupNumber
-        /// Never empty. The first is the preferred leader.
+        /// The first is the preferred leader. It is empty only until the first plan after a restore.
         package var nodes: [MemberID]
         /// True if the group is deleted once it has no slots.
         package var isRetiring: Bool = false
@@ -70,6 +70,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var term: UInt64 = 0
         /// The highest id of a member that was added later; 0 if there is none.
         var lastMember: UInt16 = 0
+        /// True if the initial members start from a backup's snapshot of the group.
+        package var isRestored: Bool = false
 
         package var id: GroupNumber { placement.group }
 
@@ -98,7 +100,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
 
     /// The number of replicas that each group should have.
     package var replicaCount: Int
-    /// The number of groups that the first plan is to create; 0 once it exists.
+    /// The number of groups that the first plan is to create, or to place after a restore; 0 once it exists.
     package var initialGroupCount: Int
     /// Sorted by id.
     package var nodes: [Node] = []
@@ -117,6 +119,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
     package var plannedSlotCount: Int = 0
     /// The cluster time in milliseconds before which no move starts.
     package var pausedUntil: Int64 = 0
+    /// The upper half of the id of the cluster that the nodes belong to. A restored cluster has another id.
+    package var cluster: UInt64?
 
     /// The most data groups.
     package static var maximumGroups: Int { 256 }
@@ -132,6 +136,17 @@ package struct ClusterMap: Codable, Equatable, Sendable {
 
     package func move(involving group: GroupNumber) -> Move? {
         moves.first { $0.source == group || $0.target == group }
+    }
+
+    /// The data groups that a backup must include: those that own slots or take part in a move.
+    package var groupsWithData: [Group] {
+        groups.filter { owners.count(of: $0.id) > 0 || move(involving: $0.id) != nil }
+    }
+
+    /// True if the map came with a backup, and still describes the nodes of the cluster that it was taken from.
+    package func isFromOtherCluster(than id: ClusterID?) -> Bool {
+        guard let cluster, let id else { return false }
+        return cluster != id.high
     }
 
     /// The number of slots that have yet to move.

@@ -7,7 +7,9 @@ package import Raft
 /// Any node may propose one from a stale map, and more than once. A change that no longer applies is refused.
 package enum DirectoryChange: Codable, Equatable, Sendable {
     /// Turns an unsharded cluster into a sharded one, whose slots all belong to the directory at first.
-    case enable(groups: Int, replicas: Int)
+    case enable(groups: Int, replicas: Int, cluster: UInt64? = nil)
+    /// Adopts the map of a backup: it keeps the groups, slots and moves, and forgets the nodes and replicas.
+    case restore(cluster: UInt64)
     case node(MemberID, zone: String)
     case nodeRemoved(MemberID)
     case plan(ClusterPlan)
@@ -57,6 +59,7 @@ extension ClusterMap {
     package mutating func apply(_ change: DirectoryChange) -> Bool {
         switch change {
         case .enable: return false
+        case .restore(let id): return restore(in: id)
         case .node(let id, let zone):
             var node: Node = node(id) ?? Node(id: id, zone: zone)
             node.zone = zone
@@ -99,6 +102,20 @@ extension ClusterMap {
         return body(&groups[index])
     }
 
+    private mutating func restore(in id: UInt64) -> Bool {
+        guard cluster != id else { return false }
+        let restored: [GroupNumber] = groupsWithData.map(\.id)
+        groups = groups.map { old in
+            var placement: Placement = old.placement
+            placement.nodes = []
+            return Group(placement, isRestored: restored.contains(old.id))
+        }
+        (cluster, nodes, pausedUntil) = (id, [], 0)
+        initialGroupCount = max(initialGroupCount, groups.count)
+        planNumber += 1
+        return true
+    }
+
     private mutating func adopt(_ plan: ClusterPlan) -> Bool {
         let ids: [GroupNumber] = plan.placements.map(\.group)
         guard plan.replaces == planNumber, plan.goal.isSound, plan.replicaCount > 0,
@@ -110,9 +127,12 @@ extension ClusterMap {
             plan.goal.runs.allSatisfy({ $0.group == .directory || ids.contains($0.group) })
         else { return false }
         groups = plan.placements.map { placement in
-            var group: Group = group(placement.group) ?? Group(placement)
-            group.placement = placement
-            return group
+            let known: Group? = group(placement.group)
+            guard var placed = known, !placed.initialNodes.isEmpty else {
+                return Group(placement, isRestored: known?.isRestored ?? false)
+            }
+            placed.placement = placement
+            return placed
         }
         lastGroup = max(lastGroup, ids.last ?? 0)
         for index in nodes.indices {
@@ -159,14 +179,15 @@ extension ClusterMap {
 
 extension ClusterMap.Group {
     /// A new group, whose initial members are on the planned nodes.
-    fileprivate init(_ placement: ClusterMap.Placement) {
+    fileprivate init(_ placement: ClusterMap.Placement, isRestored: Bool) {
         let nodes: [MemberID] = placement.nodes.sorted()
         let replicas: [ClusterMap.Replica] = nodes.indices.compactMap { index in
             MemberID(UInt64(index + 1)).map {
                 ClusterMap.Replica(node: nodes[index], member: $0, addedAt: 0, invitation: [])
             }
         }
-        self.init(placement: placement, initialNodes: nodes, replicas: replicas)
+        self.init(
+            placement: placement, initialNodes: nodes, replicas: replicas, isRestored: isRestored)
     }
 
     fileprivate mutating func add(_ replica: ClusterMap.Replica) -> Bool {

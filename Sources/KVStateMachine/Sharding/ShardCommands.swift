@@ -91,13 +91,14 @@ extension KVError {
 
 extension KVStore {
     fileprivate mutating func apply(_ change: DirectoryChange) throws(KVError) -> any LongWork {
-        if case .enable(let groups, let replicas) = change, sharding == nil {
+        if case .enable(let groups, let replicas, let cluster) = change, sharding == nil {
             guard keyspace.allSatisfy({ $0.database == 0 }) else { throw .otherDatabasesInUse }
             guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }
             // They may still hold keys that are due.
             for number in 1..<UInt8(Self.databaseCount) { removeAll(in: number) }
             let state = ShardState(GroupSlots(group: .directory, owners: SlotOwners(.directory)))
             state.map = ClusterMap(replicaCount: replicas, initialGroupCount: groups)
+            state.map?.cluster = cluster
             state.awaitsCachedOutputs = true
             state.mapChanges = 1
             sharding = state
@@ -107,6 +108,8 @@ extension KVStore {
         }
         if case .startMove = change, now < sharding?.map?.pausedUntil ?? 0 { throw .outdatedStep }
         guard let sharding, sharding.map?.apply(change) == true else { throw .outdatedStep }
+        // A group's snapshot in the backup may have later definitions than the directory's. These must replace them.
+        if case .restore = change { sharding.definitionsVersion += 1 << 32 }
         sharding.mapChanges += 1
         return FinishedWork(reply: .ok)
     }

@@ -125,19 +125,27 @@ final class ShardState {
     }
 
     init(restoring reader: inout ByteReader) throws(DecodingFailure) {
-        let start: Int = reader.position
-        slots = try reader.readCounted().decoded()
-        let encodedMap: [UInt8] = try reader.readCounted()
-        map = encodedMap.isEmpty ? nil : try encodedMap.decoded() as ClusterMap
+        (slots, map) = try Self.readSlotsAndMap(from: &reader)
         retries = try RetryRecords(from: &reader)
         definitionsVersion = try reader.read()
         scriptFlushes = try reader.read()
         partialRecord = try reader.readCounted()
         incomingRetries = try reader.readCounted()
         history = try reader.read()
+    }
+
+    /// Reads the start of what ``write(to:)`` has written.
+    static func readSlotsAndMap(from reader: inout ByteReader) throws(DecodingFailure) -> (
+        GroupSlots, ClusterMap?
+    ) {
+        let start: Int = reader.position
+        let slots: GroupSlots = try reader.readCounted().decoded()
+        let encodedMap: [UInt8] = try reader.readCounted()
+        let map: ClusterMap? = encodedMap.isEmpty ? nil : try encodedMap.decoded() as ClusterMap
         guard slots.owners.isSound, map?.owners.isSound ?? true, map?.goal.isSound ?? true else {
             throw DecodingFailure("an owner for every slot", at: start)
         }
+        return (slots, map)
     }
 }
 

@@ -10,20 +10,23 @@ enum Recovery {
     static func run(_ options: RecoveryOptions) -> Never {
         let files = POSIXFileSystem(directory: options.dataDirectory)
         do throws(RaftError) {
+            let groups = try ShardedRecovery(in: options.dataDirectory)
             let archive: String
             if let finished = try DisasterRecovery<KVStore>.resume(in: files) {
                 say("An earlier run has already recovered this data directory.\n")
                 archive = finished
             } else {
                 var recovery = try DisasterRecovery<KVStore>(in: files)
-                say(summary(recovery, options.dataDirectory))
+                say(summary(recovery, options.dataDirectory) + (try groups.summary()))
                 say(damage(recovery.loss, after: recovery.index) + warning)
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "recovery was not confirmed; nothing was changed")
                 }
+                // First, because the directory's lock keeps the node from starting.
+                try groups.commit()
                 archive = try recovery.commit()
             }
-            say(advice(options.dataDirectory, archive))
+            say(try groups.writeBackup() ?? advice(options.dataDirectory, archive))
         } catch {
             KVD.fail(KVD.ExitCode(error), error.message)
         }

@@ -34,11 +34,6 @@ struct ReplicaDirectories: Sendable {
     }
 
     func create(_ name: ReplicaName, from origin: ReplicaOrigin) throws(RaftError) {
-        let temporary: String = path(of: name) + ".tmp"
-        try Self.reporting { () throws(SystemError) in
-            try Files.makeDurableDirectory(root)
-            if Files.exists(temporary) { try Self.removeTree(temporary) }
-        }
         let invitation: Invitation =
             switch origin {
             case .invited(let invitation): invitation
@@ -48,7 +43,28 @@ struct ReplicaDirectories: Sendable {
                     cluster: cluster,
                     machineVersion: KVStore.shardingVersion)
             }
-        try invitation.accept(in: POSIXFileSystem(directory: temporary))
+        try create(name, filledBy: invitation.accept)
+    }
+
+    /// Creates a directory from which a member bootstraps with a group's snapshot.
+    func create(_ name: ReplicaName, restoring snapshot: String) throws(RaftError) {
+        try create(name) { files throws(RaftError) in
+            try Backup.restore(file: snapshot, into: files)
+        }
+    }
+
+    /// True until a restored replica has bootstrapped.
+    func hasBackup(_ name: ReplicaName) -> Bool { Files.exists(path(of: name) + "/backup") }
+
+    private func create(
+        _ name: ReplicaName, filledBy fill: (any FileSystem) throws(RaftError) -> Void
+    ) throws(RaftError) {
+        let temporary: String = path(of: name) + ".tmp"
+        try Self.reporting { () throws(SystemError) in
+            try Files.makeDurableDirectory(root)
+            if Files.exists(temporary) { try Self.removeTree(temporary) }
+        }
+        try fill(POSIXFileSystem(directory: temporary))
         try rename(temporary, to: path(of: name))
     }
 

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVBackup
 import KVServer
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform
 
 /// Runs this node's replicas of data groups for the gateway. Confined to the directory's event loop.
-final class ReplicaHost: NodeServices, @unchecked Sendable {
+final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
     let host: RaftHost
     let storedReplicas: [ReplicaName]
     private let options: ServerOptions
     private let directories: ReplicaDirectories
+    private let restored: RestoredSnapshots
     private let loop: EventLoop
     private let logger: Log
     private var nodes: [ReplicaName: RaftNode<KVStore>] = [:]
@@ -31,6 +33,7 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         self.loop = loop
         logger = log
         directories = ReplicaDirectories(in: options.dataDirectory)
+        restored = RestoredSnapshots(in: options.dataDirectory)
         host = try RaftHost(
             transport: transport,
             threads: options.sharding.threadCount ?? min(max(2, UsableCores.ofProcess()), 16))
@@ -43,7 +46,16 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         {
             throw RaftError(
                 .directoryUnusable,
-                "\(options.dataDirectory) holds replicas in groups/ but no identity file; start with an empty directory"
+                "\(options.dataDirectory) holds replicas in groups/ but no identity file; start with an empty or restored directory"
+            )
+        }
+        // The node would bootstrap an empty cluster.
+        if restored.exist,
+            !["backup", "identity"].contains(where: { Files.exists("\(options.dataDirectory)/\($0)") })
+        {
+            throw RaftError(
+                .directoryUnusable,
+                "the restore into \(options.dataDirectory) was interrupted; run kvcli snapshot restore again"
             )
         }
     }
@@ -56,6 +68,7 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         settings.zone = options.sharding.zone
         settings.initialGroupCount = options.sharding.groupCount
         settings.replicaCount = options.sharding.replicaCount
+        if restored.exist { settings.restoreServices = self }
         gateway.allowSharding(self, settings)
         nonisolated(unsafe) let gateway: Gateway = gateway
         host.setPacketHandler { [loop] sender, packet in
@@ -78,6 +91,20 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         }
     }
 
+    func restoreReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void) {
+        onWorker(completion) { [directories, restored] () throws(RaftError) in
+            try directories.create(name, restoring: restored.path(of: name.group))
+        }
+    }
+
+    func deleteRestoredSnapshots() {
+        let report: (RaftError?) -> Void = { [self] error in
+            guard let error else { return }
+            log("cannot delete the restored snapshots", isWarning: true, ["error": error.message])
+        }
+        onWorker(report) { [restored] () throws(RaftError) in try restored.delete() }
+    }
+
     func deleteReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void) {
         onWorker(completion) { [directories] () throws(RaftError) in try directories.delete(name) }
     }
@@ -86,6 +113,10 @@ final class ReplicaHost: NodeServices, @unchecked Sendable {
         var configuration: NodeConfiguration = options.nodeConfiguration(member: launch.name.member)
         // A node has many of them.
         configuration.options.windowBytes /= 4
+        // Without its backup, a directory that has lost its files would bootstrap an empty group.
+        if !launch.restoredMembers.isEmpty, directories.hasBackup(launch.name) {
+            configuration.initialMembers = launch.restoredMembers
+        }
         do throws(RaftError) {
             nodes[launch.name] = try HostedReplica(launch, log: logger).start(
                 on: host, configuration, directory: directories.path(of: launch.name)

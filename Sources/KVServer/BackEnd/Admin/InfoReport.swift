@@ -64,7 +64,8 @@ struct InfoReport {
         case .latencystats: member.diagnostics.statistics.latencyLines
         case .cluster: [("cluster_enabled", view.isClusterClient ? "1" : "0")]
         case .keyspace: keyspaceLines(store)
-        case .raft: raftLines(clusterTime: store.clusterTime)
+        case .raft:
+            raftLines(clusterTime: store.clusterTime) + (store.isSharded ? [("raft_sharded", "1")] : [])
         }
     }
 

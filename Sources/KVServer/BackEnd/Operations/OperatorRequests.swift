@@ -56,6 +56,11 @@ final class OperatorRequests {
         case .save:
             // After the read, this member has every write that any member has acknowledged.
             reads.add(for: ticket, .linearizable) { [saves] _ in saves.begin(ticket) }
+        case .saveForDownload(isStale: true): saves.begin(ticket, repliesWithIndex: true)
+        case .saveForDownload(isStale: false):
+            reads.add(for: ticket, .linearizable) { [saves] _ in
+                saves.begin(ticket, repliesWithIndex: true)
+            }
         case .saveInBackground(let reply):
             saves.begin(nil)
             ticket.answer { $0.simpleString(reply, to: &$1) }

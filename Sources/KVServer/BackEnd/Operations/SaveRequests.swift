@@ -10,6 +10,7 @@ final class SaveRequests {
         let index: LogIndex
         /// nil if the client has had its reply.
         let ticket: Ticket?
+        let repliesWithIndex: Bool
         /// The number of snapshots that have been started for the request.
         var attempts = 0
         /// The earliest time for the next attempt, in milliseconds on the monotonic clock.
@@ -46,9 +47,9 @@ final class SaveRequests {
 
     /// Has a snapshot taken of everything that the member has applied.
     /// - Parameter ticket: Gets its reply when the snapshot is durable.
-    func begin(_ ticket: Ticket?) {
+    func begin(_ ticket: Ticket?, repliesWithIndex: Bool = false) {
         if ticket == nil { requests.removeAll { $0.ticket == nil } }
-        requests.append(Request(index: member.appliedIndex, ticket: ticket))
+        requests.append(Request(index: member.appliedIndex, ticket: ticket, repliesWithIndex: repliesWithIndex))
         member.node.status { [self] in observe($0) }
     }
 
@@ -69,7 +70,8 @@ final class SaveRequests {
             }
             if request.index <= status.snapshotIndex {
                 noteSave()
-                request.ticket?.send(.output(.ok))
+                let index: KVReply = .number(status.snapshotIndex.rawValue)
+                request.ticket?.send(.output(request.repliesWithIndex ? index : .ok))
             } else if request.attempts > Self.maximumAttempts {
                 hasFailed = true
                 request.ticket?.refuse(

@@ -52,7 +52,7 @@ enum MemberCommands {
         return connection.ask(.transferLeadership(to: successor))
     }
 
-    /// `KV.SNAPSHOT [READ index offset count]`
+    /// `KV.SNAPSHOT [SAVE | READ index offset count]`
     static func snapshot(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let view = connection.context.view
         // A member serves backups even without a majority. The client may have logged in before the member had read its
@@ -61,6 +61,14 @@ enum MemberCommands {
             view.diversion == nil && view.hasReplayedLog && connection.login.isStillValid(in: view)
         guard view.isServing || mayBackUp else { return connection.refuse(view.unavailableError) }
         guard arguments.count > 1 else { return connection.ask(.takeSnapshot) }
+        if arguments.matches(1, "SAVE") {
+            guard arguments.count == 2 else {
+                return connection.refuse(ErrorText.wrongArity("kv.snapshot|save"))
+            }
+            guard connection.replies.isSettled else { return .wait }
+            return connection.ask(
+                .operations(.saveForDownload(isStale: connection.consistency == .stale)))
+        }
         guard arguments.matches(1, "READ") else {
             return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.SNAPSHOT"))
         }

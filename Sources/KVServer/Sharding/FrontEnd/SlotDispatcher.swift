@@ -105,6 +105,11 @@ private struct Command {
             return reject(ErrorText.notWhenSharded(id.name.uppercased()))
         case .sync where router.selectedGroup == nil:
             return reject(ErrorText.notWhenSharded("SYNC") + "; use kvcli export")
+        // The directory's snapshot alone must not pass for a backup.
+        case .snapshot where router.selectedGroup == nil && arguments.count > 1:
+            return reject(ErrorText.snapshotOfOneGroup)
+        case .operations(.save), .operations(.backgroundSave), .operations(.rewriteLog):
+            return reject(ErrorText.notWhenSharded(id.name.uppercased()) + "; use kvcli snapshot save")
         case .sync, .snapshot, .hash, .age, .moveLeader:
             guard let group = router.selectedGroup, group != .directory, !isQueuing else {
                 return nil
@@ -271,6 +276,9 @@ extension ErrorText {
         case .allGroups, .directory: "TRYAGAIN slots are moving, or a group is starting: retry"
         }
     }
+
+    fileprivate static let snapshotOfOneGroup: String =
+        "ERR a snapshot holds only one group of a sharded cluster: back up all groups with kvcli snapshot save"
 
     static func notWhenSharded(_ name: String) -> String {
         "ERR \(name) is not available in a sharded cluster"

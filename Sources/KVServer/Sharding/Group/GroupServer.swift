@@ -9,6 +9,8 @@ package struct GroupLaunch: Sendable {
     let options: GatewayOptions
     let switchboard: Switchboard
     let seed: UInt64
+    /// The members with which a restored group bootstraps; empty for all other replicas.
+    package var restoredMembers: [Peer] = []
 
     /// Reports that the replica could not be started. Call it instead of creating a server.
     package func fail(_ error: RaftError) { switchboard.agent.add(.replicaStopped(name, error)) }

@@ -42,6 +42,13 @@ package struct ClusterPlanner {
         balanceSlots()
     }
 
+    /// Makes the first plan. The groups of a restored cluster exist already, and keep their slots.
+    package mutating func placeInitialGroups() throws(KVError) {
+        guard !map.groups.isEmpty else { return try addGroups(map.initialGroupCount) }
+        placer.fill(&plan.placements)
+        placer.balanceLeaders(&plan.placements)
+    }
+
     package mutating func remove(_ group: GroupNumber) throws(KVError) {
         let index: Int = try index(of: group)
         guard stayingGroups != [group] else {

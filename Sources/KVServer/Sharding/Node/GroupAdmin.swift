@@ -122,7 +122,8 @@ final class GroupAdmin {
         ])
         guard !options.isDryRun else { return ticket.send(.output(steps)) }
         guard options.isConfirmed else { throw KVError(Self.confirmation) }
-        propose(.enable(groups: count + 1, replicas: replicas), answering: steps, ticket) {
+        let cluster: UInt64? = member.status?.cluster?.high
+        propose(.enable(groups: count + 1, replicas: replicas, cluster: cluster), answering: steps, ticket) {
             ticket.refuse("ERR the cluster has just been sharded by another command; not executed")
         }
     }

@@ -36,7 +36,7 @@ struct MapCoordinator {
             let since: UInt64 = unplannedSince ?? member.now
             unplannedSince = since
             guard map.nodes.count >= members.count || member.now >= since + Self.zoneTimeout,
-                (try? planner.addGroups(map.initialGroupCount)) != nil
+                (try? planner.placeInitialGroups()) != nil
             else { return }
             return changes.propose(.plan(planner.plan))
         }

@@ -52,6 +52,7 @@ final class NodeAgent {
         nextReview = options.initialGroupCount > 1 ? 0 : .max
         backEnd.member.groups = admin
         backEnd.agent = self
+        replicas.restoreServices = options.restoreServices
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
     }
 
@@ -74,6 +75,15 @@ final class NodeAgent {
         return table.map.initialGroupCount > 0
             || table.map.planNumber == 1 && !table.map.isSettled
                 && table.map.owners.count(of: .directory) > 0
+    }
+
+    /// True while a cluster that was restored from a backup has yet to start its groups.
+    var awaitsRestoredGroups: Bool {
+        [backEnd.member.node.inspect { $0.clusterMap }, backEnd.view.routing?.map].contains { map in
+            guard let map else { return false }
+            return map.isFromOtherCluster(than: backEnd.member.status?.cluster)
+                || map.groups.contains { $0.isRestored && $0.leader == nil }
+        }
     }
 
     var nextDeadline: MonotonicTime? {
@@ -147,6 +157,12 @@ final class NodeAgent {
             }
         }
         if found != places { (places, isOutdated) = (found, true) }
+        if let cluster = backEnd.member.status?.cluster, map.isFromOtherCluster(than: cluster) {
+            if backEnd.hasCaughtUp, backEnd.view.isLeader {
+                changes.propose(.restore(cluster: cluster.high))
+            }
+            return
+        }
         replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp)
         guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }
         if map.node(options.node)?.zone != options.zone {
@@ -167,7 +183,7 @@ final class NodeAgent {
         }
         guard backEnd.view.isLeader, backEnd.view.supports(KVStore.shardingVersion) else { return }
         let replicas: Int = options.replicaCount ?? min(3, status.voters.count)
-        changes.propose(.enable(groups: options.initialGroupCount, replicas: replicas))
+        changes.propose(.enable(groups: options.initialGroupCount, replicas: replicas, cluster: status.cluster?.high))
     }
 
     private func publishTable() {

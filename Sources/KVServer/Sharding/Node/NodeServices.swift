@@ -47,6 +47,13 @@ package protocol NodeServices: AnyObject {
     func log(_ message: String, isWarning: Bool, _ fields: KeyValuePairs<String, String>)
 }
 
+/// The groups' snapshots that `kvcli snapshot restore` has left on a node. It is used like ``NodeServices``.
+package protocol RestoreServices: AnyObject {
+    /// Creates a data directory that holds the group's snapshot as its backup.
+    func restoreReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void)
+    func deleteRestoredSnapshots()
+}
+
 /// The settings of one node of a cluster that can be sharded.
 package struct NodeOptions {
     let node: MemberID
@@ -57,6 +64,8 @@ package struct NodeOptions {
     /// The groups with which a new cluster starts. One group needs no sharding.
     package var initialGroupCount: Int = 1
     package var replicaCount: Int?
+    /// nil unless the node has such snapshots.
+    package var restoreServices: (any RestoreServices)?
 
     /// - Parameters:
     ///   - node: The member id in the directory.

@@ -23,6 +23,8 @@ final class ReplicaManager {
     var isRetiring: Bool = false
     /// Called when a directory has been created or deleted.
     var onChange: () -> Void = {}
+    /// nil once this node needs no snapshot of a backup any more.
+    var restoreServices: (any RestoreServices)?
     private unowned let services: any NodeServices
     private let member: MemberState
     private let switchboard: Switchboard
@@ -56,6 +58,11 @@ final class ReplicaManager {
             reconcile(name, replica, of: group, isCurrent: isCurrent)
         }
         guard isCurrent else { return }
+        if restoreServices != nil, map.initialGroupCount == 0,
+            !map.groups.contains(where: { $0.isRestored && $0.leader == nil })
+        {
+            restoreServices.take()?.deleteRestoredSnapshots()
+        }
         for name in states.keys.sorted() where !listed.contains(name) {
             // A directory that the map has never known is left alone: the map may be the one that is out of date.
             guard map.group(name.group)?.hasHad(name.member) ?? (name.group <= map.lastGroup) else {
@@ -91,7 +98,9 @@ final class ReplicaManager {
             let isFree: Bool = !states.contains {
                 $0.key.group == name.group && ($0.value == .running || $0.value == .stopping)
             }
-            if isFree, member.now >= time { start(name) }
+            if isFree, member.now >= time {
+                start(name, restoredWith: group.isRestored && replica.addedAt == 0 ? group.initialMembers : [])
+            }
         case (.created, nil), (.created, .damaged): report(.lost)
         case (.planned, _), (.created, _), (.leaving, _), (.lost, _): break
         }
@@ -101,33 +110,42 @@ final class ReplicaManager {
         _ name: ReplicaName, _ replica: ClusterMap.Replica, of group: ClusterMap.Group
     ) {
         guard let cluster = member.status?.cluster else { return }
+        if group.isRestored, replica.addedAt == 0 { return restore(name) }
         var reader: ByteReader = ByteReader(replica.invitation)
         let origin: ReplicaOrigin
         if replica.addedAt == 0 {
-            let members: [Peer] = group.initialNodes.enumerated().compactMap { index, node in
-                MemberID(UInt64(index + 1)).map { Peer(id: $0, address: "\(node)") }
-            }
             origin = .initial(
                 ClusterID(high: cluster.high, low: cluster.low &+ UInt64(group.id)),
-                members: members)
+                members: group.initialMembers)
         } else {
             guard let invitation = try? Invitation(from: &reader) else { return }
             origin = .invited(invitation)
         }
         states[name] = .changing
-        services.createReplica(name, from: origin) { [weak self] error in
-            guard let self else { return }
-            states[name] =
-                error == nil
-                ? .stored(from: 0) : .missing(until: member.now + Self.retryMilliseconds)
-            log(
-                error == nil ? "created a replica" : "cannot create a replica; will try again",
-                name, error)
-            onChange()
-        }
+        services.createReplica(name, from: origin) { [weak self] in self?.finishCreating(name, $0) }
     }
 
-    private func start(_ name: ReplicaName) {
+    /// A restored group must never start empty.
+    private func restore(_ name: ReplicaName) {
+        guard let restoreServices else {
+            let text: String =
+                "the data directory has no snapshot of the group; restore the whole backup with kvcli snapshot restore"
+            return finishCreating(name, RaftError(.directoryUnusable, text))
+        }
+        states[name] = .changing
+        restoreServices.restoreReplica(name) { [weak self] in self?.finishCreating(name, $0) }
+    }
+
+    private func finishCreating(_ name: ReplicaName, _ error: RaftError?) {
+        states[name] =
+            error == nil ? .stored(from: 0) : .missing(until: member.now + Self.retryMilliseconds)
+        log(
+            error == nil ? "created a replica" : "cannot create a replica; will try again", name,
+            error)
+        onChange()
+    }
+
+    private func start(_ name: ReplicaName, restoredWith members: [Peer]) {
         states[name] = .running
         var options: GatewayOptions = member.options
         options.machineVersion = KVStore.shardingVersion
@@ -135,8 +153,7 @@ final class ReplicaManager {
         options.clientMemory /= 4
         options.dataset = DatasetOptions()
         services.startReplica(
-            GroupLaunch(name: name, options: options, switchboard: switchboard, seed: random.next())
-        )
+            GroupLaunch(name: name, options: options, switchboard: switchboard, seed: random.next(), restoredMembers: members))
     }
 
     private func remove(_ name: ReplicaName) {
@@ -164,6 +181,14 @@ final class ReplicaManager {
                 message, isWarning: true, ["group": group, "member": id, "error": error.message])
         } else {
             services.log(message, isWarning: false, ["group": group, "member": id])
+        }
+    }
+}
+
+extension ClusterMap.Group {
+    fileprivate var initialMembers: [Peer] {
+        initialNodes.enumerated().compactMap { index, node in
+            MemberID(UInt64(index + 1)).map { Peer(id: $0, address: "\(node)") }
         }
     }
 }

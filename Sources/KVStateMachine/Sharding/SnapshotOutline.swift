@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftRDB
+
+/// What a snapshot file of a sharded store says besides its keys.
+package struct SnapshotOutline: Sendable {
+    package let slots: GroupSlots
+    /// Only the directory has one.
+    package let map: ClusterMap?
+    /// The keys that the group serves, without the staged keys of an incoming move.
+    package let keyCount: UInt64
+
+    /// Reads a snapshot file in parts.
+    /// - Parameter read: Returns a range of the file; fewer bytes only at its end.
+    /// - Returns: nil unless the file is a readable snapshot of a sharded store.
+    package static func read<Failure: Error>(_ read: (Range<Int>) throws(Failure) -> [UInt8])
+        throws(Failure) -> SnapshotOutline?
+    {
+        var transcoder: SnapshotTranscoder = SnapshotTranscoder(.outline, partBytes: 1 << 20)
+        var unused: RDBOutput = RDBOutput(.redis)
+        while let range = try? transcoder.proceed(to: &unused) {
+            transcoder.receive(try read(range))
+        }
+        return transcoder.outline
+    }
+}

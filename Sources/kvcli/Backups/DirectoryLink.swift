@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVClient
+import RESP
+import SwiftRaftPlatform
+
+/// Owns the connection on which a download of all groups talks to the directory, and the pause of moves.
+final class DirectoryLink {
+    private let arguments: Arguments
+    private let tls: TLSContext?
+    /// The first is in use.
+    private(set) var endpoints: [String]
+    private var link: ServerLink?
+    /// When the pause was last renewed; nil while moves are not paused.
+    private var pausedAt: ContinuousClock.Instant?
+    private var wasPausedBefore: Bool = false
+
+    /// Moves continue by themselves this long after kvcli has been killed.
+    private static let pauseMilliseconds: Int = 30_000
+
+    /// - Parameter first: An endpoint that is known to answer.
+    init(_ arguments: Arguments, first: String) throws(Complaint) {
+        self.arguments = arguments
+        tls = try arguments.tlsContext()
+        endpoints = [first] + arguments.endpoints.filter { $0 != first }
+    }
+
+    func server(at address: String) -> ServerLink.Server {
+        ServerLink.Server(
+            place: address, tls: tls, user: arguments.user, password: arguments.password)
+    }
+
+    /// The client address of each node, by its id.
+    func addresses() throws -> [String: String] {
+        var addresses: [String: String] = [:]
+        for member in try call("KV.MEMBER", "LIST").elements ?? [] {
+            guard let id = member.fields["id"], member.fields["client"] != "" else { continue }
+            addresses[id] = member.fields["client"]
+        }
+        return addresses
+    }
+
+    /// Keeps new moves from starting, and waits for the active ones to end.
+    func pauseMoves() throws {
+        wasPausedBefore = try status("paused")?.integer == 1
+        try pause()
+        let end: ContinuousClock.Instant = .now + max(arguments.timeout, .seconds(60))
+        while try status("moves")?.elements?.isEmpty == false {
+            guard .now < end else {
+                throw Complaint(
+                    "a move of slots has not ended, so the groups cannot be copied. Check that all groups"
+                        + " have a leader: kvcli group list", .noLeader)
+            }
+            ImportCommand.pause()
+            renewPause()
+        }
+    }
+
+    /// Call it often. If it fails, the check of the finished download finds any move that has started.
+    func renewPause() {
+        guard let pausedAt, .now - pausedAt > .milliseconds(Self.pauseMilliseconds / 3) else { return }
+        try? pause()
+    }
+
+    /// A pause that another process has started is left to run out.
+    func resumeMoves() {
+        if pausedAt.take() != nil, !wasPausedBefore {
+            _ = try? link?.call(["KV.GROUP".word, "PAUSE".word, 0.word])
+        }
+    }
+
+    private func pause() throws {
+        defer { pausedAt = .now }
+        _ = try call("KV.GROUP", "PAUSE", "\(Self.pauseMilliseconds)")
+    }
+
+    private func status(_ field: String) throws -> Value? {
+        let parts: [Value] = try call("KV.GROUP", "STATUS").elements ?? []
+        return zip(parts, parts.dropFirst()).first { $0.0.text == field }?.1
+    }
+
+    /// Tries the endpoints in turn. Every command may be sent twice.
+    private func call(_ command: String...) throws -> Value {
+        let end: ContinuousClock.Instant = .now + arguments.timeout
+        var attempts: Int = 0
+        while true {
+            do {
+                let link: ServerLink =
+                    try link ?? ServerLink(server(at: endpoints[0]), timeout: arguments.timeout)
+                self.link = link
+                return try link.call(command.map(\.word)).checked()
+            } catch let error as ServerLink.Broken {
+                link = nil
+                attempts += 1
+                guard .now < end || attempts < endpoints.count else {
+                    throw Complaint(
+                        "cannot use the directory at \(endpoints[0]): \(error.reason). If it has lost its"
+                            + " majority, add --consistency stale", .noLeader)
+                }
+                endpoints.append(endpoints.removeFirst())
+                ImportCommand.pause()
+            }
+        }
+    }
+}
+
+extension Value {
+    /// Returns the reply unless it is an error.
+    /// - Throws: A ``Complaint`` for missing rights, and otherwise ``ServerLink/Broken``: another node may succeed.
+    func checked() throws -> Value {
+        guard let text = errorText else { return self }
+        guard ["NOAUTH", "NOPERM", "WRONGPASS"].contains(where: text.hasPrefix) else {
+            throw ServerLink.Broken(reason: text)
+        }
+        throw Complaint(.server(message: text), endpointCount: 1)
+    }
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVBackup
+import KVClient
+import KVStateMachine
+import RESP
+import Raft
+
+/// Downloads the snapshots of all groups of a sharded cluster, one after another, into one backup file.
+struct GroupDownloader {
+    private let arguments: Arguments
+    private let directory: DirectoryLink
+    private let destination: SnapshotDestination
+
+    /// The ending of the temporary file for one group's snapshot, after the backup's name.
+    static let temporaryEnding: String = ".group"
+    /// The most that a node gives at a time.
+    private static let partBytes: Int = 64 << 10
+    private static let partsAtOnce: Int = 64
+    /// How often the download may find that slots have moved meanwhile.
+    private static let attempts: Int = 3
+
+    /// Fills the partial file of `destination`, and verifies that it holds every slot once. It does not commit the file.
+    /// - Parameter endpoint: An endpoint that is known to answer.
+    static func download(to destination: SnapshotDestination, from endpoint: String, _ arguments: Arguments)
+        throws(Complaint) -> ShardedBackup
+    {
+        let directory: DirectoryLink = try DirectoryLink(arguments, first: endpoint)
+        defer { directory.resumeMoves() }
+        do {
+            if arguments.consistency != .stale { try directory.pauseMoves() }
+            return try GroupDownloader(
+                arguments: arguments, directory: directory, destination: destination
+            ).downloadUntilComplete()
+        } catch let error as RaftError {
+            throw Complaint(error)
+        } catch {
+            throw error as? Complaint ?? Complaint("cannot download the groups: \(error)", .failure)
+        }
+    }
+
+    private func downloadUntilComplete() throws -> ShardedBackup {
+        var attempts: Int = 0
+        while true {
+            let backup: ShardedBackup = try downloadAll()
+            guard let problem = backup.problem else { return backup }
+            attempts += 1
+            guard attempts < Self.attempts else {
+                throw Complaint(
+                    "cannot copy all groups: \(problem). Try again when no slots are moving", .failure)
+            }
+        }
+    }
+
+    private func downloadAll() throws -> ShardedBackup {
+        var writer: ShardedBackupWriter = try destination.beginShardedBackup()
+        let addresses: [String: String] = try directory.addresses()
+        let first: GroupSnapshot = try download(.directory, from: directory.endpoints)
+        try writer.add(first)
+        for group in first.outline.map?.groupsWithData ?? [] {
+            let nodes: [MemberID] = group.replicas.filter { $0.state == .created }.map(\.node)
+            let known: [String] =
+                (nodes.filter { $0 == group.leader } + nodes.filter { $0 != group.leader })
+                .compactMap { addresses["\($0)"] }
+            // The advertised addresses may not be reachable from here.
+            try writer.add(
+                try download(group.id, from: known + directory.endpoints.filter { !known.contains($0) }))
+        }
+        return try writer.finish()
+    }
+
+    /// Tries the nodes in turn, each at least twice, for as long as the timeout.
+    private func download(_ group: GroupNumber, from addresses: [String]) throws -> GroupSnapshot {
+        let end: ContinuousClock.Instant = .now + arguments.timeout
+        var (failure, rounds): (String, Int) = ("", 0)
+        while rounds < 2 || .now < end {
+            for address in addresses {
+                do { return try download(group, from: address) } catch let error as ServerLink.Broken {
+                    // That a replica has no leader says more than that another node is down.
+                    if !failure.contains("CLUSTERDOWN") { failure = "\(address): \(error.reason)" }
+                }
+                directory.renewPause()
+            }
+            rounds += 1
+            ImportCommand.pause()
+        }
+        let advice: String =
+            arguments.consistency == .stale
+            ? "If the group has lost its majority for good, use kvd recover"
+            : "To copy one replica's data, which may be out of date, add --consistency stale"
+        throw Complaint("cannot get a snapshot of group \(group) (\(failure)). \(advice)", .noLeader)
+    }
+
+    private func download(_ group: GroupNumber, from address: String) throws -> GroupSnapshot {
+        let server: ServerLink.Server = directory.server(at: address)
+        // A node that hangs is passed over quickly. One that works is silent while it writes the snapshot.
+        _ = try ServerLink(server, timeout: arguments.timeout).call(["PING".word])
+        let link: ServerLink = try ServerLink(server, timeout: max(arguments.timeout, .seconds(600)))
+        link.whileWaiting = directory.renewPause
+        if arguments.consistency == .stale { _ = try link.call(["READONLY".word]).checked() }
+        _ = try link.call(["KV.GROUP".word, "SELECT".word, group.word]).checked()
+        let index: Int64 = try link.call(["KV.SNAPSHOT".word, "SAVE".word]).checked().integer ?? 0
+        let path: String = destination.path + Self.temporaryEnding
+        // The writer removes its partial file. The snapshot keeps it open.
+        let file: BackupWriter = try BackupWriter(file: path)
+        defer { withExtendedLifetime(file) {} }
+        try copy(index, from: link, to: file)
+        guard let snapshot = try GroupSnapshot(file: path + ".part"), snapshot.group == group else {
+            throw ServerLink.Broken(reason: "the replica has not caught up")
+        }
+        return snapshot
+    }
+
+    private func copy(_ index: Int64, from link: ServerLink, to file: BackupWriter) throws {
+        var offset: Int = 0
+        while true {
+            try link.send(
+                (0..<Self.partsAtOnce).flatMap { part in
+                    [
+                        "KV.SNAPSHOT".word, "READ".word, index.word,
+                        (offset + part * Self.partBytes).word, Self.partBytes.word,
+                    ].request
+                })
+            for reply in try link.replies(Self.partsAtOnce) {
+                guard case .bulk(let part) = try reply.checked() else {
+                    throw ServerLink.Broken(reason: "unexpected reply to KV.SNAPSHOT READ")
+                }
+                try file.append(part)
+                offset += part.count
+                if part.count < Self.partBytes { return }
+            }
+        }
+    }
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVBackup
+import KVStateMachine
+import Raft
+import SwiftRaftPlatform
+
+/// `kvcli export` for a sharded cluster: takes a temporary backup, and converts it into one RDB file.
+struct ShardedExport {
+    private let snapshots: [GroupSnapshot]
+
+    /// - Parameter endpoint: An endpoint that is known to answer.
+    init(from endpoint: String, _ arguments: Arguments) async throws(Complaint) {
+        let folder: String = Process.environment["TMPDIR"] ?? "/var/tmp"
+        let temporary: SnapshotDestination = try await SnapshotDestination(
+            "\(folder)/kvcli-\(SystemRandom.hexadecimal(byteCount: 8)).kvd", timeout: arguments.timeout)
+        let backup: ShardedBackup = try GroupDownloader.download(
+            to: temporary, from: endpoint, arguments)
+        // The keys of a released slot may be only among the staged keys, which are not exported.
+        guard backup.map.moves.isEmpty else {
+            throw Complaint(
+                "cannot export while slots are moving. Try again, without --consistency stale", .failure)
+        }
+        snapshots = backup.snapshots
+    }
+
+    /// Produces the file in parts. If the data does not fit the format, it throws `KVError` before the first part.
+    func convert(to format: RDBExport.Format, _ write: ([UInt8]) throws -> Void) throws {
+        let export: RDBExport = RDBExport(
+            ofSnapshotIn: format, snapshotCount: snapshots.count, partBytes: 1 << 20)
+        while true {
+            switch try export.next() {
+            case .read(let range): export.receive(try snapshots[export.currentSnapshot].read(range))
+            case .announce: break
+            case .send(let bytes): try write(bytes)
+            case .done: return
+            }
+        }
+    }
+}
