@@ -115,14 +115,14 @@ let package = Package(
         .executableTarget(
             name: "kvd",
             dependencies: [
-                "KVBackup",                 "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
+                "KVBackup", "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
                 "SwiftRaftPlatform",
             ],
             swiftSettings: common),
         .executableTarget(
             name: "kvcli",
             dependencies: [
-                "KVBackup",                 "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
+                "KVBackup", "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
                 "SwiftRaftPlatform",
                 "SwiftRaftRDB", "SwiftRaftJSON",
             ],

@@ -53,7 +53,8 @@ package struct RestoredSnapshots: Sendable {
         }
         guard Files.exists(dataDirectory + "/backup") else { return }
         let earlier: Backup? = try? Backup(file: dataDirectory + "/backup")
-        guard earlier?.cluster == backup.cluster, earlier?.index == backup.snapshots.first?.entry.index
+        guard earlier?.cluster == backup.cluster,
+            earlier?.index == backup.snapshots.first?.entry.index
         else { throw refusal("a different backup") }
     }
 }

@@ -60,7 +60,8 @@ package struct ShardedBackup: Sendable {
     /// Why the snapshots do not hold every slot exactly once; nil if they do.
     package var problem: String? {
         func list(_ groups: [GroupNumber]) -> String {
-            (groups.count == 1 ? "group " : "groups ") + groups.map { "\($0)" }.joined(separator: ", ")
+            (groups.count == 1 ? "group " : "groups ")
+                + groups.map { "\($0)" }.joined(separator: ", ")
         }
         let coverage: SlotCoverage = SlotCoverage(of: snapshots.map(\.outline.slots), by: map)
         let (missing, conflicting) = (coverage.missingGroups, coverage.conflictingGroups)
@@ -75,7 +76,9 @@ package struct ShardedBackup: Sendable {
         let checksum: UInt32
     }
 
-    private static func table(of file: OpenFile) throws(RaftError) -> (rows: [Row], checksum: UInt32) {
+    private static func table(of file: OpenFile) throws(RaftError) -> (
+        rows: [Row], checksum: UInt32
+    ) {
         let damaged: RaftError = damage(in: file, "the table at its end")
         var trailer: ByteReader = ByteReader(try file.read(file.size - 8..<file.size))
         guard let count = try? trailer.read(UInt32.self), count <= ClusterMap.maximumGroups + 1,
@@ -100,7 +103,9 @@ package struct ShardedBackup: Sendable {
                 term: Term(try reader.read()), index: LogIndex(try reader.read()),
                 time: ClusterTime(milliseconds: try reader.read()))
             let length: Int = Int(clamping: try reader.read(UInt64.self))
-            guard length <= rest.count else { throw DecodingFailure("a length", at: reader.position) }
+            guard length <= rest.count else {
+                throw DecodingFailure("a length", at: reader.position)
+            }
             rows.append(Row(entry: entry, range: rest.prefix(length), checksum: try reader.read()))
             rest = rest.dropFirst(length)
         }
@@ -111,6 +116,7 @@ package struct ShardedBackup: Sendable {
     private static func damage(in file: OpenFile, _ part: String) -> RaftError {
         RaftError(
             .logDamaged,
-            "\(file.path) is damaged: cannot read \(part). Use another copy of it, or an earlier backup")
+            "\(file.path) is damaged: cannot read \(part). Use another copy of it, or an earlier backup"
+        )
     }
 }

@@ -134,9 +134,11 @@ extension Arguments {
         ownOptions = ["--keep"]
         let words = try takeWords(from: &rest)
         if action != .prompt { return }
-        guard words.first == "merge" ? words.count > 2 : words.count == 2, !takesValueFromInput else {
+        guard words.first == "merge" ? words.count > 2 : words.count == 2, !takesValueFromInput
+        else {
             throw Self.usage(
-                "snapshot needs one of: save FILE, status FILE, restore FILE --data-dir DIR, merge OUTPUT FILE...")
+                "snapshot needs one of: save FILE, status FILE, restore FILE --data-dir DIR, merge OUTPUT FILE..."
+            )
         }
         var count: Int?
         if ownValues["--keep"] != nil {

@@ -63,7 +63,9 @@ struct BackupFolder {
         try changing { files throws(FileError) in
             let names = try files.list("").filter { $0 != newest }
             let older = names.filter { Self.isOwn($0, Self.ending) }.sorted()
-            let endings = [Self.ending + ".part", Self.ending + GroupDownloader.temporaryEnding + ".part"]
+            let endings = [
+                Self.ending + ".part", Self.ending + GroupDownloader.temporaryEnding + ".part",
+            ]
             let unfinished = names.filter { name in
                 endings.contains { Self.isOwn(name, $0) } && name < newest
             }

@@ -166,7 +166,9 @@ struct ExportCommand: Equatable {
         if Value.error(text).isPassingError || text.hasPrefix("NOSNAPSHOT") {
             return ServerLink.Broken(reason: text)
         }
-        if text.hasPrefix("ERR SYNC is not available in a sharded cluster") { return ClusterIsSharded() }
+        if text.hasPrefix("ERR SYNC is not available in a sharded cluster") {
+            return ClusterIsSharded()
+        }
         if text.hasPrefix("NOFORMAT") {
             return Complaint(
                 """

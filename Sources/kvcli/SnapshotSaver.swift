@@ -39,7 +39,8 @@ struct SnapshotSaver {
     /// Saves the data of the first endpoint that can write it down; for as long as the timeout, all are asked again.
     ///
     /// What had the file's name before is replaced when all of the new one has been found whole.
-    static func save(to path: String, _ arguments: Arguments) async throws(Complaint) -> BackupFile {
+    static func save(to path: String, _ arguments: Arguments) async throws(Complaint) -> BackupFile
+    {
         let destination = try await SnapshotDestination(path, timeout: arguments.timeout)
         var last = ClientError.cancelled
         let start = ContinuousClock.now
@@ -57,7 +58,8 @@ struct SnapshotSaver {
                     continue
                 }
                 if let index { return try await saver.fetch(index, to: destination) }
-                let backup = try GroupDownloader.download(to: destination, from: endpoint, arguments)
+                let backup = try GroupDownloader.download(
+                    to: destination, from: endpoint, arguments)
                 try destination.commitUnverified()
                 return .sharded(backup)
             }

@@ -96,7 +96,8 @@ package final class BackEnd {
     /// Accepts data commands, unless a new cluster is still creating its groups.
     func serveIfReady() {
         guard hasCaughtUp, !hasServed, agent?.awaitsInitialGroups != true,
- agent?.awaitsRestoredGroups != true else { return }
+            agent?.awaitsRestoredGroups != true
+        else { return }
         hasServed = true
         member.changeView { $0.isServing = $0.diversion == nil }
     }

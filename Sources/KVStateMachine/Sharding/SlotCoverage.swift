@@ -52,7 +52,8 @@ package struct SlotCoverage {
         else { return owners }
         switch outgoing.stage {
         case .copying, .frozen, .aborted(wasFrozen: false): break
-        case .aborted(wasFrozen: true): owners.assign(outgoing.slots, to: move.source, epoch: move.id)
+        case .aborted(wasFrozen: true):
+            owners.assign(outgoing.slots, to: move.source, epoch: move.id)
         case .released where own.group == move.source: owners.assign(outgoing.slots, to: .elsewhere)
         case .released:
             guard let incoming = own.incoming, incoming.id == move.id,

@@ -19,7 +19,8 @@ enum BackupFile {
                 throw RaftError(
                     .invalidConfiguration,
                     "\(path) is not a backup: it holds only group \(part.group) of a sharded cluster."
-                        + " Use a file from kvcli snapshot save, or the file that kvd recover has named")
+                        + " Use a file from kvcli snapshot save, or the file that kvd recover has named"
+                )
             }
             self = .unsharded(backup)
             return
@@ -27,7 +28,8 @@ enum BackupFile {
         if let problem = backup.problem {
             throw RaftError(
                 .invalidConfiguration,
-                "\(path) is not a complete backup: \(problem). Complete it with kvcli snapshot merge")
+                "\(path) is not a complete backup: \(problem). Complete it with kvcli snapshot merge"
+            )
         }
         self = .sharded(backup)
     }
@@ -86,6 +88,7 @@ extension ShardedBackup {
                     "\($0.entry.term)", "\($0.entry.index)", time(of: $0), "\($0.byteCount)",
                 ]
             })
-        return totals.text(isBoxed: format == .table) + "\n" + groups.text(isBoxed: format == .table)
+        return totals.text(isBoxed: format == .table) + "\n"
+            + groups.text(isBoxed: format == .table)
     }
 }

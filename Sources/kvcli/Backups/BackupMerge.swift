@@ -6,7 +6,8 @@ import Raft
 
 /// `kvcli snapshot merge`: makes one backup of a sharded cluster from the newest snapshot of each group in several files.
 enum BackupMerge {
-    static func run(_ inputs: [String], into path: String, timeout: Duration) async throws(Complaint)
+    static func run(_ inputs: [String], into path: String, timeout: Duration)
+        async throws(Complaint)
         -> BackupFile
     {
         let destination: SnapshotDestination = try await SnapshotDestination(path, timeout: timeout)
@@ -21,7 +22,8 @@ enum BackupMerge {
         if let problem = backup.problem {
             throw Complaint(
                 "the files do not make a complete backup: \(problem). Nothing was written. Add the files of"
-                    + " other nodes or an earlier backup, or restore an earlier backup", .invalidInput)
+                    + " other nodes or an earlier backup, or restore an earlier backup",
+                .invalidInput)
         }
         try destination.commitUnverified()
         return .sharded(backup)
@@ -33,7 +35,8 @@ enum BackupMerge {
             guard let backup = try ShardedBackup(file: path) else {
                 throw RaftError(
                     .invalidConfiguration,
-                    "\(path) is not a backup of a sharded cluster, or a file that kvd recover has named")
+                    "\(path) is not a backup of a sharded cluster, or a file that kvd recover has named"
+                )
             }
             if let cluster, cluster != backup.cluster {
                 throw RaftError(

@@ -58,7 +58,9 @@ final class DirectoryLink {
 
     /// Call it often. If it fails, the check of the finished download finds any move that has started.
     func renewPause() {
-        guard let pausedAt, .now - pausedAt > .milliseconds(Self.pauseMilliseconds / 3) else { return }
+        guard let pausedAt, .now - pausedAt > .milliseconds(Self.pauseMilliseconds / 3) else {
+            return
+        }
         try? pause()
     }
 

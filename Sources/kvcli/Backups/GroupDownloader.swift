@@ -22,7 +22,9 @@ struct GroupDownloader {
 
     /// Fills the partial file of `destination`, and verifies that it holds every slot once. It does not commit the file.
     /// - Parameter endpoint: An endpoint that is known to answer.
-    static func download(to destination: SnapshotDestination, from endpoint: String, _ arguments: Arguments)
+    static func download(
+        to destination: SnapshotDestination, from endpoint: String, _ arguments: Arguments
+    )
         throws(Complaint) -> ShardedBackup
     {
         let directory: DirectoryLink = try DirectoryLink(arguments, first: endpoint)
@@ -47,7 +49,8 @@ struct GroupDownloader {
             attempts += 1
             guard attempts < Self.attempts else {
                 throw Complaint(
-                    "cannot copy all groups: \(problem). Try again when no slots are moving", .failure)
+                    "cannot copy all groups: \(problem). Try again when no slots are moving",
+                    .failure)
             }
         }
     }
@@ -64,7 +67,8 @@ struct GroupDownloader {
                 .compactMap { addresses["\($0)"] }
             // The advertised addresses may not be reachable from here.
             try writer.add(
-                try download(group.id, from: known + directory.endpoints.filter { !known.contains($0) }))
+                try download(
+                    group.id, from: known + directory.endpoints.filter { !known.contains($0) }))
         }
         return try writer.finish()
     }
@@ -75,7 +79,9 @@ struct GroupDownloader {
         var (failure, rounds): (String, Int) = ("", 0)
         while rounds < 2 || .now < end {
             for address in addresses {
-                do { return try download(group, from: address) } catch let error as ServerLink.Broken {
+                do { return try download(group, from: address) } catch let error
+                    as ServerLink.Broken
+                {
                     // That a replica has no leader says more than that another node is down.
                     if !failure.contains("CLUSTERDOWN") { failure = "\(address): \(error.reason)" }
                 }
@@ -88,14 +94,16 @@ struct GroupDownloader {
             arguments.consistency == .stale
             ? "If the group has lost its majority for good, use kvd recover"
             : "To copy one replica's data, which may be out of date, add --consistency stale"
-        throw Complaint("cannot get a snapshot of group \(group) (\(failure)). \(advice)", .noLeader)
+        throw Complaint(
+            "cannot get a snapshot of group \(group) (\(failure)). \(advice)", .noLeader)
     }
 
     private func download(_ group: GroupNumber, from address: String) throws -> GroupSnapshot {
         let server: ServerLink.Server = directory.server(at: address)
         // A node that hangs is passed over quickly. One that works is silent while it writes the snapshot.
         _ = try ServerLink(server, timeout: arguments.timeout).call(["PING".word])
-        let link: ServerLink = try ServerLink(server, timeout: max(arguments.timeout, .seconds(600)))
+        let link: ServerLink = try ServerLink(
+            server, timeout: max(arguments.timeout, .seconds(600)))
         link.whileWaiting = directory.renewPause
         if arguments.consistency == .stale { _ = try link.call(["READONLY".word]).checked() }
         _ = try link.call(["KV.GROUP".word, "SELECT".word, group.word]).checked()

@@ -13,13 +13,15 @@ struct ShardedExport {
     init(from endpoint: String, _ arguments: Arguments) async throws(Complaint) {
         let folder: String = Process.environment["TMPDIR"] ?? "/var/tmp"
         let temporary: SnapshotDestination = try await SnapshotDestination(
-            "\(folder)/kvcli-\(SystemRandom.hexadecimal(byteCount: 8)).kvd", timeout: arguments.timeout)
+            "\(folder)/kvcli-\(SystemRandom.hexadecimal(byteCount: 8)).kvd",
+            timeout: arguments.timeout)
         let backup: ShardedBackup = try GroupDownloader.download(
             to: temporary, from: endpoint, arguments)
         // The keys of a released slot may be only among the staged keys, which are not exported.
         guard backup.map.moves.isEmpty else {
             throw Complaint(
-                "cannot export while slots are moving. Try again, without --consistency stale", .failure)
+                "cannot export while slots are moving. Try again, without --consistency stale",
+                .failure)
         }
         snapshots = backup.snapshots
     }

@@ -77,12 +77,15 @@ final class HeldDeadlines {
     /// Gives all keys and fields their own expiry times back. Doing so twice does no harm.
     func release(in target: ImportTarget, _ report: ImportReport) throws {
         guard holdsKeys || holdsFields else { return }
-        for database in ImportItem.databases {
+        for database in target.databases {
             var cursor: String = "0"
             repeat {
                 report.progress("Restoring TTLs: database \(database)")
                 let command: [String] = ["EVAL", Self.keysScript, "0", cursor, "\(holdsFields)"]
-                let reply: [Value] = try target.call(command, database: database).elements ?? []
+                let reply: [Value] =
+                    try target.isSharded
+                    ? releaseOneByOne(from: cursor, in: target)
+                    : target.call(command, database: database).elements ?? []
                 cursor = reply.first?.text ?? "0"
                 for case .bulk(let key) in reply.dropFirst() {
                     try releaseLargeHash(key, database: database, in: target)
@@ -90,6 +93,22 @@ final class HeldDeadlines {
             } while cursor != "0"
         }
         (holdsKeys, holdsFields) = (false, false)
+    }
+
+    /// Does the work of ``keysScript`` in a sharded cluster, where a script is confined to one slot.
+    private func releaseOneByOne(from cursor: String, in target: ImportTarget) throws -> [Value] {
+        let page: [Value] = try target.call(["SCAN", cursor, "COUNT", "1000"]).elements ?? []
+        var keys: [[UInt8]] = []
+        for case .bulk(let key) in page.last?.elements ?? [] { keys.append(key) }
+        if !holdsFields {
+            let times: [Value] = try target.call(
+                all: keys.map { ["PEXPIRETIME".word, $0] }, database: 0)
+            keys = zip(keys, times).filter { $1.integer ?? 0 >= Self.keyShift }.map(\.0)
+        }
+        let commands: [[[UInt8]]] = keys.map {
+            ["EVAL".word, Self.keyScript.word, "1".word, $0, holdsFields.word]
+        }
+        return page.prefix(1) + (try target.call(all: commands, database: 0))
     }
 
     private func releaseLargeHash(_ key: [UInt8], database: Int, in target: ImportTarget) throws {
@@ -115,17 +134,15 @@ final class HeldDeadlines {
         end
         """
 
-    /// Handles one page of keys. It returns the next cursor, and the hashes that are too large to handle at once.
-    private static let keysScript: String = """
+    /// A Lua function that restores the expiry times of a key. It returns the key if that is a hash too large to handle at once.
+    private static let releaseKey: String = """
         \(releaseFields)
-        local holdsFields = ARGV[2] == 'true'
-        local page = redis.call('SCAN', ARGV[1], 'COUNT', holdsFields and 100 or 1000)
-        local reply = {page[1]}
-        for _, key in ipairs(page[2]) do
+        local function releaseKey(key, holdsFields)
+            local large = false
             -- The call fails for other types, and on a cluster that has no field TTLs yet.
             if holdsFields and not redis.pcall('HPEXPIRETIME', key, 'FIELDS', 1, '').err then
                 if redis.call('HLEN', key) > 100 then
-                    reply[#reply + 1] = key
+                    large = key
                 else
                     releaseFields(key, redis.call('HKEYS', key))
                 end
@@ -134,6 +151,24 @@ final class HeldDeadlines {
             if time >= 0 and time < \(keyShift) then
                 redis.call('PEXPIREAT', key, string.format('%.0f', time))
             end
+            return large
+        end
+        """
+
+    /// Handles one key.
+    private static let keyScript: String = """
+        \(releaseKey)
+        return releaseKey(KEYS[1], ARGV[1] == 'true')
+        """
+
+    /// Handles one page of keys. It returns the next cursor, and the hashes that are too large to handle at once.
+    private static let keysScript: String = """
+        \(releaseKey)
+        local holdsFields = ARGV[2] == 'true'
+        local page = redis.call('SCAN', ARGV[1], 'COUNT', holdsFields and 100 or 1000)
+        local reply = {page[1]}
+        for _, key in ipairs(page[2]) do
+            if releaseKey(key, holdsFields) then reply[#reply + 1] = key end
         end
         return reply
         """

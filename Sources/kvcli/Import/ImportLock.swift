@@ -7,7 +7,8 @@ import SwiftRaftPlatform
 ///
 /// The lock is a key in database 0 that exists while data is copied. Every transaction of an import
 /// depends on that key's revision, so an import that has lost the key writes nothing more. Neither
-/// does a transaction of a killed import that arrives late.
+/// does a transaction of a killed import that arrives late. In a sharded cluster, the key is checked before
+/// each batch instead, so such an import can still write one batch.
 enum ImportLock {
     static let key = "kvcli:import:unfinished"
 
@@ -27,16 +28,20 @@ enum ImportLock {
     /// Adds a command while the lock is held. The lock survives a command that deletes or moves a whole database.
     static func add(_ command: [[UInt8]], database: Int, to target: ImportTarget) throws {
         guard ["FLUSHALL", "FLUSHDB", "SWAPDB"].contains(command[0].keyword) else {
-            return target.add(command, database: database)
+            return try target.add(command, database: database)
         }
-        target.add(["DEL".word, key.word], database: 0)
-        target.add(command, database: database)
+        guard !target.isSharded else {
+            try target.add(command, database: database)
+            return try acquire(in: target)
+        }
+        try target.add(["DEL".word, key.word], database: 0)
+        try target.add(command, database: database)
         try setKey(in: target)
     }
 
     private static func setKey(in target: ImportTarget) throws {
         let owner = SystemRandom.hexadecimal(byteCount: 16)
-        target.add(["SET", key, owner].map(\.word), database: 0)
+        try target.add(["SET", key, owner].map(\.word), database: 0)
         try target.commit()
         target.lockRevision = try target.call(["KV.REVISION", key]).integer
         guard try target.call(["GET", key]).text == owner else { throw Lost() }
@@ -44,7 +49,7 @@ enum ImportLock {
 
     /// Removes the key. The import's later transactions fail while another import holds the lock.
     static func release(in target: ImportTarget) throws {
-        target.add(["DEL".word, key.word], database: 0)
+        try target.add(["DEL".word, key.word], database: 0)
         try target.commit()
         target.lockRevision = 0
     }

@@ -1,32 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
+import KVStateMachine
 import RESP
 import SwiftRaftPlatform
 
 /// Writes commands to kvd in order, and each once.
 ///
 /// They go in transactions that carry a session's number, and only one is under way: so it can be sent again to any
-/// member, and nothing overtakes it.
+/// member, and nothing overtakes it. In a sharded cluster, one transaction for each slot is under way.
 final class ImportTarget {
     /// Called while members are tried in turn.
     var whileWaiting: () -> Void = {}
     /// The revision that the key of ``ImportLock`` must have for a transaction to be executed.
     var lockRevision: Int64?
+    private(set) var isSharded: Bool = false
     private let report: ImportReport
     private let timeout: Duration
     private var members: [ServerLink.Server]
     private var link: ServerLink?
     private var session = (id: "", number: 0, used: ContinuousClock.now)
-    private var batch: [UInt8] = []
-    /// The beginning of each command of the batch, to name it by.
-    private var heads: [[[UInt8]]] = []
-    private var selected: Int?
+    /// By slot; an unsharded cluster has only slot 0.
+    private var batch: [UInt16: ImportTransaction] = [:]
+    private var size: (commands: Int, bytes: Int) = (0, 0)
+    private var lastDatabase: Int = 0
 
-    /// Each primary of a Redis Cluster sends the deletion of a library, and an AOF may record a producer's deleted entry.
-    private static let harmlessErrors: Set<String> = [
-        "ERR Library not found", "ERR No such message in stream",
-    ]
+    private static let lockSlot: SlotUse = SlotUse(["GET".word, ImportLock.key.word])
+
+    var databases: Range<Int> { isSharded ? 0..<1 : ImportItem.databases }
 
     init(_ arguments: Arguments, _ report: ImportReport) throws {
         let tls = try arguments.tlsContext()
@@ -37,68 +38,84 @@ final class ImportTarget {
         members = arguments.endpoints.map(member)
         let all = try exchange(["KV.MEMBER".word, "LIST".word].request, 1, within: timeout)[0]
         members += all.clientAddresses.filter { !arguments.endpoints.contains($0) }.map(member)
+        isSharded = try exchange(["KV.FORWARD".word].request, 1, within: timeout)[0].integer == 1
         try openSession()
         // If the user may not run transactions, their commands would run one by one.
-        add(["DBSIZE".word], database: 0)
+        try add(["EXISTS".word, ImportLock.key.word], database: 0)
         try commit()
     }
 
     /// - Parameter ownKeys: How many keys of database 0 do not count.
     func isEmpty(but ownKeys: Int64 = 0) throws -> Bool {
-        try ImportItem.databases.allSatisfy {
+        try databases.allSatisfy {
             try call(["DBSIZE"], database: $0).integer == ($0 == 0 ? ownKeys : 0)
         } && call(["FUNCTION", "LIST"]).elements?.isEmpty == true
     }
 
     func keyCount() throws -> Int {
-        try ImportItem.databases.reduce(0) {
+        try databases.reduce(0) {
             $0 + Int(try call(["DBSIZE"], database: $1).integer ?? 0)
         }
     }
 
-    func add(_ command: [[UInt8]], database: Int) {
-        if selected == nil, let lockRevision {
-            selected = 0
-            add(["SELECT".word, 0.word], database: 0)
-            add(["KV.REVISION".word, ImportLock.key.word, lockRevision.word], database: 0)
+    func add(_ command: [[UInt8]], database: Int) throws {
+        var slot: UInt16 = 0
+        if isSharded {
+            guard case .slot(let own) = SlotUse(command) else { return try runAlone(command) }
+            slot = own
         }
-        if selected != database {
-            selected = database
-            add(["SELECT".word, database.word], database: database)
+        if batch[slot] == nil, let lockRevision, !isSharded || .slot(slot) == Self.lockSlot {
+            append(["KV.REVISION".word, ImportLock.key.word, lockRevision.word], 0, to: slot)
         }
-        RequestWriter.append(command, to: &batch)
-        heads.append(Array(command.prefix(2)))
+        append(command, database, to: slot)
+    }
+
+    private func append(_ command: [[UInt8]], _ database: Int, to slot: UInt16) {
+        batch[slot, default: ImportTransaction()].add(command, database: isSharded ? nil : database)
+        size.commands += database == lastDatabase ? 1 : 2
+        size.bytes += command.reduce(0) { $0 + $1.count + 8 }
+        lastDatabase = database
     }
 
     /// Of more commands the replies would be too long for kvd to keep for a second attempt.
     func commitIfFull() throws {
-        if heads.count >= 400 || batch.count >= 256 << 10 { try commit() }
+        if size.commands >= 400 || size.bytes >= 256 << 10 { try commit() }
     }
 
     func commit() throws {
-        if heads.isEmpty { return }
-        defer { (batch, heads, selected) = ([], [], nil) }
-        if .now - session.used > .seconds(60) { try openSession() }
-        session = (session.id, session.number + 1, .now)
-        let end = [
-            "KV.ONCE", session.id, "\(session.number)", "ACK", "\(session.number - 1)", "EXEC",
-        ]
-        let request = ["MULTI".word].request + batch + end.map(\.word).request
-        let replies = try exchange(request, heads.count + 2)
-        if replies.last == .null { throw ImportLock.Lost() }
-        if let place = replies.firstIndex(where: { $0.errorText != nil }) {
-            let text = replies[place].text ?? ""
-            guard text.hasPrefix("REPLYGONE") else {
-                let what = 1...heads.count ~= place ? heads[place - 1].summary : "a transaction"
-                let advice = text.hasPrefix("OOM") ? ". Raise its --max-memory" : ""
-                throw Complaint("kvd refused \(what): \(text)\(advice)", .failure)
-            }
-            report.say(
-                "\(heads.count) commands were applied, but their replies were lost in a failover.")
+        if batch.isEmpty { return }
+        let transactions: [ImportTransaction] = Array(batch.values)
+        (batch, size) = ([:], (0, 0))
+        let prefixes: [[[UInt8]]] = try prepareWrites(transactions.count)
+        var replies: ArraySlice<Value> = try exchange(
+            zip(transactions, prefixes).flatMap { $0.request(prefix: $1) },
+            transactions.reduce(0) { $0 + $1.replyCount })[...]
+        for transaction in transactions {
+            try transaction.check(Array(replies.prefix(transaction.replyCount)), report)
+            replies = replies.dropFirst(transaction.replyCount)
         }
-        for (head, result) in zip(heads, replies.last?.elements ?? []) {
-            guard let text = result.errorText, !Self.harmlessErrors.contains(text) else { continue }
-            try report.leaveOut("\(head.summary): \(text)")
+    }
+
+    /// Runs a command without a slot, which a sharded cluster does not take in a transaction.
+    private func runAlone(_ command: [[UInt8]]) throws {
+        try commit()
+        let reply: Value = try exchange((try prepareWrites(1)[0] + command).request, 1)[0]
+        try ImportTransaction.check(reply, of: command, report)
+    }
+
+    /// - Returns: For each of the next writes, the words that make it take effect once.
+    private func prepareWrites(_ count: Int) throws -> [[[UInt8]]] {
+        // Only a transaction in the lock's own slot can depend on it.
+        if isSharded, let lockRevision,
+            try call(["KV.REVISION", ImportLock.key]).integer != lockRevision
+        {
+            throw ImportLock.Lost()
+        }
+        if .now - session.used > .seconds(60) { try openSession() }
+        let acknowledged: Int = session.number
+        session = (session.id, acknowledged + count, .now)
+        return (1...count).map {
+            ["KV.ONCE", session.id, "\(acknowledged + $0)", "ACK", "\(acknowledged)"].map(\.word)
         }
     }
 
@@ -112,12 +129,24 @@ final class ImportTarget {
     }
 
     func call(words command: [[UInt8]], database: Int) throws -> Value {
-        let request = ["SELECT".word, database.word].request + command.request
-        let replies = try exchange(request, 2)
-        guard let text = replies.compactMap(\.errorText).first else { return replies[1] }
+        try call(all: [command], database: database)[0]
+    }
+
+    func call(all commands: [[[UInt8]]], database: Int) throws -> [Value] {
+        let request = ["SELECT".word, database.word].request + commands.flatMap(\.request)
+        let replies = try exchange(request, 1 + commands.count)
+        guard let text = replies.compactMap(\.errorText).first else { return Array(replies[1...]) }
         throw Complaint(
             "\(members[0].place) replied \"\(text)\". --endpoints must name kvd, and --user"
                 + " must have all rights there", .failure)
+    }
+
+    private func connect() throws -> ServerLink {
+        let link: ServerLink = try ServerLink(members[0], timeout: timeout)
+        guard try !isSharded || link.call(["KV.FORWARD".word]).integer == 1 else {
+            throw ServerLink.Broken(reason: "the node does not forward commands yet")
+        }
+        return link
     }
 
     private func exchange(_ request: [UInt8], _ count: Int, within limit: Duration? = nil) throws
@@ -126,7 +155,7 @@ final class ImportTarget {
         let end = ContinuousClock.now + (limit ?? max(timeout, .seconds(120)))
         while true {
             do {
-                let link = try link ?? ServerLink(members[0], timeout: timeout)
+                let link = try link ?? connect()
                 self.link = link
                 try link.send(request)
                 let replies = try link.replies(count)

@@ -43,6 +43,7 @@ final class Importer {
 
     private func check(_ files: [ImportFile]) throws -> [Part] {
         var count: Int = 0
+        let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
         let parts: [Part] = try files.map { file in
             // As in Redis, only the last file of an AOF may end in the middle of a write.
             let reader: DataReader = DataReader(
@@ -50,11 +51,13 @@ final class Importer {
                 name: origin == nil ? file.name : nil)
             do {
                 try reader.read(bytes(of: file, "Checking")) { [self] item in
-                    guard case .unsupported(let what) = item, !options.skipsUnsupported else {
-                        return
+                    try splitter.split(item) { item in
+                        guard case .unsupported(let what) = item, !options.skipsUnsupported else {
+                            return
+                        }
+                        count += 1
+                        if count <= 20 { report.say("Not supported by kvd: \(what)") }
                     }
-                    count += 1
-                    if count <= 20 { report.say("Not supported by kvd: \(what)") }
                 }
             } catch let damage as DataReader.Damage {
                 let advice: String =
@@ -123,8 +126,8 @@ final class Importer {
     private func begin() throws {
         if options.replaces {
             // By itself, as a kvd that is full refuses a transaction that adds data.
-            target.add(["FLUSHALL".word], database: 0)
-            target.add(["FUNCTION".word, "FLUSH".word], database: 0)
+            try target.add(["FLUSHALL".word], database: 0)
+            try target.add(["FUNCTION".word, "FLUSH".word], database: 0)
             try target.commit()
         }
         try ImportLock.acquire(in: target)
@@ -138,14 +141,18 @@ final class Importer {
     private func copy(_ parts: [Part]) throws {
         let replaysAOF: Bool = origin == nil && parts.contains { $0.reader.hasCommands }
         let holds: Bool = follows || replaysAOF
+        let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
         for (file, reader) in parts {
             try reader.read(bytes(of: file, "Copying")) { [self] item in
-                switch item {
-                case .command(let command, let database):
-                    try ImportLock.add(
-                        holds ? deadlines.hold(command) : command, database: database, to: target)
-                    try target.commitIfFull()
-                case .unsupported(let what): try report.leaveOut(what)
+                try splitter.split(item) { item in
+                    switch item {
+                    case .command(let command, let database):
+                        try ImportLock.add(
+                            holds ? deadlines.hold(command) : command, database: database,
+                            to: target)
+                        try target.commitIfFull()
+                    case .unsupported(let what): try report.leaveOut(what)
+                    }
                 }
             }
         }

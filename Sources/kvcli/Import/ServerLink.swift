@@ -130,7 +130,7 @@ extension Value {
     /// Whether it is an error that asking again may get past.
     var isPassingError: Bool {
         guard let text = errorText, !text.hasPrefix("INDOUBT the session") else { return false }
-        return ["CLUSTERDOWN", "INDOUBT", "LOADING", "BUSY ", "NOMASTERLINK"].contains {
+        return ["CLUSTERDOWN", "INDOUBT", "LOADING", "BUSY ", "NOMASTERLINK", "TRYAGAIN"].contains {
             text.hasPrefix($0)
         }
     }

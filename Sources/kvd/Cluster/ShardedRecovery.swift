@@ -57,7 +57,9 @@ struct ShardedRecovery {
         var snapshots: [GroupSnapshot] = [directory]
         for (_, path) in replicas
         where try DisasterRecovery<KVStore>.resume(in: POSIXFileSystem(directory: path)) != nil {
-            if let snapshot = try GroupSnapshot(file: path + "/backup") { snapshots.append(snapshot) }
+            if let snapshot = try GroupSnapshot(file: path + "/backup") {
+                snapshots.append(snapshot)
+            }
         }
         let path: String = dataDirectory + "/recovered.kvd"
         let file: BackupWriter = try BackupWriter(file: path)

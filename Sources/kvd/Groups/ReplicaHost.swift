@@ -51,7 +51,9 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
         }
         // The node would bootstrap an empty cluster.
         if restored.exist,
-            !["backup", "identity"].contains(where: { Files.exists("\(options.dataDirectory)/\($0)") })
+            !["backup", "identity"].contains(where: {
+                Files.exists("\(options.dataDirectory)/\($0)")
+            })
         {
             throw RaftError(
                 .directoryUnusable,

@@ -65,7 +65,8 @@ struct InfoReport {
         case .cluster: [("cluster_enabled", view.isClusterClient ? "1" : "0")]
         case .keyspace: keyspaceLines(store)
         case .raft:
-            raftLines(clusterTime: store.clusterTime) + (store.isSharded ? [("raft_sharded", "1")] : [])
+            raftLines(clusterTime: store.clusterTime)
+                + (store.isSharded ? [("raft_sharded", "1")] : [])
         }
     }
 

@@ -49,7 +49,8 @@ final class SaveRequests {
     /// - Parameter ticket: Gets its reply when the snapshot is durable.
     func begin(_ ticket: Ticket?, repliesWithIndex: Bool = false) {
         if ticket == nil { requests.removeAll { $0.ticket == nil } }
-        requests.append(Request(index: member.appliedIndex, ticket: ticket, repliesWithIndex: repliesWithIndex))
+        requests.append(
+            Request(index: member.appliedIndex, ticket: ticket, repliesWithIndex: repliesWithIndex))
         member.node.status { [self] in observe($0) }
     }
 

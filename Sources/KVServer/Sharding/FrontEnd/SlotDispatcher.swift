@@ -109,7 +109,8 @@ private struct Command {
         case .snapshot where router.selectedGroup == nil && arguments.count > 1:
             return reject(ErrorText.snapshotOfOneGroup)
         case .operations(.save), .operations(.backgroundSave), .operations(.rewriteLog):
-            return reject(ErrorText.notWhenSharded(id.name.uppercased()) + "; use kvcli snapshot save")
+            return reject(
+                ErrorText.notWhenSharded(id.name.uppercased()) + "; use kvcli snapshot save")
         case .sync, .snapshot, .hash, .age, .moveLeader:
             guard let group = router.selectedGroup, group != .directory, !isQueuing else {
                 return nil

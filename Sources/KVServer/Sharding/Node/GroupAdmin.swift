@@ -123,7 +123,10 @@ final class GroupAdmin {
         guard !options.isDryRun else { return ticket.send(.output(steps)) }
         guard options.isConfirmed else { throw KVError(Self.confirmation) }
         let cluster: UInt64? = member.status?.cluster?.high
-        propose(.enable(groups: count + 1, replicas: replicas, cluster: cluster), answering: steps, ticket) {
+        propose(
+            .enable(groups: count + 1, replicas: replicas, cluster: cluster), answering: steps,
+            ticket
+        ) {
             ticket.refuse("ERR the cluster has just been sharded by another command; not executed")
         }
     }

@@ -183,7 +183,10 @@ final class NodeAgent {
         }
         guard backEnd.view.isLeader, backEnd.view.supports(KVStore.shardingVersion) else { return }
         let replicas: Int = options.replicaCount ?? min(3, status.voters.count)
-        changes.propose(.enable(groups: options.initialGroupCount, replicas: replicas, cluster: status.cluster?.high))
+        changes.propose(
+            .enable(
+                groups: options.initialGroupCount, replicas: replicas, cluster: status.cluster?.high
+            ))
     }
 
     private func publishTable() {

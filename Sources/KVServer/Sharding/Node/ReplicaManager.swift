@@ -99,7 +99,10 @@ final class ReplicaManager {
                 $0.key.group == name.group && ($0.value == .running || $0.value == .stopping)
             }
             if isFree, member.now >= time {
-                start(name, restoredWith: group.isRestored && replica.addedAt == 0 ? group.initialMembers : [])
+                start(
+                    name,
+                    restoredWith: group.isRestored && replica.addedAt == 0
+                        ? group.initialMembers : [])
             }
         case (.created, nil), (.created, .damaged): report(.lost)
         case (.planned, _), (.created, _), (.leaving, _), (.lost, _): break
@@ -153,7 +156,9 @@ final class ReplicaManager {
         options.clientMemory /= 4
         options.dataset = DatasetOptions()
         services.startReplica(
-            GroupLaunch(name: name, options: options, switchboard: switchboard, seed: random.next(), restoredMembers: members))
+            GroupLaunch(
+                name: name, options: options, switchboard: switchboard, seed: random.next(),
+                restoredMembers: members))
     }
 
     private func remove(_ name: ReplicaName) {

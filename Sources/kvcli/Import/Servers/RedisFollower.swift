@@ -13,6 +13,7 @@ final class RedisFollower {
     private let deadlines: HeldDeadlines
     private let report: ImportReport
     private let translator: CommandTranslator
+    private let splitter: SlotSplitter
     /// The offset at which the open transaction started.
     private var transactionStart: Int = 0
     private var isAskedForOffset: Bool = false
@@ -28,6 +29,7 @@ final class RedisFollower {
         (self.source, self.shard, self.target) = (source, shard, target)
         (self.deadlines, self.report) = (deadlines, report)
         translator = CommandTranslator(database: database)
+        splitter = SlotSplitter(isSharded: target.isSharded)
         source.applied = source.offset
     }
 
@@ -93,7 +95,9 @@ final class RedisFollower {
         guard source.offset - transactionStart <= KVStore.maximumCommandBytes else {
             throw Complaint("Redis ran a transaction larger than kvd's limit of 63 MiB", .failure)
         }
-        do { try translator.take(command, into: apply) } catch let error as RDBError {
+        do {
+            try translator.take(command) { [self] in try splitter.split($0, into: apply) }
+        } catch let error as RDBError {
             throw Complaint("cannot read a command from Redis: \(error.reason)", .failure)
         }
         if !translator.isInTransaction { try target.commitIfFull() }
@@ -105,10 +109,10 @@ final class RedisFollower {
         case .command(let command, let database):
             let name: String = command[0].keyword
             if let shard, name == "FLUSHALL" || name == "FLUSHDB" {
-                let databases: [Int] = name == "FLUSHDB" ? [database] : Array(ImportItem.databases)
+                let databases: [Int] = name == "FLUSHDB" ? [database] : Array(target.databases)
                 for database in databases { try deleteKeys(of: shard, in: database) }
             } else {
-                target.add(deadlines.hold(command), database: database)
+                try target.add(deadlines.hold(command), database: database)
             }
             if !translator.isInTransaction { try target.commitIfFull() }
         }
@@ -124,7 +128,7 @@ final class RedisFollower {
                 ?? []
             cursor = page.first?.text ?? "0"
             for case .bulk(let key) in page.last?.elements ?? [] where shard.owns(key) {
-                target.add(["UNLINK".word, key], database: database)
+                try target.add(["UNLINK".word, key], database: database)
                 try target.commitIfFull()
             }
             source.acknowledge()
