@@ -3,13 +3,16 @@
 
 import argparse
 import itertools
+import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import stored_data_sets as sets
 import wire
-from cluster import expect, wait_until
+from cluster import Cluster, expect, wait_until
+from command_templates import COMMON, REDIS_ONLY, Generator
+from redis_differences import Wire3, is_same, normal
 from script import run
 from sharded import (
     Sharded,
@@ -217,6 +220,36 @@ def writers_and_watchers(cluster: Sharded) -> None:
         moves.result()
 
 
+def random_commands(cluster: Sharded) -> None:
+    """Random pipelines get the replies of an unsharded cluster while their slot moves."""
+    generator = Generator(seed=1)
+    with (
+        Cluster(size=1) as reference,
+        Wire3(reference.start().members[0].client_port, 15) as unsharded,
+        Wire3(cluster.proxy_port(cluster.members[0]), 15) as proxy,
+        ThreadPoolExecutor(1) as pool,
+    ):
+        proxy.call("FLUSHALL")
+        for _ in range(12):
+            move = pool.submit(cluster.move, "{random}")
+            for _ in range(10):
+                commands = [
+                    [re.sub(r"^[a-z]\d$", r"{random}\g<0>", w) for w in generator.command(template)]
+                    for template in generator.random.choices(COMMON + REDIS_ONLY, k=25)
+                ]
+                proxy.send_bytes(b"".join(wire.encode(*command) for command in commands))
+                for command in commands:
+                    found = normal(command, proxy.receive())
+                    # A few templates name keys that have no hash tag.
+                    if str(found).startswith("-CROSSSLOT"):
+                        continue
+                    wanted = normal(command, unsharded.call(*command))
+                    # Of two errors that apply, a pipelined read may report the other one.
+                    are_errors = all(str(reply).startswith("-ERR") for reply in (found, wanted))
+                    expect(are_errors or is_same(wanted, found), f"{command}: {found} != {wanted}")
+            move.result()
+
+
 def bad_plans(cluster: Sharded) -> None:
     """Impossible plans are refused, and neither they nor a dry run change anything."""
     before = cluster.groups()
@@ -261,6 +294,7 @@ CHECKS = [
     shard_channels,
     scan_cursors,
     writers_and_watchers,
+    random_commands,
     bad_plans,
     cancelled_plans,
 ]

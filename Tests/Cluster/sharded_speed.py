@@ -26,8 +26,8 @@ from sharded import (
 )
 
 VALUE = b"x" * 256
-#: The load on each group is one pipeline of this many commands in each interval of seconds.
-BATCH, INTERVAL = 32, 0.01
+#: The commands per second that each group is offered, and the commands in each pipeline.
+RATE, BATCH = 3200, 32
 
 
 def start(stack: ExitStack, groups: int, options: argparse.Namespace) -> Sharded:
@@ -88,7 +88,10 @@ def pause(stack: ExitStack, options: argparse.Namespace) -> None:
     for number in range(options.moves):
         begin, end = timed_move(cluster, slot_of(key), slot_of(key), groups[1 - number % 2].id)
         moves.append((begin, end))
-        time.sleep(0.1 + end - begin)
+        # The same polling as during the move, so that the load is equal.
+        while time.monotonic() < end + 0.1 + end - begin:
+            cluster.progress()
+            time.sleep(0.02)
         rests.append((end + 0.1, time.monotonic()))
     medians = []
     for name, members in probes.items():
@@ -134,7 +137,7 @@ def cpu_seconds(cluster: Sharded) -> float:
     return sum(usage.cpu_seconds(member.process.pid) for member in cluster.members)
 
 
-def apply_load(cluster: Sharded, command: str, seconds: float) -> tuple[float, float]:
+def apply_load(cluster: Sharded, command: str, rate: float, seconds: float) -> tuple[float, float]:
     """Returns the CPU seconds of all nodes per operation, and the operations/s of each group."""
     reply = b"+OK\r\n" if command == "SET" else b"$%d\r\n%s\r\n" % (len(VALUE), VALUE)
     value = [VALUE] if command == "SET" else []
@@ -144,7 +147,7 @@ def apply_load(cluster: Sharded, command: str, seconds: float) -> tuple[float, f
             connection = stack.enter_context(cluster.node(group.leader).connect(TIMEOUT))
             keys = (f"{group.key('load')}{number}" for number in range(BATCH))
             batches[connection] = b"".join(wire.encode(command, key, *value) for key in keys)
-        rounds = round(seconds / INTERVAL)
+        rounds = round(seconds * rate / BATCH)
         begin, before = time.monotonic(), cpu_seconds(cluster)
         for number in range(1, rounds + 1):
             for connection, batch in batches.items():
@@ -152,7 +155,7 @@ def apply_load(cluster: Sharded, command: str, seconds: float) -> tuple[float, f
             for connection in batches:
                 replies = connection.reader.read(len(reply) * BATCH)
                 expect(replies == reply * BATCH, f"{command} failed: {replies[:200]}")
-            time.sleep(max(0, begin + number * INTERVAL - time.monotonic()))
+            time.sleep(max(0, begin + number * BATCH / rate - time.monotonic()))
         cost = (cpu_seconds(cluster) - before) / (rounds * BATCH * len(batches))
         return cost, rounds * BATCH / (time.monotonic() - begin)
 
@@ -161,10 +164,11 @@ def cpu(stack: ExitStack, options: argparse.Namespace) -> None:
     """The CPU time per operation of an unsharded cluster and of one with 8 groups, in turns."""
     clusters = {groups: start(stack, groups, options) for groups in (1, 8)}
     for command in ("SET", "GET"):
-        pairs = [
-            [apply_load(cluster, command, options.seconds) for cluster in clusters.values()]
-            for _ in range(options.pairs)
-        ]
+        pairs = []
+        for _ in range(options.pairs):
+            many = apply_load(clusters[8], command, RATE, options.seconds)
+            # If the machine is too slow for that rate, one group gets the same lower rate.
+            pairs.append((apply_load(clusters[1], command, many[1], options.seconds), many))
         for groups, samples in zip(clusters, zip(*pairs, strict=True), strict=True):
             cost, rate = map(statistics.median, zip(*samples, strict=True))
             say(f"{command}, groups: {groups}: {cost * 1e6:.1f} µs at {rate:,.0f}/s per group")
