@@ -106,7 +106,8 @@ let package = Package(
             ],
             resources: [.embedInCode("Assets")], swiftSettings: strict),
         .target(
-            name: "KVClient", dependencies: ["RESP", "SwiftRaftJSON", "SwiftRaftPlatform"],
+            name: "KVClient",
+            dependencies: ["RESP", "SwiftRaftJSON", "SwiftRaftPlatform", "SwiftRaftSlots"],
             swiftSettings: strict),
         // The backup files of sharded clusters, for kvd and kvcli.
         .target(
@@ -124,7 +125,7 @@ let package = Package(
             dependencies: [
                 "KVBackup", "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
                 "SwiftRaftPlatform",
-                "SwiftRaftRDB", "SwiftRaftJSON",
+                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],
             swiftSettings: common),
         .target(

@@ -43,12 +43,14 @@ extension KVClient {
         public var tls: TLS?
 
         /// Whether the client discovers members that are not among its endpoints. Turn this off if
-        /// the addresses that the members advertise cannot be reached from the client.
+        /// the addresses that the members advertise cannot be reached from the client. The endpoints
+        /// of a sharded cluster then forward the commands to the right nodes.
         public var findsMembers = true
 
         /// The maximum number of shared connections, 1 to 64. They are opened as needed.
         ///
         /// The n-th connection prefers the n-th endpoint, so a failed member delays only some calls.
+        /// In a sharded cluster, the client also opens one connection to each node that it sends to.
         public var connections = 3
 
         /// The default limit for a call with all its retries. A blocking command has this time in

@@ -19,6 +19,9 @@ internal import SwiftRaftPlatform
 /// the cluster recognizes it on any member. If a call fails, ``ClientError/mayHaveTakenEffect``
 /// tells you whether the write may have been applied.
 ///
+/// The same code works with a sharded cluster: the client learns the slots and sends each command
+/// to the node that leads its group. The keys of one command or transaction must then share a slot.
+///
 /// Concurrent calls run in no particular order. If order matters, await one call before you make
 /// the next, or use a pipeline.
 ///
@@ -71,6 +74,13 @@ public final class KVClient: Sendable {
     /// The endpoint that the next call is likely to go to.
     package var endpoint: String { sender.endpoint }
 
+    /// Whether the cluster is sharded. Unless that is known, this makes a round trip; if the round
+    /// trip fails, the result is false.
+    package func isSharded() async -> Bool {
+        if !sender.loop.status.isSharded { _ = try? await call("KV.FORWARD") }
+        return sender.loop.status.isSharded
+    }
+
     /// Sends a command and waits for its reply.
     ///
     /// A blocking command such as `BLPOP` waits on a dedicated connection for as long as its own
@@ -114,6 +124,9 @@ public final class KVClient: Sendable {
     ///
     /// The batch goes on after an error reply. After any other failure it stops, and the commands
     /// that were not sent fail with ``ClientError/notExecuted(endpoint:message:)``.
+    ///
+    /// In a sharded cluster, commands for different slots may run in any order. Some may therefore
+    /// be executed after an earlier one has failed; the results say which.
     ///
     /// Without write protection, consecutive commands are pipelined and are not retried. If a member
     /// refuses one of them, those after it may still be executed; the results say which.

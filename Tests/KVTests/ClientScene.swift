@@ -18,6 +18,7 @@ struct ClientScene {
     init(
         endpoints: Int = 2, connections: Int = 1,
         _ protection: KVClient.Options.WriteProtection = .session, findsMembers: Bool = false,
+        requestsForwarding: Bool = false,
         _ change: (inout KVClient.Options) -> Void = { _ in }
     ) {
         var options = KVClient.Options()
@@ -28,7 +29,7 @@ struct ClientScene {
         change(&options)
         core = ClientCore(
             endpoints: (0..<endpoints).map { "m\($0)" }, options: options,
-            tokenPrefix: Array("t".utf8), seed: 1)
+            tokenPrefix: Array("t".utf8), seed: 1, requestsForwarding: requestsForwarding)
     }
 
     @discardableResult

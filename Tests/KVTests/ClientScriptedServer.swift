@@ -42,7 +42,7 @@ final class ScriptedServer: Sendable {
     }
 
     init(
-        on wanted: SocketAddress = .loopback(port: 0),
+        on wanted: SocketAddress = .loopback(port: 0), isSharded: Bool = false,
         _ script: @escaping @Sendable ([String]) -> Answer
     ) throws(SystemError) {
         let listener = try TCP.listen(on: wanted)
@@ -53,7 +53,7 @@ final class ScriptedServer: Sendable {
             while !isStopped.withLock({ $0 }) {
                 _ = try? listener.wait(for: .read, timeoutMilliseconds: -1)
                 guard let (fd, _) = try? TCP.accept(listener) else { continue }
-                Self.serve(fd, script) { words in
+                Self.serve(fd, isSharded: isSharded, script) { words in
                     seen.withLock { $0.append(words) }
                     Self.gate(words[0], sights).open()
                 }
@@ -71,7 +71,8 @@ final class ScriptedServer: Sendable {
     }
 
     private static func serve(
-        _ fd: FileDescriptor, _ script: ([String]) -> Answer, _ note: ([String]) -> Void
+        _ fd: FileDescriptor, isSharded: Bool, _ script: ([String]) -> Answer,
+        _ note: ([String]) -> Void
     ) {
         var parser = RequestParser()
         var buffer: [UInt8] = []
@@ -81,6 +82,11 @@ final class ScriptedServer: Sendable {
                     (0..<count).map { arguments.string(at: $0) }
                 }
                 buffer.removeFirst(consumed)
+                // Every connection of a client begins with it.
+                if words == ["KV.FORWARD"] {
+                    write(isSharded ? ":1\r\n" : ":0\r\n", to: fd)
+                    continue
+                }
                 note(words)
                 switch script(words) {
                 case .reply(let text): write(text, to: fd)

@@ -23,13 +23,8 @@ struct BlockingCommand: Sendable {
             timeout = arguments.count - 1
         case "BLMPOP", "BZMPOP": timeout = 1
         case "XREAD", "XREADGROUP":
-            var next = 1
-            while next < arguments.count, arguments.word(at: next) != "STREAMS" {
-                let option = arguments.word(at: next)
-                if option == "BLOCK" { timeout = next + 1 }
-                next += option == "GROUP" ? 3 : option == "NOACK" ? 1 : 2
-            }
-            streams = next + 1
+            let options = arguments.streamOptions
+            (streams, timeout) = (options.firstKey, options.timeout)
         default: return nil
         }
         guard arguments.count > 2, let timeout, timeout < arguments.count else { return nil }

@@ -14,6 +14,8 @@ struct ClientCall: Sendable {
         case keepAlive(session: Int64)
         /// The client itself, to know where else it can go.
         case findMembers
+        /// The client itself, to know which node leads each slot.
+        case findSlots
         /// The client itself, which is about to end.
         case closeSession
     }
@@ -26,11 +28,21 @@ struct ClientCall: Sendable {
         case token([UInt8])
     }
 
+    /// A write without effect that is sent under the call's stamp, in place of a request that the
+    /// cluster refuses since it became sharded. Its own reply is null. If an earlier attempt was
+    /// executed, the cluster returns that attempt's reply instead.
+    struct Probe: Sendable {
+        let command: Command
+        /// The call's result if no attempt was executed.
+        let refusal: CommandResult
+    }
+
     let request: ClientRequest
     let purpose: Purpose
     /// Whether it has to be stamped before it is sent.
     var needsStamp: Bool
     var stamp: Stamp?
+    var probe: Probe?
     /// When its caller gives up, and how long after the call that is.
     let deadline: UInt64
     let milliseconds: Int
@@ -65,11 +77,20 @@ struct ClientCall: Sendable {
         }
     }
 
-    /// Whether its token may be forgotten before another attempt arrives: where tokens are many, one makes room when
-    /// it is ten seconds old, and a member may take three for a command.
-    func isTooLateToRepeat(at now: UInt64) -> Bool {
-        guard case .token = stamp, let inDoubtSince else { return false }
-        return now >= inDoubtSince + 7_000_000_000
+    /// Why the cluster might not recognize another attempt; nil if it would, or if no attempt is in doubt.
+    ///
+    /// A busy cluster drops a token after ten seconds, and a member may take three for a command. A
+    /// data group drops the records of a session ten minutes after the session's last write to it.
+    func obstacleToRetry(at now: UInt64, isSharded: Bool) -> String? {
+        guard let inDoubtSince else { return nil }
+        if isSharded, request.isFlush { return "a sharded cluster would flush again" }
+        switch stamp {
+        case .token: return now >= inDoubtSince + 7_000_000_000 ? "its token may have expired" : nil
+        case .sequence:
+            let isLate = isSharded && now >= inDoubtSince + 540_000_000_000
+            return isLate ? "its retry record may have expired" : nil
+        case nil: return nil
+        }
     }
 
     /// What sending it again would do.
@@ -85,8 +106,8 @@ struct ClientCall: Sendable {
     /// The last command as it is sent, with its stamp.
     /// - Parameter finishedThrough: What is acknowledged with it, if it is of the session that the client has.
     func lastCommand(acknowledging finishedThrough: Int64, at now: UInt64) -> Command {
-        var arguments = request.last
-        if case .blocking(let command, _) = request.form, let waitsUntil {
+        var arguments = probe?.command ?? request.last
+        if probe == nil, case .blocking(let command, _) = request.form, let waitsUntil {
             let left = (waitsUntil - min(waitsUntil, now) + 999_999) / 1_000_000
             arguments = command.arguments(waiting: max(1, Int(left)))
             // A retry must not wait: an earlier attempt may have taken the element already.

@@ -28,6 +28,10 @@ extension ClientCore {
         lanes[lane].state = .open
         lanes[lane].endpoint = endpoint
         lanes[lane].lastProgress = now
+        if requestsForwarding {
+            lanes[lane].connection.append(Command(words: "KV.FORWARD"))
+            lanes[lane].awaitsForwarding = true
+        }
         for command in setup.commands {
             lanes[lane].connection.append(command)
             lanes[lane].preambleReplies += 1
@@ -78,6 +82,12 @@ extension ClientCore {
     }
 
     private mutating func take(_ value: Value, on lane: Int, at now: UInt64) {
+        if lanes[lane].awaitsForwarding {
+            lanes[lane].awaitsForwarding = false
+            if value == .integer(1) { routes.isSharded = true }
+            // Any other error means that the server does not know the command, and needs none.
+            guard value.errorReply?.rejectsConnection == true else { return }
+        }
         if lanes[lane].preambleReplies > 0 {
             guard case .error(let message) = value else {
                 lanes[lane].preambleReplies -= 1

@@ -31,5 +31,26 @@ extension ClientCore {
                 health.append(EndpointHealth())
             }
         }
+        routes.resolve(among: endpoints)
+    }
+
+    /// Asks a sharded cluster which node leads each slot, while there are calls to send.
+    mutating func findSlots(at now: UInt64) {
+        guard options.findsMembers, !options.isExclusive, !isClosing, !queue.isEmpty,
+            routes.beginRefresh(at: now)
+        else { return }
+        startOwnCall(
+            ["CLUSTER", "SLOTS"], .findSlots, deadline: now + Self.membersInterval, at: now)
+    }
+
+    /// Takes the result of `CLUSTER SLOTS`. The leaders become endpoints, if there is space.
+    mutating func learnSlots(_ result: CommandResult) {
+        routes.endRefresh(result, at: now)
+        for name in routes.leaders
+        where !endpoints.contains(name) && endpoints.count < namedCount + Self.mostEndpoints {
+            endpoints.append(name)
+            health.append(EndpointHealth())
+        }
+        routes.resolve(among: endpoints)
     }
 }

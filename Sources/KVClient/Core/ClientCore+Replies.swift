@@ -9,6 +9,9 @@ extension ClientCore {
         // Nobody waits for it any more.
         guard let call = calls[id] else { return }
         calls[id]?.lane = nil
+        if let probe = call.probe {
+            return takeReply(value, to: probe, id, call, on: lane, at: now)
+        }
         switch call.request.form {
         case .single, .blocking:
             if options.isExclusive, call.purpose == .caller { record(call.request.last, value) }
@@ -60,6 +63,9 @@ extension ClientCore {
         if isAboutStamp || reply.isDoubt || reply.isTemporaryRefusal {
             return fail(id, call, reply, on: lane, at: now)
         }
+        if call.isInDoubt, refusals.contains(where: \.isCausedBySharding) {
+            return sendProbe(id, refusal: .success(replies))
+        }
         // This attempt was refused. An earlier one was too, if the reason is in the commands.
         if call.isInDoubt, reply.code != "REPLYGONE",
             !refusals.contains(where: \.isMalformedCommand)
@@ -67,6 +73,25 @@ extension ClientCore {
             return finish(id, .failure(Self.doubt(endpoint, .server(message: reply.text))))
         }
         succeed(id, replies, on: lane)
+    }
+
+    /// Finds out whether a write was executed before the cluster became sharded.
+    private mutating func sendProbe(_ id: UInt64, refusal: CommandResult) {
+        let command = [Array("GETDEL".utf8), Array("kv:probe:".utf8) + tokenPrefix]
+        calls[id]?.probe = ClientCall.Probe(command: command, refusal: refusal)
+        queue.insertFirst([id])
+    }
+
+    private mutating func takeReply(
+        _ value: Value, to probe: ClientCall.Probe, _ id: UInt64, _ call: ClientCall, on lane: Int,
+        at now: UInt64
+    ) {
+        if let reply = value.errorReply { return fail(id, call, reply, on: lane, at: now) }
+        // An earlier attempt that returned null has changed nothing either.
+        if value == .null { return finish(id, probe.refusal) }
+        let message = "\(call.name) was applied just before the cluster became sharded"
+        finish(
+            id, .failure(.replyGone(endpoint: endpoints[lanes[lane].endpoint], message: message)))
     }
 
     /// Takes an error that may be the server's or the script's. The script may have run, so it is
@@ -109,6 +134,12 @@ extension ClientCore {
             forgetSession(session)
             return finish(id, .failure(error))
         }
+        if call.isInDoubt, call.probe == nil, reply.isCausedBySharding {
+            return sendProbe(id, refusal: .failure(error))
+        }
+        if reply.code == "TRYAGAIN", !isPinned(lane) {
+            return waitForMove(id, after: error, on: lane, at: now)
+        }
         guard !error.isAnswer else { return answer(id, call, error, reply, on: lane) }
         retry(id, after: error, isFinal: reply.code == "ACKNOWLEDGED", on: lane, at: now)
     }
@@ -116,9 +147,27 @@ extension ClientCore {
     private mutating func retry(
         _ id: UInt64, after error: ClientError, isFinal: Bool, on lane: Int, at now: UInt64
     ) {
-        if !isPinned(lane) { rest(lanes[lane].endpoint, at: now) }
+        if !isPinned(lane) { avoid(lanes[lane].endpoint, at: now) }
         guard retries(id, error, isFinal: isFinal || isPinned(lane), at: now) else { return }
         queue.insertFirst([id])
+    }
+
+    /// Sends a call again soon. A move ends by itself, so this does not count as an attempt.
+    private mutating func waitForMove(
+        _ id: UInt64, after error: ClientError, on lane: Int, at now: UInt64
+    ) {
+        avoid(lanes[lane].endpoint, at: now)
+        calls[id]?.lastError = error
+        calls[id]?.refusal = error
+        calls[id]?.restsUntil = now + 50_000_000
+        resting.append(id)
+    }
+
+    /// Prefers other endpoints after a refusal. All nodes of a sharded cluster refuse the calls for a
+    /// group that is down, so one endpoint stays in use for the other groups.
+    private mutating func avoid(_ endpoint: Int, at now: UInt64) {
+        let hasOther = health.indices.contains { $0 != endpoint && health[$0].restsUntil <= now }
+        if hasOther || !routes.isSharded { rest(endpoint, at: now) }
     }
 
     /// Ends a call with an error that no retry would change.

@@ -86,6 +86,7 @@ extension ClientCore {
             case .failure: sessionUsedAt = max(sessionUsedAt, call.sentAt)
             }
         case .findMembers: if case .success(let answer) = result { learnMembers(answer) }
+        case .findSlots: learnSlots(result)
         case .closeSession: endClosing()
         }
     }

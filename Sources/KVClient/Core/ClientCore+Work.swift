@@ -104,18 +104,20 @@ extension ClientCore {
         wakeResting(at: now)
         stampWrites(at: now)
         findMembers(at: now)
+        findSlots(at: now)
         while let id = queue.first {
             guard let call = calls[id] else {
                 queue.removeFirst()
                 continue
             }
-            if call.isTooLateToRepeat(at: now) {
-                let reason =
-                    "\(call.name) was sent, and a retry is unsafe because its token may have expired"
+            if let obstacle = call.obstacleToRetry(at: now, isSharded: routes.isSharded) {
+                let reason = "\(call.name) was sent, and a retry is unsafe because \(obstacle)"
                 finish(id, .failure(.outcomeUnknown(endpoint: endpoint(of: call), reason: reason)))
                 continue
             }
-            guard let lane = openLane(at: now) else { break }
+            guard let lane = laneToLeader(of: call, at: now) ?? openLane(at: now) else { break }
+            // The cluster may have become sharded since the last attempt.
+            if call.isInDoubt, lanes[lane].awaitsForwarding, call.request.isFlush { break }
             handOver(id, call, to: lane, at: now)
             queue.removeFirst()
         }
@@ -140,13 +142,31 @@ extension ClientCore {
         queue.insertFirst(awake.filter { calls[$0] != nil }.sorted())
     }
 
+    /// A responsive lane to the node that leads the call's slot. If there is no connection to that
+    /// node, this opens one for later calls.
+    private mutating func laneToLeader(of call: ClientCall, at now: UInt64) -> Int? {
+        guard let endpoint = routes.endpoint(for: call.request), health[endpoint].restsUntil <= now
+        else { return nil }
+        if let lane = openLane(to: endpoint, at: now) {
+            return isSlow(lanes[lane], at: now) ? nil : lane
+        }
+        guard !lanes.contains(where: { $0.endpoint == endpoint && $0.state != .idle }) else {
+            return nil
+        }
+        let index = lanes[options.connections...].firstIndex { $0.state == .idle } ?? lanes.count
+        if index == lanes.count { lanes.append(ClientLane(endpoint: endpoint)) }
+        connect(index, to: endpoint, at: now)
+        return nil
+    }
+
     /// The lane that has least to do of those that take calls; one that has been silent only if there is
     /// no other.
-    private func openLane(at now: UInt64) -> Int? {
+    private func openLane(to endpoint: Int? = nil, at now: UInt64) -> Int? {
         var best: (lane: Int, isSlow: Bool, outstanding: Int)?
         for (index, lane) in lanes.enumerated() where lane.state == .open {
             // If the setup fails, a call sent behind it would run as another user or in another database.
-            guard health[lane.endpoint].restsUntil <= now || isPinned(index),
+            guard endpoint ?? lane.endpoint == lane.endpoint,
+                health[lane.endpoint].restsUntil <= now || isPinned(index),
                 lane.preambleReplies == 0,
                 lane.outstanding < lane.connection.maximumOutstanding,
                 lane.connection.outputCount < lane.connection.maximumOutputBytes
@@ -167,10 +187,11 @@ extension ClientCore {
 
     private mutating func handOver(_ id: UInt64, _ call: ClientCall, to lane: Int, at now: UInt64) {
         if lanes[lane].outstanding == 0 { lanes[lane].lastProgress = now }
-        for command in call.request.leading { lanes[lane].send(command, of: id, as: .leading) }
+        let leading = call.probe == nil ? call.request.leading : []
+        for command in leading { lanes[lane].send(command, of: id, as: .leading) }
         lanes[lane].send(
             call.lastCommand(acknowledging: acknowledgement(of: call), at: now), of: id,
-            as: call.request.isTransaction ? .endOfTransaction : .last)
+            as: call.request.isTransaction && call.probe == nil ? .endOfTransaction : .last)
         if let end = call.waitsUntil { lanes[lane].blocksUntil = end }
         calls[id]?.lane = lane
         calls[id]?.sentAt = now
@@ -199,7 +220,8 @@ extension ClientCore {
     private mutating func connectLanes(at now: UInt64) {
         var isAnyConnecting = false
         var isAnyFree = false
-        for lane in lanes {
+        let shared = lanes[..<options.connections]
+        for lane in shared {
             switch lane.state {
             case .idle: break
             case .connecting: isAnyConnecting = true
@@ -208,11 +230,15 @@ extension ClientCore {
             case .open: isAnyFree = isAnyFree || lane.outstanding < Self.busyLane
             }
         }
-        let hasBusyLanes = lanes.contains { $0.state == .open } && !isAnyFree
+        let hasBusyLanes = shared.contains { $0.state == .open } && !isAnyFree
         guard !isAnyConnecting, !queue.isEmpty || hasBusyLanes,
-            let index = lanes.firstIndex(where: { $0.state == .idle }),
+            let index = shared.firstIndex(where: { $0.state == .idle }),
             let endpoint = bestEndpoint(from: lanes[index].endpoint, at: now)
         else { return }
+        connect(index, to: endpoint, at: now)
+    }
+
+    private mutating func connect(_ index: Int, to endpoint: Int, at now: UInt64) {
         lanes[index].endpoint = endpoint
         lanes[index].state = .connecting(deadline: now + options.connectTimeout.nanoseconds)
         actions.append(.connect(lane: index, endpoint: endpoint))

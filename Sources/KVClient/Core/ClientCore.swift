@@ -38,7 +38,10 @@ package struct ClientCore: Sendable {
     var findsMembersAt: UInt64 = 0
     /// What every connection begins with.
     var setup: ConnectionSetup
-    private let tokenPrefix: [UInt8]
+    /// Whether every connection begins with `KV.FORWARD`, which a sharded cluster needs.
+    let requestsForwarding: Bool
+    var routes = SlotRoutes()
+    let tokenPrefix: [UInt8]
     private var tokenCount = 0
 
     /// By number; looked up only, or searched for what no order matters to.
@@ -46,6 +49,7 @@ package struct ClientCore: Sendable {
     var queue = CallQueue()
     var unstamped = CallQueue()
     var resting: [UInt64] = []
+    /// The shared connections, and after them those that were opened to reach the leaders of slots.
     var lanes: [ClientLane]
     var health: [EndpointHealth]
     var session = Session.none
@@ -73,9 +77,10 @@ package struct ClientCore: Sendable {
     ///   - endpoints: Their names, one or more, in order of preference.
     ///   - tokenPrefix: At most 40 bytes that no other client has: tokens begin with it.
     ///   - seed: For what is spread by chance.
+    ///   - requestsForwarding: False only if the cluster is never sharded.
     package init(
         endpoints: [String], options: KVClient.Options, tokenPrefix: [UInt8], seed: UInt64,
-        preamble: [[[UInt8]]] = []
+        preamble: [[[UInt8]]] = [], requestsForwarding: Bool = false
     ) {
         options.check()
         precondition(!endpoints.isEmpty, "a client needs an endpoint")
@@ -84,6 +89,7 @@ package struct ClientCore: Sendable {
         namedCount = endpoints.count
         self.options = options
         self.tokenPrefix = tokenPrefix
+        self.requestsForwarding = requestsForwarding
         let password = options.password.map { [Array("AUTH".utf8), Array(options.user.utf8), $0] }
         setup = ConnectionSetup(
             (password.map { [$0] } ?? []) + preamble

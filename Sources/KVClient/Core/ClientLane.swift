@@ -29,6 +29,8 @@ struct ClientLane: Sendable {
     var endpoint: Int
     /// Meaningful while it is open.
     var connection = Connection()
+    /// Whether the reply to `KV.FORWARD` is still to come. Calls do not wait for it.
+    var awaitsForwarding = false
     /// How many replies to the preamble are still to come.
     var preambleReplies = 0
     /// The commands that were handed over and have no reply yet, oldest first.
@@ -46,7 +48,9 @@ struct ClientLane: Sendable {
     init(endpoint: Int) { self.endpoint = endpoint }
 
     /// How many replies are to come.
-    var outstanding: Int { entries.count - start + preambleReplies }
+    var outstanding: Int { entries.count - start + setupReplies }
+
+    private var setupReplies: Int { preambleReplies + (awaitsForwarding ? 1 : 0) }
 
     /// The commands without a reply, oldest first.
     var waiting: ArraySlice<Entry> { entries[start...] }
@@ -55,7 +59,7 @@ struct ClientLane: Sendable {
     var silentSince: UInt64 { max(lastProgress, blocksUntil) }
 
     /// How many of ``waiting`` have left as a whole, and so may be executed.
-    var sentCount: Int { max(0, connection.outstandingSent - preambleReplies) }
+    var sentCount: Int { max(0, connection.outstandingSent - setupReplies) }
 
     /// Hands over a command of a call.
     mutating func send(_ command: Command, of call: UInt64, as role: Entry.Role) {
@@ -80,6 +84,7 @@ struct ClientLane: Sendable {
     mutating func reset() {
         state = .idle
         connection = Connection()
+        awaitsForwarding = false
         preambleReplies = 0
         blocksUntil = 0
         entries = []

@@ -68,6 +68,12 @@ struct ClientRequest: Sendable {
 
     var isTransaction: Bool { if case .transaction = form { true } else { false } }
 
+    /// The slot of the first key; nil if there is none.
+    var slot: UInt16? { leading.lazy.compactMap(\.slot).first ?? last.slot }
+
+    /// Whether it is `FLUSHALL` or `FLUSHDB`, whose retries a sharded cluster cannot recognize.
+    var isFlush: Bool { last.name == "FLUSHALL" || last.name == "FLUSHDB" }
+
     /// How long the server may hold the request; nil unless it blocks.
     var waitMilliseconds: Int? {
         if case .blocking(_, let milliseconds) = form { milliseconds } else { nil }

@@ -17,6 +17,18 @@ struct ErrorReply {
             || text.hasPrefix("ERR max number of clients")
     }
 
+    /// Whether the server sends this to a connection that it does not accept, and then closes it.
+    var rejectsConnection: Bool {
+        code == "DENIED" || text.hasPrefix("ERR max number of clients")
+            || text.hasPrefix("ERR this port requires TLS")
+    }
+
+    /// Whether only a sharded cluster refuses the command. An attempt from before the cluster became
+    /// sharded may have been executed.
+    var isCausedBySharding: Bool {
+        code == "CROSSSLOT" || code == "ERR" && text.contains("a sharded cluster")
+    }
+
     /// Whether the command may or may not take effect.
     var isDoubt: Bool { code == "INDOUBT" || code == "ACKNOWLEDGED" }
 
@@ -26,7 +38,7 @@ struct ErrorReply {
     /// Whether this attempt was refused before the cluster looked at its stamp. Such a reply says
     /// nothing about earlier attempts.
     var refusesAttemptOnly: Bool {
-        text.hasSuffix("not executed") || ["NOPERM", "NOAUTH"].contains(code)
+        text.hasSuffix("not executed") || ["NOPERM", "NOAUTH"].contains(code) || isCausedBySharding
     }
 
     /// Whether every member refuses the command, whatever its state.
@@ -47,7 +59,8 @@ struct ErrorReply {
 
     /// Whether a transaction has certainly ended when `EXEC` or `DISCARD` gets this reply.
     var endsTransaction: Bool {
-        isDoubt || ["EXECABORT", "CLUSTERDOWN", "NOSESSION", "REPLYGONE"].contains(code)
+        isDoubt
+            || ["EXECABORT", "CLUSTERDOWN", "TRYAGAIN", "NOSESSION", "REPLYGONE"].contains(code)
     }
 
     /// Whether the client would act on this text if it were the server's.

@@ -7,7 +7,7 @@
 /// executed: the connection failed, the command was not sent completely, or the cluster refused it.
 ///
 /// A stamped write whose outcome is unknown is retried until the call's timeout, whatever
-/// ``rounds`` says.
+/// ``rounds`` says. So is a command that gets `TRYAGAIN` because its slot is moving.
 public struct RetryPolicy: Sendable, Equatable {
     /// What to do about a failure.
     public enum Decision: Sendable, Equatable {

@@ -24,6 +24,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         /// The index of the one that the next call is likely to go to.
         var preferred: Int
         var protectsWrites: Bool
+        var isSharded: Bool
 
         /// All known endpoints, starting with the preferred one.
         var endpointsByPreference: [String] {
@@ -34,6 +35,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
             endpoints = core.endpoints
             preferred = core.preferredEndpoint
             protectsWrites = core.protectsWrites
+            isSharded = core.routes.isSharded
         }
     }
 
@@ -52,6 +54,8 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     let loop: EventLoop
     /// nil for connections without TLS.
     let tls: TLSContext?
+    /// How many calls may be pending.
+    let maximumCalls: Int
     private let inbox = Locked(Inbox())
     private let closed = Gate()
     private let published: Locked<Status>
@@ -75,6 +79,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         self.core.isListening = listener != nil || pushes != nil
         self.pushes = pushes
         self.tls = tls
+        maximumCalls = core.options.maximumCalls
         self.listener = listener
         let loop = try EventLoop(name: "kv-client")
         self.loop = loop
@@ -91,7 +96,8 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
     ) throws(ClientError) -> ClientLoop {
         let name = Array(SystemRandom.hexadecimal(byteCount: 16).utf8)
         let core = ClientCore(
-            endpoints: endpoints, options: options, tokenPrefix: name, seed: SystemRandom.uint64())
+            endpoints: endpoints, options: options, tokenPrefix: name, seed: SystemRandom.uint64(),
+            requestsForwarding: true)
         do throws(SystemError) { return try ClientLoop(core, tls, listener, pushes) } catch {
             throw .cannotConnect(endpoint: endpoints[0], reason: "\(error)")
         }
@@ -199,6 +205,7 @@ final class ClientLoop: TurnTaker, @unchecked Sendable {
         for action in core.takeActions() {
             switch action {
             case .connect(let lane, let endpoint):
+                if lane == sockets.count { sockets.append(nil) }
                 sockets[lane]?.end()
                 let socket = LaneSocket(lane, self)
                 sockets[lane] = socket

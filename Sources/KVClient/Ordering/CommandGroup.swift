@@ -6,7 +6,10 @@ internal import RESP
 ///
 /// Stamps alone do not keep pipelined writes in order: a member can refuse one write and accept
 /// the next. So a group with writes is sent as one stamped transaction, and only one is in flight.
-struct CommandGroup {
+///
+/// A transaction cannot span the slots of a sharded cluster. There each slot has one in flight, so
+/// only the commands of one slot keep their order. A command without keys waits for all before it.
+struct CommandGroup: Sendable {
     private let sender: CommandSender
     private let budget: TimeBudget
 
@@ -52,7 +55,50 @@ struct CommandGroup {
         } catch {
             return [.failure(error)]
         }
-        return await transaction(commands)
+        return await sender.loop.status.isSharded ? bySlot(commands) : transaction(commands)
+    }
+
+    /// Runs the commands at the start that all have keys, or that all have none.
+    private func bySlot(_ commands: [Command]) async -> [CommandResult] {
+        let hasKeys = commands[0].slot != nil
+        let slots = Array(commands.lazy.map(\.slot).prefix { ($0 != nil) == hasKeys })
+        let parts = Dictionary(grouping: slots.indices) { slots[$0] }.values.sorted {
+            $0[0] < $1[0]
+        }
+        guard parts.count > 1 else {
+            return await slots.count == commands.count
+                ? transaction(commands) : run(Array(commands.prefix(slots.count)))
+        }
+        let skipped = ClientError.notExecuted(
+            endpoint: "", message: "the batch stopped at another command")
+        var results = [CommandResult](repeating: .failure(skipped), count: slots.count)
+        await withTaskGroup(of: [(Int, CommandResult)].self) { tasks in
+            func record(_ finished: [(Int, CommandResult)]) -> Bool {
+                for (index, result) in finished { results[index] = result }
+                return finished.allSatisfy(\.1.isAnswer)
+            }
+            for (number, part) in parts.enumerated() {
+                // Leave half of the limit to other callers.
+                if number > sender.loop.maximumCalls / 2, let finished = await tasks.next(),
+                    !record(finished)
+                {
+                    break
+                }
+                let own = part.map { commands[$0] }
+                tasks.addTask { Array(zip(part, await runAll(own))) }
+            }
+            for await finished in tasks { _ = record(finished) }
+        }
+        return results
+    }
+
+    /// Runs commands until all have results, or one has a result that is not an answer.
+    private func runAll(_ commands: [Command]) async -> [CommandResult] {
+        var results: [CommandResult] = []
+        while results.count < commands.count, results.allSatisfy(\.isAnswer) {
+            results += await run(Array(commands[results.count...]))
+        }
+        return results
     }
 
     private func transaction(_ commands: [Command]) async -> [CommandResult] {
@@ -63,6 +109,12 @@ struct CommandGroup {
             return commands.map { _ in .failure(error) }
         }
         if let results = outcome.results(of: commands, from: sender.endpoint) { return results }
+        // The cluster has just become sharded.
+        if outcome.queued.contains(where: { $0.errorReply?.code == "CROSSSLOT" }),
+            Set(commands.map(\.slot)).count > 1
+        {
+            return await bySlot(commands)
+        }
         // Nothing was executed. Each refused command runs alone, so that it fails by itself.
         let refused = commands.indices.filter { outcome.queued[$0].errorReply != nil }
         guard !refused.isEmpty else { return await oneByOne(commands) }

@@ -65,7 +65,12 @@ struct PendingTransaction: Sendable {
             let outcome = try await sender.transaction(
                 checks + (commands ?? []), end: exec, timeout: timeout)
             let endpoint = sender.endpoint
-            let end = outcome.end.elements.map { Value.array(Array($0.dropFirst(checks.count))) }
+            var end = outcome.end.elements.map { Value.array(Array($0.dropFirst(checks.count))) }
+            // Commands that were accepted one by one can be refused together.
+            let earlier = outcome.queued.dropLast(added.count).compactMap(\.errorReply)
+            if let refusal = earlier.first(where: { $0.code == "CROSSSLOT" }) {
+                end = .error("EXECABORT Transaction discarded because of: \(refusal.text)")
+            }
             return (outcome.queued.suffix(added.count) + [end ?? outcome.end]).map {
                 $0.result(from: endpoint)
             }

@@ -19,7 +19,8 @@ extension KV {
         public enum Kind: String, Sendable {
             /// An initial sync starts. Discard what you know about the keys.
             case begin
-            /// A key exists, as part of the initial sync.
+            /// A key exists, as part of the initial sync. A sharded cluster also sends this
+            /// when the key's slot has moved.
             case key
             /// The initial sync is complete, or was not requested. Changes follow.
             case ready

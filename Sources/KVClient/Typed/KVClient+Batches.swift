@@ -6,7 +6,8 @@ extension KVClient {
     /// Runs commands in order, with few round trips. Each write takes effect once.
     ///
     /// A pipeline is not atomic. It continues after an error reply, and stops after any other
-    /// failure. If a value cannot be encoded, no command runs.
+    /// failure. If a value cannot be encoded, no command runs. In a sharded cluster, only the
+    /// commands for one slot keep their order.
     /// - Parameter commands: The commands, such as `KV.incr("visits"), KV.get("name")`.
     /// - Returns: A tuple with the result of each command.
     public func pipeline<each Output>(_ commands: repeat KV.Command<each Output>) async
