@@ -17,6 +17,12 @@ extension Arguments {
         case "endpoint": try takeEndpointCommand(from: &rest)
         case "snapshot": try takeSnapshotCommand(from: &rest)
         case "member": try takeMemberCommand(from: &rest)
+        case let name? where ["group", "slots", "rebalance", "drain"].contains(name):
+            ownOptions = GroupCommand.options
+            let words = try takeWords(from: &rest)
+            if action != .prompt { return }
+            if takesValueFromInput { throw Self.usage("-x does not apply to \(name)") }
+            action = .group(try GroupCommand([name] + words, ownValues))
         case "move-leader": try takeSuccessor(from: &rest)
         case "bench":
             try takeOwn(0, BenchCommand.options, BenchCommand.usage, from: &rest) {
@@ -188,18 +194,29 @@ extension Arguments {
     }
 
     /// Where a load goes, and how.
-    func loadTarget() throws(Complaint) -> Load.Target {
-        let addresses: [SocketAddress]
-        do throws(AddressError) {
-            addresses = try endpoints.map { endpoint throws(AddressError) in
-                try SocketAddress(parsing: endpoint)
+    func loadTarget() async throws(Complaint) -> Load.Target {
+        func places(_ names: [String]) throws(Complaint) -> [Load.Place] {
+            do throws(AddressError) {
+                return try names.map { name throws(AddressError) in
+                    (name, try SocketAddress(parsing: name))
+                }
+            } catch {
+                throw Self.usage(error.description)
             }
-        } catch {
-            throw Self.usage(error.description)
         }
-        return Load.Target(
-            places: Array(zip(endpoints, addresses)), tls: try tlsContext(), user: user,
-            password: password)
+        var target = Load.Target(
+            places: try places(endpoints), tls: try tlsContext(), user: user, password: password)
+        guard let client = try? KVClient(endpoints: endpoints, options: clientOptions(.none))
+        else { return target }
+        target.isSharded = await client.isSharded()
+        // The proxy port refuses this, so a load can measure that port.
+        if target.isSharded,
+            let slots = (try? await client.call("CLUSTER", "SLOTS")).flatMap(SlotMap.init)
+        {
+            target.leaders = (slots, try places(slots.nodes))
+        }
+        await client.close()
+        return target
     }
 
     /// Removes keys that a command has made for itself, also when Ctrl-C has ended it.
@@ -208,7 +225,7 @@ extension Arguments {
         await Task {
             guard let client = try? KVClient(endpoints: endpoints, options: clientOptions(.none))
             else { return }
-            _ = try? await client.call((["DEL"] + keys).map { Array($0.utf8) })
+            await client.removeKeys(keys.map(\.word), with: "DEL")
             await client.close()
         }.value
     }
@@ -267,5 +284,14 @@ extension Arguments {
         options.connectTimeout =
             isAlone ? timeout : min(timeout / 2, .seconds(2))
         return options
+    }
+}
+
+extension KVClient {
+    /// Removes keys as far as it can, whichever slots they are in.
+    func removeKeys(_ keys: [[UInt8]], with command: String) async {
+        let commands =
+            await isSharded() ? keys.map { [command.word, $0] } : [[command.word] + keys]
+        _ = await call(all: commands)
     }
 }

@@ -29,6 +29,7 @@ struct Arguments: Equatable {
         /// Another member is to lead, the one with this id if any.
         case moveLeader(String?)
         case member(MemberCommand)
+        case group(GroupCommand)
         case watch(WatchCommand)
         case importData(ImportCommand)
         case exportData(ExportCommand)
@@ -45,7 +46,8 @@ struct Arguments: Equatable {
             case .help, .explain, .version, .completion, .snapshot(.status), .snapshot(.restore),
                 .checkHistory:
                 false
-            case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .watch,
+            case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
+                .watch,
                 .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .bundle:
                 true
             }
@@ -143,7 +145,9 @@ struct Arguments: Equatable {
             case "--exec" where ownOptions.contains(name):
                 program = try [value()] + rest.map { String(decoding: $0, as: UTF8.self) }
                 rest = []
-            case _ where ownOptions.contains(name) && ImportCommand.flags.contains(name):
+            case _
+            where ownOptions.contains(name)
+                && (ImportCommand.flags + GroupCommand.flags).contains(name):
                 if isAssigned { throw Self.usage("\(name) takes no value") }
                 ownValues[name] = ""
             case _ where ownOptions.contains(name): ownValues[name] = try value()

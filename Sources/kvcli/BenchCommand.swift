@@ -5,6 +5,7 @@ import RESP
 import Raft
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftSlots
 
 /// `kvcli bench`: how many commands the servers carry out, and how long each takes.
 struct BenchCommand: Equatable {
@@ -63,7 +64,7 @@ struct BenchCommand: Equatable {
         var reports: [JSON] = []
         var hasWritten = false
         do throws(Complaint) {
-            let target = try arguments.loadTarget()
+            let target = try await arguments.loadTarget()
             for test in tests where !Task.isCancelled {
                 if test == .get || test == .mixed, !hasWritten {
                     _ = try await measure(.set, prefix, target, arguments, isShown: false)
@@ -94,6 +95,8 @@ struct BenchCommand: Equatable {
         let writer = CommandWriter(self, test, prefix)
         let plan = Load.Plan(
             target: target, clients: min(clients, requests), pipeline: pipeline, requests: requests,
+            slot: target.leaders == nil || test == .ping
+                ? nil : slots(of: prefix + test.keyword + ":"),
             command: { writer.append($0, to: &$1) })
         let start = SystemClock.monotonicNanoseconds()
         let isTerminal = FileDescriptor.standardError.isTerminal
@@ -119,6 +122,16 @@ struct BenchCommand: Equatable {
         return result
     }
 
+    /// Returns a function from a command's number to its slot. A table keeps hashing out of the measured time.
+    private func slots(of prefix: String) -> @Sendable (Int) -> UInt16 {
+        let slot: @Sendable (Int) -> UInt16 = { KeySlot.of((prefix + Self.digits($0)).word) }
+        let (table, keys) = ((0..<min(keys, 1 << 20)).map(slot), keys)
+        return { number in
+            let key = Self.place(of: number, among: keys)
+            return key < table.count ? table[key] : slot(key)
+        }
+    }
+
     /// Removes what the tests have written, whichever of them were run.
     private func removeKeys(_ prefix: String, _ arguments: Arguments) async {
         guard tests.contains(where: { $0 != .ping }),
@@ -135,7 +148,7 @@ struct BenchCommand: Equatable {
                         let key = keys <= requests ? number : Self.place(of: number, among: keys)
                         return Array((prefix + keyword + ":" + Self.digits(key)).utf8)
                     }
-                    _ = try? await client.call([Array("UNLINK".utf8)] + names)
+                    await client.removeKeys(names, with: "UNLINK")
                 }
             }
             await client.close()

@@ -18,6 +18,27 @@ enum Help {
         ("member demote ID", "Make a voter a learner."),
         ("member move ID HOST:PORT", "Change a member's peer address."),
         ("move-leader [ID]", "Transfer leadership to another member."),
+        ("group list", "List the groups with their slots and nodes."),
+        ("group status", "Show the nodes, and what is left of a plan."),
+        (
+            "group add [N]",
+            "Add N groups (default: 1) and give them slots. The first time, this shards the cluster."
+        ),
+        ("  [--yes]", "Do not ask before sharding the cluster."),
+        ("  [--replicas N]", "Set the number of replicas of every group."),
+        ("group remove ID", "Move a group's slots away, and delete it."),
+        ("slots move FIRST-LAST --to ID", "Move slots to a group."),
+        (
+            "drain NODE [--undo]",
+            "Move all replicas off a node. With --undo, let it take replicas again."
+        ),
+        ("rebalance [--replicas N]", "Spread slots, replicas and leaders evenly."),
+        ("  [--cancel]", "Stop the plan that is in progress."),
+        (
+            "  [--dry-run]",
+            "Only show the plan. Also for group add, group remove, slots move and drain."
+        ),
+        ("  [--no-wait]", "Do not wait until the plan is done."),
         ("snapshot save FILE", "Back up all data to a file."),
         (
             "snapshot save FOLDER/ [--keep N]",

@@ -86,6 +86,7 @@ import SwiftRaftPlatform
             return try await Runner(arguments, .none).run(endpointCommand: command)
         case .snapshot(let command): return try await run(command, arguments)
         case .member(let command): return try await Runner(arguments, .none).run(command)
+        case .group(let command): return try await GroupRunner(arguments).run(command)
         case .moveLeader(let successor):
             return try await Runner(arguments, .none).moveLeader(to: successor)
         case .command(var command):
@@ -103,7 +104,7 @@ import SwiftRaftPlatform
             }
         case .checkPerformance(let check):
             return try await stoppable { () throws(Complaint) in
-                try await check.run(try arguments.loadTarget(), arguments)
+                try await check.run(try await arguments.loadTarget(), arguments)
             }
         case .checkConsistency(let check):
             return try await stoppable { () throws(Complaint) in

@@ -24,6 +24,16 @@ struct Table {
         return rule + line(header) + rule + body + rule
     }
 
+    /// A cell with items separated by commas. Those that do not fit the width are counted instead.
+    static func list(_ items: [String], width: Int) -> String {
+        for count in items.indices.reversed().map({ $0 + 1 }) {
+            let rest = count == items.count ? "" : " +\(items.count - count)"
+            let text = items.prefix(count).joined(separator: ",") + rest
+            if text.count <= width || count == 1 { return text }
+        }
+        return "-"
+    }
+
     /// Words in as many columns as there is room for, to be read from top to bottom.
     static func columns(_ words: [String], width: Int) -> String {
         let cell = (words.map(\.count).max() ?? 0) + 2

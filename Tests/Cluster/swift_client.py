@@ -42,9 +42,10 @@ def checks(mode, cluster):
 def wait_for_progress(cluster):
     """Waits until every workload has advanced."""
     with cluster.leader().connect() as connection:
+        connection.call("KV.FORWARD")
 
         def progress():
-            values = connection.call("MGET", *(f"progress:{name}" for name in WORKLOADS))
+            values = [connection.call("GET", f"progress:{{{name}}}") for name in WORKLOADS]
             return [int(value or 0) for value in values]
 
         before = progress()

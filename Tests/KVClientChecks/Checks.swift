@@ -11,8 +11,9 @@ import Synchronization
         let endpoints = Array(CommandLine.arguments.dropFirst(2))
         guard !endpoints.isEmpty else { throw Usage() }
         try await KVClient.with(endpoints: endpoints) { client in
-            if CommandLine.arguments[1] == "failover" {
-                return try await Failover(client: client).run()
+            let mode = CommandLine.arguments[1]
+            if mode == "failover" || mode == "sharding" {
+                return try await Failover(client: client, becomesSharded: mode == "sharding").run()
             }
             for route in Executor.Route.allCases {
                 await run("commands as \(route)", client) {
@@ -44,7 +45,7 @@ import Synchronization
     }
 
     private struct Usage: Error, CustomStringConvertible {
-        var description: String { "usage: KVClientChecks calls|failover ENDPOINT…" }
+        var description: String { "usage: KVClientChecks calls|failover|sharding ENDPOINT…" }
     }
 }
 

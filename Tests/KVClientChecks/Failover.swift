@@ -4,14 +4,18 @@ import KVClient
 
 /// Workloads that run while swift_client.py kills leaders, until it sets the key `stop`.
 ///
-/// Any error of a call fails the run. The keys `progress:*` show the script that each one advances.
+/// Any error of a call fails the run. The keys `progress:*` show the script that each one advances. Keys
+/// that are used together have one hash tag.
 struct Failover {
     let client: KVClient
+    /// True if the cluster becomes sharded during the run. That starts one initial sync, and a message
+    /// that a transaction publishes can then be lost with its group's leader.
+    let becomesSharded: Bool
 
     func run() async throws {
         let messages = try await client.subscribe(to: ["jobs"])
-        let changes = try await client.changes(prefix: "produced", from: .now)
-        try await client.xgroupCreate("stream", group: "workers")
+        let changes = try await client.changes(prefix: "{job}produced", from: .now)
+        try await client.xgroupCreate("{job}stream", group: "workers")
         async let heard = listen(to: messages)
         async let watched: Int = follow(changes)
         async let firstWorker = work("a")
@@ -24,16 +28,18 @@ struct Failover {
 
         let all = Array(1...count)
         expect(try await (firstWorker + secondWorker).sorted(), all)
-        expect(try await client.lrange("done", as: Int.self).sorted(), all)
-        expect(try await client.exists(keys: ["queue", "processing:a", "processing:b"]), 0)
+        expect(try await client.lrange("{queue}done", as: Int.self).sorted(), all)
+        expect(
+            try await client.exists(keys: ["queue", "{queue}processing:a", "{queue}processing:b"]),
+            0)
         expect(try await consumed, all)
         expect(try await watched, count)
         let moved = try await firstTransfers + secondTransfers
         expect(
-            try await client.mget(keys: ["debit", "progress:transfer"], as: Int.self),
+            try await client.mget(keys: ["{transfer}debit", "progress:{transfer}"], as: Int.self),
             [-moved, moved])
         let increments = try await locked
-        expect(try await client.get("progress:lock", as: Int.self), increments)
+        expect(try await client.get("progress:{lock}", as: Int.self), increments)
         let (received, reconnections) = try await heard
         print(
             "jobs=\(count) transfers=\(moved) locks=\(increments) messages=\(received) reconnections=\(reconnections)"
@@ -51,15 +57,15 @@ struct Failover {
             count += 1
             let job = Job(id: count)
             let results = try await client.transaction(
-                KV.incr("produced"), KV.xadd("stream", fields: ["job": job]),
+                KV.incr("{job}produced"), KV.xadd("{job}stream", fields: ["job": job]),
                 KV.publish(job, to: "jobs"))
             expect(results.0, .success(count))
             try await client.rpush("queue", elements: [job])
         }
         let end = Job(id: 0)
         try await client.rpush("queue", elements: [end, end])
-        try await client.xadd("stream", fields: ["job": end])
-        try await client.del(keys: ["produced"])
+        try await client.xadd("{job}stream", fields: ["job": end])
+        try await client.del(keys: ["{job}produced"])
         // The subscriber may be between two connections.
         while try await client.exists(keys: ["heard"]) == 0 {
             try await client.publish(end, to: "jobs")
@@ -68,13 +74,13 @@ struct Failover {
     }
 
     private func work(_ name: String) async throws -> [Int] {
-        let processing = "processing:\(name)"
+        let processing = "{queue}processing:\(name)"
         var done: [Int] = []
         while let job = try await client.blmove("queue", to: processing, as: Job.self), job.id > 0 {
             done.append(job.id)
             let results = try await client.transaction(
-                KV.lrem(processing, element: job), KV.rpush("done", elements: [job.id]),
-                KV.incr("progress:queue"))
+                KV.lrem(processing, element: job), KV.rpush("{queue}done", elements: [job.id]),
+                KV.incr("progress:{queue}"))
             expect(results.0, .success(1))
         }
         try await client.lrem(processing, element: Job(id: 0))
@@ -85,15 +91,16 @@ struct Failover {
         var ids: [Int] = []
         while true {
             for entry in try await client.xreadgroup(
-                keys: ["stream"], group: "workers", consumer: "a", count: 10, block: .seconds(5))
+                keys: ["{job}stream"], group: "workers", consumer: "a", count: 10,
+                block: .seconds(5))
             {
                 guard let job = try entry.value(of: "job", as: Job.self), job.id > 0 else {
                     return ids
                 }
                 ids.append(job.id)
-                expect(try await client.xack("stream", group: "workers", ids: [entry.id]), 1)
+                expect(try await client.xack("{job}stream", group: "workers", ids: [entry.id]), 1)
             }
-            try await client.set("progress:stream", to: ids.count)
+            try await client.set("progress:{stream}", to: ids.count)
         }
     }
 
@@ -101,11 +108,11 @@ struct Failover {
     private func transfer() async throws -> Int {
         var count = 0
         while try await !isStopping {
-            try await client.transaction(watching: ["progress:transfer"], maximumAttempts: .max) {
+            try await client.transaction(watching: ["progress:{transfer}"], maximumAttempts: .max) {
                 transaction in
-                let credit = try await client.get("progress:transfer", as: Int.self) ?? 0
+                let credit = try await client.get("progress:{transfer}", as: Int.self) ?? 0
                 try await transaction.commit(
-                    KV.decr("debit"), KV.set("progress:transfer", to: credit + 1))
+                    KV.decr("{transfer}debit"), KV.set("progress:{transfer}", to: credit + 1))
             }
             count += 1
         }
@@ -117,7 +124,7 @@ struct Failover {
         while try await !isStopping {
             tokens.append(
                 try await client.withLock("lock", wait: .zero) { lock in
-                    try await lock.transaction(KV.incr("progress:lock"))
+                    try await lock.transaction(KV.incr("progress:{lock}"))
                     return lock.fencingToken
                 })
         }
@@ -136,10 +143,10 @@ struct Failover {
             }
             let id = try message.value(as: Job.self).id
             if id == 0 { break }
-            expect(id, mayHaveGap ? max(id, last + 1) : last + 1)
+            expect(id, mayHaveGap || becomesSharded ? max(id, last + 1) : last + 1)
             (last, mayHaveGap) = (id, false)
             received += 1
-            if received.isMultiple(of: 2) { try await client.set("progress:messages", to: id) }
+            if received.isMultiple(of: 2) { try await client.set("progress:{messages}", to: id) }
         }
         try await client.set("heard", to: true)
         return (received, reconnections)
@@ -147,13 +154,28 @@ struct Failover {
 
     /// Every change arrives once and in order, without a new initial sync.
     private func follow(_ changes: KV.Subscription<KV.Change>) async throws -> Int {
-        var count = 0
-        for try await change in changes.dropFirst() {
+        var (count, synced, maySync) = (0, -1, becomesSharded)
+        var events = changes.dropFirst().makeAsyncIterator()
+        while let change = try await events.next() {
             if change.kind == .deleted { break }
+            if change.kind == .begin, exchange(&maySync, with: false) {
+                while let key = try await events.next(), key.kind == .key {
+                    count = try key.value(as: Int.self) ?? 0
+                    synced = count
+                }
+                continue
+            }
+            // The initial sync may have included the next changes already.
+            if try change.value(as: Int.self) ?? 0 <= synced { continue }
+            // The key's slot has moved.
+            if change.kind == .key, becomesSharded {
+                expect(try change.value(as: Int.self), count)
+                continue
+            }
             count += 1
             expect(change.kind, .set)
             expect(try change.value(as: Int.self), count)
-            if count.isMultiple(of: 2) { try await client.set("progress:changes", to: count) }
+            if count.isMultiple(of: 2) { try await client.set("progress:{changes}", to: count) }
         }
         return count
     }

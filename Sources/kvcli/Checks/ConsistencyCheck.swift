@@ -44,8 +44,10 @@ struct ConsistencyCheck: Equatable {
         }
         let record = Locked(Record())
         let prefix = "kvcli:check:\(SystemRandom.hexadecimal(byteCount: 4)):"
+        // The hash tag keeps the transactions in one slot. The single keys spread over the groups.
         let workload: TransactionWorkload = TransactionWorkload(
-            prefix: prefix, options: arguments.clientOptions(.none))
+            prefix: "\(prefix){\(SystemRandom.hexadecimal(byteCount: 2))}",
+            options: arguments.clientOptions(.none))
         let clientCount: Int = members.count * clients
         Console.note("Running reads, writes and transactions for \(seconds) s...")
         let start = SystemClock.monotonicNanoseconds()

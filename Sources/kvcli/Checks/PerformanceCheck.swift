@@ -3,6 +3,7 @@
 import RESP
 import SwiftRaftJSON
 import SwiftRaftPlatform
+import SwiftRaftSlots
 
 /// `kvcli check perf`: writes as fast as the cluster takes it, and finds out what it waits for.
 struct PerformanceCheck: Equatable {
@@ -64,16 +65,22 @@ struct PerformanceCheck: Equatable {
         let before = await metrics(addresses, arguments)
         let start = SystemClock.monotonicNanoseconds()
         let key = "kvcli:check:\(SystemRandom.hexadecimal(byteCount: 4))"
+        // Enough keys to reach all groups.
+        let keys = target.isSharded ? (0..<2048).map { "\(key):\($0)" } : [key]
         let value = String(repeating: "x", count: 100)
-        var request: [UInt8] = []
-        RequestWriter.append(["SET", key, value, "PX", "60000"], to: &request)
+        let requests: [[UInt8]] = keys.map { key in
+            var request: [UInt8] = []
+            RequestWriter.append(["SET", key, value, "PX", "60000"], to: &request)
+            return request
+        }
+        let slots = keys.map { KeySlot.of($0.word) }
         let plan = Load.Plan(
-            target: target, clients: clients,
-            command: { [request] _, out in out += request })
+            target: target, clients: clients, slot: { slots[$0 % slots.count] },
+            command: { $1 += requests[$0 % requests.count] })
         let result = try await Load.run(plan, for: .seconds(seconds))
         let elapsed = Double(SystemClock.monotonicNanoseconds() - start) / 1e9
         let after = await metrics(addresses, arguments)
-        await arguments.remove([key])
+        await arguments.remove(keys)
         if Task.isCancelled { return .interrupted }
         guard result.count > result.errors else {
             throw Complaint(
@@ -92,6 +99,10 @@ struct PerformanceCheck: Equatable {
             Console.complain(
                 "no metrics from member \(silent.map(\.id).joined(separator: ", ")); it may be down"
             )
+        }
+        if target.isSharded {
+            Console.show(shardedReport(members, result, arguments.format))
+            return .success
         }
         Console.show(
             arguments.format == .json
@@ -136,14 +147,13 @@ struct PerformanceCheck: Equatable {
             [
                 member.id, member.endpoint, member.isLeader ? "leader" : "follower",
                 Self.percent(member.disk),
-                member.slowestWrite.map { "\(BenchCommand.rounded($0 * 1000, 2)) ms" } ?? "-",
+                member.slowestWriteText,
                 Self.percent(member.work), BenchCommand.rounded(member.processors, 2),
             ]
         }
         let table = Table(
             header: ["ID", "MEMBER", "ROLE", "DISK", "LOG WRITE P99", "BUSY", "CPUS"],
             rows: rows)
-        let latency = { BenchCommand.milliseconds(result.nanoseconds(at: $0)) }
         let (what, share) = Self.bottleneck(members)
         let slow = members.filter { $0.disk >= share * 0.9 }.map(\.id).joined(separator: ", ")
         let explanation =
@@ -179,13 +189,49 @@ struct PerformanceCheck: Equatable {
             """
         }
         return """
-            \(Int(result.perSecond).grouped) writes/s by \(clients) clients: \
-            p50 \(latency(0.5)), p99 \(latency(0.99)), max \(latency(1)) ms
+            \(headline(result))
 
             \(table.text(isBoxed: format == .table))
             \(warning ?? "")\(explanation)
 
             """
+    }
+
+    /// A node's times are sums over its replicas, so they do not show what one group waits for.
+    private func shardedReport(_ nodes: [Member], _ result: Load.Result, _ format: Arguments.Format)
+        -> String
+    {
+        guard format != .json else {
+            let rows: [JSON] = nodes.map {
+                [
+                    "id": .string($0.id), "member": .string($0.endpoint),
+                    "processors": .verbatim(BenchCommand.rounded($0.processors, 2)),
+                ]
+            }
+            let report: JSON = [
+                "perSecond": .integer(Int64(result.perSecond)), "bottleneck": .null,
+                "members": .array(rows),
+            ]
+            return report.outputLine
+        }
+        let rows = nodes.map {
+            [$0.id, $0.endpoint, $0.slowestWriteText, BenchCommand.rounded($0.processors, 2)]
+        }
+        let table = Table(header: ["ID", "NODE", "LOG WRITE P99", "CPUS"], rows: rows)
+        return """
+            \(headline(result))
+
+            \(table.text(isBoxed: format == .table))
+            The cluster is sharded. If a node uses all its cores, or its log writes are
+            slow, add nodes and run: kvcli rebalance
+
+            """
+    }
+
+    private func headline(_ result: Load.Result) -> String {
+        let latency = { BenchCommand.milliseconds(result.nanoseconds(at: $0)) }
+        return "\(Int(result.perSecond).grouped) writes/s by \(clients) clients: "
+            + "p50 \(latency(0.5)), p99 \(latency(0.99)), max \(latency(1)) ms"
     }
 
     private func json(_ members: [Member], _ result: Load.Result) -> JSON {
@@ -212,6 +258,10 @@ struct PerformanceCheck: Equatable {
 }
 
 extension PerformanceCheck.Member {
+    fileprivate var slowestWriteText: String {
+        slowestWrite.map { "\(BenchCommand.rounded($0 * 1000, 2)) ms" } ?? "-"
+    }
+
     /// - Parameter change: What was added to its metrics in so many seconds.
     init(_ endpoint: String, _ change: MemberMetrics, isLeader: Bool, _ seconds: Double) {
         self.endpoint = endpoint

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVClient
 import RESP
 import SwiftRaftPlatform
 
@@ -7,6 +8,9 @@ import SwiftRaftPlatform
 ///
 /// Confined to the thread of its loop, but for ``start(_:)``, ``done`` and ``stop()``.
 final class Load: @unchecked Sendable {
+    /// A server's name, and where it is.
+    typealias Place = (name: String, address: SocketAddress)
+
     /// What is sent, and how.
     struct Plan: Sendable {
         var target: Target
@@ -15,17 +19,21 @@ final class Load: @unchecked Sendable {
         var pipeline = 1
         /// How many are sent; nil for as many as there is time for.
         var requests: Int?
+        /// The slot of the command with a number; nil if the commands have no keys.
+        var slot: (@Sendable (_ number: Int) -> UInt16)?
         /// Appends the command with a number, from 0.
         var command: @Sendable (_ number: Int, _ out: inout [UInt8]) -> Void
     }
 
     /// Where it is sent.
     struct Target: Sendable {
-        /// As they were named, and where they are.
-        var places: [(name: String, address: SocketAddress)]
+        var places: [Place]
         var tls: TLSContext?
         var user: String
         var password: [UInt8]?
+        var isSharded = false
+        /// The leaders of a sharded cluster, in the order of ``SlotMap/nodes``; nil if they are unknown.
+        var leaders: (slots: SlotMap, places: [Place])?
     }
 
     struct Result: Sendable {
@@ -65,6 +73,7 @@ final class Load: @unchecked Sendable {
     private var clients: [LoadClient] = []
     private var running = 0
     private var next = 0
+    private var routes: LoadRoutes?
     private var start: UInt64 = 0
     var result = Result()
 
@@ -105,17 +114,32 @@ final class Load: @unchecked Sendable {
     }
 
     private func begin() {
+        var places = (0..<plan.clients).map { plan.target.places[$0 % plan.target.places.count] }
+        if let leaders = plan.target.leaders, let slot = plan.slot {
+            let routes = LoadRoutes(
+                leaders.slots, clients: plan.clients, requests: plan.requests ?? .max,
+                slotOfCommand: slot)
+            places = routes.clientNodes.map { leaders.places[$0] }
+            self.routes = routes
+            loop.refreshNow()
+        }
         start = loop.now
         running = plan.clients
-        clients = (0..<plan.clients).map { number in
-            LoadClient(self, loop, plan.target.places[number % plan.target.places.count])
-        }
+        clients = places.enumerated().map { LoadClient(self, loop, number: $0, $1) }
         for client in clients { client.connect() }
     }
 
     /// The commands that a client sends next, and how many; none at the end.
-    func take(into out: inout [UInt8]) -> Int {
+    func take(for client: Int, into out: inout [UInt8]) -> Int {
         if isStopped.withLock({ $0 }) { return 0 }
+        if routes != nil {
+            var count = 0
+            while count < plan.pipeline, let number = routes?.next(for: client) {
+                plan.command(number, &out)
+                count += 1
+            }
+            return count
+        }
         let count = min(plan.pipeline, plan.requests.map { $0 - next } ?? .max)
         for number in next..<(next + count) { plan.command(number, &out) }
         next += count
@@ -145,7 +169,8 @@ final class Load: @unchecked Sendable {
 private final class LoadClient: IOHandler {
     private unowned let load: Load
     private let loop: EventLoop
-    private let place: (name: String, address: SocketAddress)
+    private let number: Int
+    private let place: Load.Place
     private var socket: Socket?
     private var registration: Registration?
     private var isConnected = false
@@ -158,7 +183,8 @@ private final class LoadClient: IOHandler {
     private var preamble = 0
     private var sentAt: UInt64 = 0
 
-    init(_ load: Load, _ loop: EventLoop, _ place: (name: String, address: SocketAddress)) {
+    init(_ load: Load, _ loop: EventLoop, number: Int, _ place: Load.Place) {
+        self.number = number
         self.load = load
         self.loop = loop
         self.place = place
@@ -196,6 +222,11 @@ private final class LoadClient: IOHandler {
                         to: &requests)
                     preamble = 1
                 }
+                // Slots and leaders may move during the load.
+                if load.plan.target.isSharded {
+                    RequestWriter.append(["KV.FORWARD"], to: &requests)
+                    preamble += 1
+                }
                 return try sendMore(socket)
             }
             if !outbox.isEmpty { try write(socket) }
@@ -229,7 +260,7 @@ private final class LoadClient: IOHandler {
     }
 
     private func sendMore(_ socket: Socket) throws(SystemError) {
-        outstanding = load.take(into: &requests)
+        outstanding = load.take(for: number, into: &requests)
         guard outstanding > 0 else { return end(loss: nil) }
         _ = outbox.append(requests)
         requests.removeAll(keepingCapacity: true)

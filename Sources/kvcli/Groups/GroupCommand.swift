@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import SwiftRaftSlots
+
+/// `kvcli group`, `slots`, `rebalance` and `drain`: what the command line asks of a sharded cluster.
+enum GroupCommand: Equatable {
+    case list, status
+    case change(Change, replicas: Int?, Flags)
+
+    /// A change of the cluster's plan.
+    enum Change: Equatable {
+        case add(count: Int)
+        case remove(group: Int)
+        case move(ClosedRange<Int>, to: Int)
+        case rebalance, cancel
+        case drain(node: Int)
+        case undrain(node: Int)
+    }
+
+    struct Flags: Equatable {
+        var isDryRun = false
+        var isConfirmed = false
+        var waits = true
+    }
+
+    /// The options that take no value.
+    static let flags = ["--dry-run", "--no-wait", "--yes", "--cancel", "--undo"]
+    static let options = flags + ["--replicas", "--to"]
+
+    private static let usages: [String: String] = [
+        "group": "group list|status|add [N] [--replicas N] [--yes]|remove ID",
+        "slots": "slots move FIRST-LAST --to ID",
+        "rebalance": "rebalance [--replicas N|--cancel]",
+        "drain": "drain NODE [--undo]",
+    ]
+
+    /// - Parameters:
+    ///   - words: The command's name and the words after it.
+    ///   - values: The options that were given.
+    init(_ words: [String], _ values: [String: String]) throws(Complaint) {
+        var unused = Set(values.keys)
+        func has(_ name: String) -> Bool { unused.remove(name) != nil }
+        func replicas() throws(Complaint) -> Int? {
+            has("--replicas") ? Int(try Arguments.number("--replicas", in: values, 1...7, 0)) : nil
+        }
+        func change(_ change: Change, replicas: Int? = nil, isConfirmed: Bool = false) -> Self {
+            let flags = Flags(
+                isDryRun: has("--dry-run"), isConfirmed: isConfirmed, waits: !has("--no-wait"))
+            return .change(change, replicas: replicas, flags)
+        }
+        switch (words[0], words.dropFirst().first, words.count) {
+        case ("group", "list", 2): self = .list
+        case ("group", "status", 2): self = .status
+        case ("group", "add", 2...3):
+            let count = words.count == 2 ? 1 : try Self.number(words[2], "number of groups", 255)
+            self = change(.add(count: count), replicas: try replicas(), isConfirmed: has("--yes"))
+        case ("group", "remove", 3):
+            self = change(.remove(group: try Self.number(words[2], "group ID")))
+        case ("slots", "move", 3) where has("--to"):
+            let group = try Self.number(values["--to"] ?? "", "group ID")
+            self = change(.move(try Self.slots(words[2]), to: group))
+        case ("rebalance", _, 1):
+            self = has("--cancel") ? change(.cancel) : change(.rebalance, replicas: try replicas())
+        case ("drain", _, 2):
+            let node = try Self.number(words[1], "node ID")
+            self = change(has("--undo") ? .undrain(node: node) : .drain(node: node))
+        default: throw Arguments.usage("usage: \(Self.usages[words[0]] ?? words[0])")
+        }
+        if let name = unused.min() {
+            let command = words + (self.isCancel ? ["--cancel"] : [])
+            throw Arguments.usage("\(name) does not apply to \(command.joined(separator: " "))")
+        }
+    }
+
+    private var isCancel: Bool { if case .change(.cancel, _, _) = self { true } else { false } }
+
+    private static func number(_ text: String, _ name: String, _ maximum: Int = 65_535)
+        throws(Complaint) -> Int
+    {
+        guard let number = Int(text), 1...maximum ~= number else {
+            throw Arguments.usage("invalid \(name) \"\(text)\": expected 1 to \(maximum)")
+        }
+        return number
+    }
+
+    private static func slots(_ text: String) throws(Complaint) -> ClosedRange<Int> {
+        let bounds = text.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) }
+        guard bounds.count <= 2, let first = bounds[0], let last = bounds[bounds.count - 1],
+            first <= last, last < KeySlot.count
+        else {
+            throw Arguments.usage("invalid slots \"\(text)\": expected FIRST-LAST within 0-16383")
+        }
+        return first...last
+    }
+}
+
+extension GroupCommand.Change {
+    /// The arguments of `KV.GROUP`.
+    var request: [String] {
+        switch self {
+        case .add(let count): ["ADD", "\(count)"]
+        case .remove(let group): ["REMOVE", "\(group)"]
+        case .move(let slots, let group):
+            ["MOVE", "\(slots.lowerBound)", "\(slots.upperBound)", "\(group)"]
+        case .rebalance: ["REBALANCE"]
+        case .cancel: ["CANCEL"]
+        case .drain(let node): ["DRAIN", "\(node)"]
+        case .undrain(let node): ["UNDRAIN", "\(node)"]
+        }
+    }
+
+    /// False if the cluster shows that the change was cancelled or replaced by another one.
+    func isVisible(in list: GroupList, _ status: PlanStatus) -> Bool {
+        switch self {
+        case .add: return list.groups.allSatisfy { $0.id != 0 && !$0.slots.isEmpty }
+        case .remove(let group): return !list.groups.contains { $0.id == group }
+        case .move(let slots, let group):
+            let owned = list.groups.first { $0.id == group }?.slots ?? []
+            return slots.allSatisfy { slot in owned.contains { $0.contains(slot) } }
+        case .drain(let node): return status.nodes.allSatisfy { $0.id != node || $0.groups.isEmpty }
+        case .rebalance, .cancel, .undrain: return true
+        }
+    }
+}
