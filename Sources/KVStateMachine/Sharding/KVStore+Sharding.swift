@@ -79,9 +79,9 @@ extension KVStore {
 
     @inline(never)
     func finish(with reply: KVReply, in state: ShardState) {
-        guard let (route, identity, digest) = state.running.take() else {
-            return noteDefinitions(in: state)
-        }
+        // After every command, because a restored store assumes that the version is current.
+        noteDefinitions(in: state)
+        guard let (route, identity, digest) = state.running.take() else { return }
         if case .none = identity { return }
         state.retries.keep(
             reply, of: identity, command: digest, slot: route.slot, index: index.rawValue, at: now)
