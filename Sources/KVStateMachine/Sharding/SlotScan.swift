@@ -27,12 +27,14 @@ package struct SlotCursor {
 
 extension KVStore {
     /// Visits keys in the order of their cursors, as far as this group serves consecutive slots.
+    ///
+    /// A cursor in another group's slot, which only a script can pass, continues at this group's next slot.
     /// - Parameter body: Returns false to stop at the next cursor.
     /// - Returns: The cursor from which to continue; 0 after the last slot.
     func visitSlots(from start: SlotCursor, _ body: (Entry) -> Bool) -> UInt64 {
         guard let slots = sharding?.slots, let index = shards.slotIndex else { return 0 }
         var (last, wantsMore): (UInt64?, Bool) = (nil, true)
-        for slot in start.slot...KeySlot.all.upperBound {
+        for slot in (start.slot...KeySlot.all.upperBound).drop(while: { !slots.serves($0) }) {
             guard slots.serves(slot) else { return SlotCursor(slot: slot).rawValue }
             var next: UInt64 = 0
             let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
