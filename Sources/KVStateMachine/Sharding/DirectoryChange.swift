@@ -167,9 +167,15 @@ extension ClusterMap {
         guard let move = moves.first(where: { $0.id == id }) else { return false }
         switch outcome {
         case .moved(let slots):
-            owners.assign(slots.clamped(to: move.slots), to: move.target, epoch: id)
+            guard move.slots.contains(slots) else { return false }
+            owners.assign(slots, to: move.target, epoch: id)
+            // The move may have been cancelled too late, and slots never return to the directory.
+            for kept in goal.slots(of: .directory) where kept.overlaps(slots) {
+                goal.assign(kept.clamped(to: slots), to: move.target)
+            }
         case .aborted(let slots?):
-            owners.assign(slots.clamped(to: move.slots), to: move.source, epoch: id)
+            guard move.slots.contains(slots) else { return false }
+            owners.assign(slots, to: move.source, epoch: id)
         case .aborted(nil): break
         }
         moves.removeAll { $0.id == id }
