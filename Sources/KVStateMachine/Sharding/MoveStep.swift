@@ -30,7 +30,9 @@ package enum MoveStep: Codable, Equatable, Sendable {
 
     func apply(with chunk: ByteView, to store: inout KVStore) throws(KVError) -> any LongWork {
         if case .initialize(let group, let secret) = self, store.sharding == nil {
-            guard store.statistics.keys == 0 else { throw .outdatedStep }
+            guard store.statistics.keys == 0, group != .directory, group != .elsewhere else {
+                throw .outdatedStep
+            }
             store.replaceSecret(by: PlaceSecret(secret))
             store.shards.startSlotIndex()
             store.sharding = ShardState(GroupSlots(group: group, owners: SlotOwners(.elsewhere)))

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
-internal import SwiftRaftSlots
 
 /// Applies the steps of a move's target.
 struct MoveTarget {
@@ -11,7 +10,7 @@ struct MoveTarget {
         throws(KVError)
     {
         // The directory starts a move only after it has closed the target's previous one.
-        if id > state.slots.incoming?.id ?? 0, number == 0 {
+        if id > state.slots.incoming?.id ?? 0, number == 0, state.slots.group != .directory {
             clear(&store)
             state.slots.incoming = GroupSlots.Incoming(id: id)
         }
@@ -45,10 +44,12 @@ struct MoveTarget {
         -> any LongWork
     {
         guard let move = state.slots.incoming, move.id == id,
-            move.stage == .ready || move.stage == .owned,
-            handover.slots.upperBound <= KeySlot.all.upperBound
+            move.stage == .ready || move.stage == .owned
         else { throw .outdatedStep }
         guard move.stage == .ready else { return FinishedWork(reply: .ok) }
+        guard state.slots.owners.areAll(handover.slots, of: .elsewhere),
+            handover.revision < 1 << 62, handover.time < 1 << 53
+        else { throw KVError("ERR the handover has invalid slots, or an invalid revision or time") }
         state.slots.incoming?.stage = .owned
         state.slots.owners.assign(handover.slots, to: state.slots.group, epoch: id)
         store.clusterTime = max(store.clusterTime, ClusterTime(milliseconds: handover.time))
@@ -138,8 +139,10 @@ private struct SlotAdoption: LongWork {
                 continue
             }
             steps -= 1
-            // The lookup finds nothing. It lets a growing table take its next step.
-            _ = store.shards[hash].find(Key(bytes: entry.key, hash: hash))
+            // The lookup lets a growing table take its next step. It finds only a key that was routed wrongly.
+            if let stray = store.shards[hash].find(Key(bytes: entry.key, hash: hash)) {
+                store.shards[hash].remove(at: stray, hash)
+            }
             store.shards[hash].adopt(entry, hash, deadline: deadline, revision: entry.revision)
             // A watcher's initial sync may have come too late for the source and too early for this group.
             store.news.note(.set, entry.key, entry, in: 0)

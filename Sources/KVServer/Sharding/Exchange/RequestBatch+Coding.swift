@@ -137,10 +137,14 @@ extension Request {
         var (body, details): (Body, RequestDetails?) = (.other, nil)
         switch try reader.read(UInt8.self) {
         case 1:
-            let isSound: Bool = unsafe payload[range].withUnsafeBytes {
-                unsafe EncodedArguments.isWellFormed($0)
+            var wordCount: Int = 0
+            unsafe payload[range].withUnsafeBytes { arguments in
+                guard unsafe EncodedArguments.isWellFormed(arguments) else { return }
+                wordCount = 1
+                unsafe EncodedArguments.forEach(in: arguments) { _, _ in wordCount += 1 }
             }
-            guard let command = CommandID(logged: try reader.read()), command.kind == .read, isSound
+            guard let command = CommandID(logged: try reader.read()), command.kind == .read,
+                command.spec.wordCounts.contains(wordCount)
             else { throw reader.invalid("read") }
             body = .read(command, try reader.consistency())
         case 2:
@@ -152,7 +156,9 @@ extension Request {
             let (command, extra) = try LogCommand.read(
                 from: &reader, ByteReader(payload, in: range))
             let arguments: [UInt8] = Array(payload[range].dropFirst(LogCommand.headerBytes))
-            guard let wait = try? BlockingRequest(command.id, arguments) else {
+            guard command.id.spec.flags.contains(.blocking),
+                let wait = try? BlockingRequest(command.id, arguments)
+            else {
                 throw reader.invalid("blocking command")
             }
             details = .other(.blocking(command, extra, wait, isStale: isStale))
