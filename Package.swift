@@ -177,7 +177,7 @@ let package = Package(
                 "SwiftRaftLua", "Raft",
                 "RaftSimulation",
                 "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
-                "SwiftRaftRDB", "SwiftRaftJSON",
+                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],
             exclude: ["Logs"],
             swiftSettings: common),

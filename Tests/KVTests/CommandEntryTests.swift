@@ -24,7 +24,8 @@ import Testing
     @Test func `the client repeats what reads, and nothing else`() {
         for command in CommandID.all where command.spec.kind != .gateway {
             let isRead = CommandEffect(of: [Array(command.name.uppercased().utf8)]) == .read
-            #expect(isRead == (command.spec.kind == .read))
+            // A client cannot send an internal command.
+            #expect(isRead == (command.spec.kind == .read && !command.spec.isInternal))
         }
     }
 }

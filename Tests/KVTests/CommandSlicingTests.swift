@@ -79,7 +79,9 @@ extension StoreBench {
         let covered = Set(
             CommandScenarios.all.compactMap { CommandScenarios.command(of: $0)?.name })
         let commands = CommandID.all.filter { $0.kind == .read || $0.kind == .write }
-        #expect(commands.map(\.name).filter { !covered.contains($0) } == [])
+        // These need a sharded store. `GroupBench` applies them both whole and in slices.
+        let sharding: [String] = CommandSpec.sharding.map(\.name.description)
+        #expect(commands.map(\.name).filter { !covered.contains($0) } == sharding)
         #expect(CommandScenarios.all.filter { CommandScenarios.command(of: $0) == nil } == [])
     }
 

@@ -16,10 +16,32 @@ import Testing
 
     @Test(arguments: KVStore.functionVersion.rawValue...newest.rawValue)
     func `give the same replies and the same states`(number: UInt32) throws {
-        let file = Self.folder.appending(path: "version-\(number).commands")
+        try Self.replay("version-\(number)", in: number) { try Self.record() }
+    }
+
+    @Test(arguments: KVStore.shardingVersion.rawValue...newest.rawValue, ShardedLog.allCases)
+    func `give the same replies, states and snapshots in a sharded cluster`(
+        number: UInt32, log: ShardedLog
+    ) throws {
+        try Self.replay("version-\(number)-\(log.rawValue)", in: number) {
+            let bench: StoreBench = StoreBench().withShortScripts()
+            var writer: ByteWriter = ByteWriter()
+            for command in try log.record() {
+                writer.write(counted: command.bytes)
+                writer.write(Self.outcome(of: command, on: bench, in: Self.newest))
+            }
+            return writer.bytes
+        }
+    }
+
+    /// - Parameter record: Gives the contents of the file if the newest version has none yet.
+    private static func replay(_ name: String, in number: UInt32, record: () throws -> [UInt8])
+        throws
+    {
+        let file = Self.folder.appending(path: "\(name).commands")
         guard let bytes = try? Data(contentsOf: file) else {
             try #require(number == Self.newest.rawValue, "\(file.path) is gone")
-            try Data(Self.record()).write(to: file)
+            try Data(record()).write(to: file)
             Issue.record("a new machine version: commit \(file.path)")
             return
         }
@@ -38,12 +60,14 @@ import Testing
     private static func outcome(
         of command: KVCommand, on bench: StoreBench, in version: MachineVersion
     ) -> UInt32 {
-        bench.now += 7
+        bench.now += GroupBench.interval
         var writer = ByteWriter()
         bench.apply(command).write(to: &writer)
         writer.write(bench.stateHash ?? 0)
         // Commands are refused by it.
         if version >= KVStore.dataLimitVersion { writer.write(Int64(bench.store.datasetBytes)) }
+        // The state's hash covers the slots and the map only by the commands that have changed them.
+        if bench.store.isSharded { writer.write(raw: bench.captured) }
         let bytes = writer.bytes
         return CRC32C.checksum(bytes.span.bytes)
     }

@@ -108,7 +108,7 @@ final class ScenarioBench {
         return reply
     }
 
-    private func words(_ line: String) -> [[UInt8]] {
+    func words(_ line: String) -> [[UInt8]] {
         line.split(separator: " ").flatMap(expand).map(\.bytes)
     }
 
