@@ -89,6 +89,8 @@ class Root:
             + list(words)
         )
         script = " && ".join(shlex.join(map(str, step)) for step in steps)
+        # The shell becomes the process, whereas /proc/self would mean mount's own process.
+        script = script.replace(f" {self / 'proc/self'}/", f" {self / 'proc'}/$$/")
         enter = ["nsenter", f"--net=/proc/{sandbox.network.pid}/ns/net"] if sandbox.network else []
         return [*enter, "unshare", "--mount", "--uts", "sh", "-c", script]
 

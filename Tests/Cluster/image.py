@@ -6,7 +6,6 @@ directory. The final stage runs in a minimal Debian root.
 """
 
 import json
-import os
 import re
 import shutil
 from pathlib import Path
@@ -93,7 +92,7 @@ def _stages():
 
 
 def cgroup_mounts(folder, memory="max", cpu="max"):
-    """Mounts that stand in for /proc and /sys in a container with cgroup v2 limits."""
+    """Mounts that stand in for files of /proc and for /sys in a container with cgroup v2 limits."""
     for path, text in {
         "proc/self/cgroup": "0::/",
         "proc/self/mountinfo": "30 23 0:26 / /sys/fs/cgroup ro - cgroup2 cgroup rw",
@@ -102,6 +101,7 @@ def cgroup_mounts(folder, memory="max", cpu="max"):
     }.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(f"{text}\n")
-    for name in set(os.listdir("/proc/self")) - set(os.listdir(folder / "proc/self")):
-        (folder / "proc/self" / name).symlink_to(f"/run/proc/self/{name}")
-    return {"/proc": folder / "proc", "/run/proc": "/proc", "/sys": folder / "sys"}
+    # The rest of /proc stays real: libdispatch traps if it cannot open /proc/TID/stat.
+    return {
+        f"/{path}": folder / path for path in ("proc/self/cgroup", "proc/self/mountinfo", "sys")
+    }
