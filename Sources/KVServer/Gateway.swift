@@ -65,6 +65,15 @@ package final class Gateway {
     /// The state of this node's replicas, the directory's first.
     package var groupReports: [GroupReport] { agent?.switchboard.reports ?? [] }
 
+    /// What this node's replicas of data groups have counted, including those that have stopped.
+    package var groupCounters: ReplicaCounters { agent?.switchboard.counters ?? ReplicaCounters() }
+
+    /// True while the node refuses data commands because a new or restored cluster is creating its groups.
+    package var isCreatingGroups: Bool {
+        guard let agent, !backEnd.isServing else { return false }
+        return agent.awaitsInitialGroups || agent.awaitsRestoredGroups
+    }
+
     /// Has this node's replicas of data groups hand over their leadership, before the process shuts down.
     package func retireGroups() { agent?.retire() }
 

@@ -10,6 +10,9 @@ package import Raft
 package protocol GroupNode: AnyObject {
     var clusterTime: ClusterTime { get }
     var refusesGrowth: Bool { get }
+    /// The latencies of the clients' writes and reads. They are empty unless the node measures them.
+    var writeTimes: DurationHistogram { get }
+    var readTimes: DurationHistogram { get }
 
     /// Reads the local state synchronously, however stale it is.
     func withStore(_ body: (borrowing KVStore) -> Void)
@@ -55,6 +58,9 @@ package struct NodeRead {
 }
 
 extension GroupNode {
+    package var writeTimes: DurationHistogram { DurationHistogram() }
+    package var readTimes: DurationHistogram { DurationHistogram() }
+
     /// Returns a value that `body` computes from the local state.
     func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value {
         var value: Value?

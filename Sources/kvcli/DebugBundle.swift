@@ -16,7 +16,7 @@ struct DebugBundle: Equatable {
     /// None of them tells of keys, values or passwords.
     private static let questions = [
         ["INFO", "everything"], ["KV.MEMBER", "LIST"], ["KV.HASH"], ["KV.AGE"], ["CLIENT", "LIST"],
-        ["CONFIG", "GET", "*"],
+        ["CONFIG", "GET", "*"], ["KV.GROUP", "STATUS"], ["KV.GROUP", "LIST"],
     ]
 
     func write(_ members: [String], _ arguments: Arguments) async throws(Complaint) {
@@ -29,11 +29,11 @@ struct DebugBundle: Equatable {
                 "/v1/cluster", at: web, arguments)
             text += Self.section("\(web)/v1/cluster", cluster)
             for (_, address) in MemberWeb.members(in: cluster) {
-                for path in ["/readyz?verbose", "/metrics"] {
+                for path in ["/readyz?verbose", "/v1/groups", "/metrics"] {
                     let answer: String
                     do throws(Complaint) {
                         answer = try await MemberWeb.get(
-                            path, at: address, arguments)
+                            path, at: address, arguments, accepting: ["200", "503"])
                     } catch {
                         answer = error.message
                     }

@@ -18,6 +18,8 @@ import yaml
 from cluster import Cluster, expect, free_ports, wait_until
 from openapi_spec_validator import validate
 from script import run, say
+from sharded import Sharded
+from sharded_web import with_http
 
 FILE = environment.REPOSITORY / "docs/reference/openapi.yaml"
 WEBSOCKET = {
@@ -120,7 +122,7 @@ def check_keys(call, member):
     call(member, "GET /v1/events?prefix=a&since=NOW&db=1", 200)
     call(member, "GET /v1/events", 200, headers={"Last-Event-ID": "NOW"})
     call(member, "GET /v1/events", 101, headers=WEBSOCKET)
-    for path in ("/v1/snapshot", "/metrics", "/livez", "/readyz?verbose"):
+    for path in ("/v1/snapshot", "/v1/groups", "/metrics", "/livez", "/readyz?verbose"):
         call(member, f"GET {path}", 200)
 
 
@@ -214,6 +216,17 @@ def check_cluster(call, cluster):
     call(leader, "GET /v1/cluster", 200)
 
 
+def check_groups(call):
+    with with_http(Sharded(groups=2, zone="a")) as cluster:
+        member = cluster.start().members[0]
+        expect(call(member, "GET /v1/cluster", 200)[1]["replicas"], "no replica is reported")
+        cluster.admin("PAUSE", 60_000)
+        cluster.admin("MOVE", 0, 9, 2)
+        _, groups = call(member, "GET /v1/groups", 200)
+        planned = [{"slots": [0, 9], "source": 1, "target": 2}]
+        expect(groups["paused"] and groups["plannedMoves"] == planned, f"the groups are {groups}")
+
+
 def body(_):
     document = yaml.safe_load(FILE.read_text())
     validate(document)
@@ -227,6 +240,7 @@ def body(_):
         check_types(checker.call, cluster.followers()[0])
         check_clients(checker.call, cluster.leader())
         check_cluster(checker.call, cluster)
+    check_groups(checker.call)
     expect(not checker.untested, f"documented but not exercised: {sorted(checker.untested)}")
     say(f"{len(checker.operations)} operations match, with {total} parameters and statuses")
 

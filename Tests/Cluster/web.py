@@ -160,7 +160,8 @@ def check_strangers(cluster):
 
 def check_metrics(cluster):
     documented = set(re.findall(
-        r"^\| `([a-z0-9_]+)", (environment.REPOSITORY / "docs/reference/metrics.md").read_text(), re.MULTILINE))
+        r"^\| `([a-z0-9_]+)", (environment.REPOSITORY / "docs/reference/metrics.md").read_text()
+        .partition("\n## Sharding")[0], re.MULTILINE))
     told = set()
     for member in cluster.members:
         status, body = curl(member, "/metrics")

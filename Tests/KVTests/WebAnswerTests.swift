@@ -59,6 +59,36 @@ import Testing
                 "\"http\":\"10.0.0.2:8080\",\"matchIndex\":7,\"lag\":2,\"silentMs\":1500"))
     }
 
+    @Test func `is no groups, unless the cluster is sharded`() throws {
+        #expect(web.ask("GET /v1/groups", answeredBy: try report()) == "200 {\"sharded\":false}\n")
+        #expect(!web.ask("GET /metrics", answeredBy: try report()).contains("group="))
+    }
+
+    @Test func `is not ready while the cluster creates its groups`() throws {
+        var report: MemberReport = try report()
+        report.isCreatingGroups = true
+        #expect(
+            web.ask("GET /readyz", answeredBy: report)
+                == "503 not ready: the cluster is creating its groups\n")
+    }
+
+    @Test func `is when to retry a request for a moving slot`() {
+        var session: WebSession = WebSession(maximumValueBytes: 100)
+        Array("DELETE /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8).withUnsafeBytes {
+            session.received($0, WebSite())
+        }
+        _ = Array("+OK\r\n-TRYAGAIN slot 15495 is moving\r\n".utf8).withUnsafeBytes {
+            session.replied($0)
+        }
+        var response: String = ""
+        _ = session.send {
+            response += String(decoding: $0, as: UTF8.self)
+            return $0.count
+        }
+        #expect(response.hasPrefix("HTTP/1.1 503") && response.contains("Retry-After: 1\r\n"))
+        #expect(response.contains("\"error\":\"TRYAGAIN\"") && response.contains("not executed"))
+    }
+
     @Test func `is its keys with a prefix, page by page`() {
         for key in ["a%2F1", "a%2F2", "b", "a%2F%C3%A4"] {
             _ = web.ask("PUT /v1/kv/\(key)", body: "1")
@@ -87,7 +117,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "/", "/dashboard.css", "/dashboard.js", "/cluster.js", "/score.js", "/keys.js",
+        "/", "/dashboard.css", "/dashboard.js", "/cluster.js", "/score.js", "/groups.js",
+        "/keys.js",
         "/members.js", "/changes.js", "/words.js",
     ])
     func `is a page that needs nothing from elsewhere`(path: String) {

@@ -536,6 +536,17 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/Cluster"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/groups:
+    get:
+      operationId: getGroups
+      summary: Get the groups, slots and moves of a sharded cluster, as this member knows them.
+      responses:
+        "200":
+          description: The map of the cluster.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Groups"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/cluster/members:
     post:
       operationId: addMember
@@ -964,7 +975,9 @@ components:
         diskFreeBytes: {type: [integer, "null"]}
         clockAlarm: {type: [string, "null"]}
         startedAt: {type: number, description: The start time of the process.}
-        keys: {type: integer, description: The number of keys in all databases.}
+        keys:
+          type: integer
+          description: The number of keys in all databases, or in this member's replicas of a sharded cluster.
         db0Keys: {type: integer, description: The number of keys in database 0.}
         databases:
           description: The databases that have keys.
@@ -995,6 +1008,83 @@ components:
         members:
           type: array
           items: {$ref: "#/components/schemas/Member"}
+        replicas:
+          description: This member's replicas, the directory's first. Only a sharded cluster has the field.
+          type: array
+          items:
+            type: object
+            required: [group, serving, leader, term, commitIndex, appliedIndex, keys, datasetBytes]
+            properties:
+              group: {type: integer}
+              serving: {type: boolean, description: Whether the replica has caught up since it started.}
+              leader: {type: [integer, "null"], description: The id of the member that leads the group.}
+              term: {type: integer}
+              commitIndex: {type: integer}
+              appliedIndex: {type: integer}
+              keys: {type: integer}
+              datasetBytes: {type: integer}
+              datasetLimit: {type: [integer, "null"], description: The group's share of --max-memory.}
+    Groups:
+      type: object
+      description: An unsharded cluster has only the field sharded.
+      required: [sharded]
+      properties:
+        sharded: {type: boolean}
+        settled: {type: boolean, description: Whether all slots and replicas are as planned.}
+        paused: {type: boolean, description: Whether new moves are held back.}
+        replicas: {type: integer, description: The number of replicas that each group should have.}
+        slotsPlanned: {type: integer, description: The slots that had to move when the plan was made.}
+        slotsRemaining: {type: integer}
+        groups:
+          description: The data groups. The directory, group 0, is listed while it owns slots.
+          type: array
+          items:
+            type: object
+            required: [id, slots, leader, replicas, retiring]
+            properties:
+              id: {type: integer}
+              slots: {type: array, items: {$ref: "#/components/schemas/SlotRange"}}
+              leader: {type: [integer, "null"], description: "The last known leader, if it is reachable."}
+              replicas:
+                type: array
+                items:
+                  type: object
+                  required: [node, state]
+                  properties:
+                    node: {type: integer, description: The id of a member.}
+                    state: {enum: [planned, created, leaving, lost]}
+              retiring: {type: boolean, description: Whether the group is being removed.}
+        moves:
+          description: The moves under way. A move may cover only the first of its slots.
+          type: array
+          items: {$ref: "#/components/schemas/Move"}
+        plannedMoves:
+          description: All slots that have yet to move, including those in moves.
+          type: array
+          items: {$ref: "#/components/schemas/Move"}
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [id, zone, draining]
+            properties:
+              id: {type: integer}
+              zone: {type: [string, "null"]}
+              draining: {type: boolean}
+        steps: {type: array, items: {type: string}, description: What is left to do of the plan.}
+    SlotRange:
+      description: The first and the last slot.
+      type: array
+      minItems: 2
+      maxItems: 2
+      items: {type: integer, minimum: 0, maximum: 16383}
+    Move:
+      type: object
+      required: [slots, source, target]
+      properties:
+        slots: {$ref: "#/components/schemas/SlotRange"}
+        source: {type: integer}
+        target: {type: integer}
     Member:
       type: object
       description: Only the leader reports matchIndex, lag, silentMs and snapshot.

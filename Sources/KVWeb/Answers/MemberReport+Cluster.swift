@@ -8,7 +8,10 @@ internal import SwiftRaftJSON
 extension MemberReport {
     /// What `GET /v1/cluster` answers: this member, and the others as far as it knows.
     var cluster: JSON {
-        .object([
+        let store: KVStore.Statistics = data
+        var databases: [(database: Int, keys: Int)] = databases
+        if sharding != nil { databases = store.keys > 0 ? [(0, store.keys)] : [] }
+        var fields: [(name: String, value: JSON)] = [
             ("id", .integer(status.member.rawValue)), ("role", .string(role)),
             ("term", .integer(status.term.rawValue)),
             ("leader", .integer(status.leader?.rawValue)),
@@ -18,8 +21,8 @@ extension MemberReport {
             ("appliedIndex", .integer(status.appliedIndex.rawValue)),
             ("lastIndex", .integer(status.lastIndex.rawValue)),
             ("snapshotIndex", .integer(status.snapshotIndex.rawValue)),
-            ("logBytes", .integer(status.logBytes)),
-            ("diskSilentMs", .integer((status.diskSilence?.nanoseconds ?? 0) / 1_000_000)),
+            ("logBytes", .integer(logBytes)),
+            ("diskSilentMs", .integer(diskStallNanoseconds / 1_000_000)),
             ("diskBytes", .integer(disk?.capacity)),
             ("diskFreeBytes", .integer(disk?.freeBytes)),
             ("clockAlarm", .string(status.clockAlarm?.name)),
@@ -31,7 +34,14 @@ extension MemberReport {
             ("datasetLimit", .integer(datasetLimit)),
             ("memoryBytes", .integer(process.residentBytes)), ("clients", .integer(clients)),
             ("activity", activity), ("members", .array(members.map(member))),
-        ])
+        ]
+        if let sharding { fields.append(("replicas", sharding.replicasJSON)) }
+        return .object(fields)
+    }
+
+    /// The body of `GET /v1/groups`.
+    var groups: JSON {
+        sharding?.json(at: status.clusterTime.milliseconds) ?? .object([("sharded", .bool(false))])
     }
 
     private var role: String { status.isLearner ? "learner" : status.role.description }
@@ -43,8 +53,14 @@ extension MemberReport {
             ("errors", .integer(gateway.errorReplies)),
             ("leaderChanges", .integer(leaderChanges)),
             ("boundsNs", .array(DurationHistogram.bounds.map { .integer($0) })),
-            ("writes", .array(writeTimes.counts.map { .integer($0) })),
-            ("reads", .array(readTimes.counts.map { .integer($0) })),
+            (
+                "writes",
+                .array(groupCounters.writeTimes.adding(writeTimes).counts.map { .integer($0) })
+            ),
+            (
+                "reads",
+                .array(groupCounters.readTimes.adding(readTimes).counts.map { .integer($0) })
+            ),
         ])
     }
 

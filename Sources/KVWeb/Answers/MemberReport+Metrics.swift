@@ -15,6 +15,7 @@ extension MemberReport {
         writeClients(to: &writer)
         writeTracking(to: &writer)
         writeStore(to: &writer)
+        if let sharding { GroupMetrics(sharding: sharding).write(to: &writer) }
         writeTransport(to: &writer)
         writeProcess(to: &writer)
         return writer.text
@@ -50,18 +51,19 @@ extension MemberReport {
             "Index of the last log entry in the newest snapshot.",
             status.snapshotIndex.rawValue)
         out.add(
-            .gauge, "raft_log_bytes", "Size of the entries in the log, in bytes.", status.logBytes)
+            .gauge, "raft_log_bytes", "Size of the entries in the log, in bytes.", logBytes)
         out.add(
             "raft_log_write_duration_seconds",
-            "Time to write and sync a batch of log entries.", logWriteTimes)
+            "Time to write and sync a batch of log entries.",
+            groupCounters.logWriteTimes.adding(logWriteTimes))
         out.add(
             "raft_turn_duration_seconds",
             "Time per event-loop iteration spent applying, replicating and taking snapshots.",
-            turnTimes)
+            groupCounters.turnTimes.adding(turnTimes))
         out.add(
             .gauge, "raft_disk_silent_seconds",
             "Age of the oldest unfinished log write; 0 if there is none.",
-            nanoseconds: status.diskSilence?.nanoseconds ?? 0)
+            nanoseconds: diskStallNanoseconds)
         out.add(
             .gauge, "raft_disk_free_bytes",
             "Free space on the file system of the data directory, in bytes.",
@@ -151,16 +153,17 @@ extension MemberReport {
         out.add(
             "kv_write_duration_seconds",
             "Latency of commands that go through the log.",
-            writeTimes)
+            groupCounters.writeTimes.adding(writeTimes))
         out.add(
             "kv_read_duration_seconds", "Latency of reads that do not go through the log.",
-            readTimes)
+            groupCounters.readTimes.adding(readTimes))
         for alias in ["kvstore_commands_total", "kvstore_operations_total"] {
             out.add(.counter, alias, "Alias of kv_commands_total.", commands)
         }
     }
 
     private func writeStore(to out: inout MetricsWriter) {
+        let store: KVStore.Statistics = data
         out.add(.gauge, "kv_keys", "Number of keys in all databases.", store.keys)
         out.add(.untyped, "kvstore_keys_total", "Alias of kv_keys.", store.keys)
         out.add(
@@ -170,10 +173,10 @@ extension MemberReport {
         out.add(.counter, "kv_evicted_keys_total", "Keys that were evicted.", store.evicted)
         out.add(
             .counter, "kv_keyspace_hits_total", "Key lookups that found the key.",
-            gateway.keyspaceHits)
+            gateway.keyspaceHits &+ groupCounters.keyspaceHits)
         out.add(
             .counter, "kv_keyspace_misses_total", "Key lookups that did not find the key.",
-            gateway.keyspaceMisses)
+            gateway.keyspaceMisses &+ groupCounters.keyspaceMisses)
         out.add(
             .gauge, "kv_dataset_bytes", "Size of the data as counted against max-memory, in bytes.",
             store.datasetBytes)

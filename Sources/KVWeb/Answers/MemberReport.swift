@@ -48,6 +48,15 @@ package struct MemberReport: Sendable {
     /// How long the member's part in the group took in each turn of its loop.
     package var turnTimes = DurationHistogram()
 
+    /// nil unless the cluster is sharded. The properties above then describe the node's replica of the directory.
+    package var sharding: ShardingReport?
+    /// What the node's replicas of data groups have counted.
+    package var groupCounters = ReplicaCounters()
+    /// True while a new cluster is creating its groups.
+    package var isCreatingGroups = false
+    /// The groups whose local replicas keep the node from being ready.
+    package var startingGroups: [GroupNumber] = []
+
     /// Creates a report with nothing in it but the status.
     package init(status: NodeStatus) { self.status = status }
 
@@ -55,9 +64,31 @@ package struct MemberReport: Sendable {
     var isHealthy: Bool { status.leader != nil && !isDiskSilent }
 
     /// Whether its disk has owed an answer for so long that it has no part in any write.
-    var isDiskSilent: Bool {
-        status.diskSilence.map { $0 >= .milliseconds(1000) } ?? false
+    var isDiskSilent: Bool { diskStallNanoseconds >= 1_000_000_000 }
+
+    /// The age of the oldest unfinished log write of any replica on the node.
+    var diskStallNanoseconds: UInt64 {
+        statuses.map { $0.diskSilence?.nanoseconds ?? 0 }.max() ?? 0
     }
+
+    /// The size of the logs of all replicas on the node.
+    var logBytes: Int { statuses.reduce(0) { $0 + $1.logBytes } }
+
+    /// The data of all replicas on the node.
+    var data: KVStore.Statistics {
+        var sum: KVStore.Statistics = store
+        for (report, _) in sharding?.dataReplicas ?? [] {
+            sum.keys += report.statistics.keys
+            sum.keysWithDeadline += report.statistics.keysWithDeadline
+            sum.payloadBytes += report.statistics.payloadBytes
+            sum.allocatedBytes += report.statistics.allocatedBytes
+        }
+        sum.expired += groupCounters.expiredKeys
+        sum.evicted += groupCounters.evictedKeys
+        return sum
+    }
+
+    private var statuses: [NodeStatus] { [status] + (sharding?.dataReplicas.map(\.status) ?? []) }
 }
 
 /// Where a member can be reached, as `host:port`; nil where that is not known here.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVServer
 internal import Raft
 internal import SwiftRaftJSON
 
@@ -39,7 +40,7 @@ struct MetricsWriter {
     }
 
     /// Writes how long things took.
-    mutating func add(_ name: String, _ help: String, _ histogram: DurationHistogram) {
+    mutating func add(_ name: String, _ help: String, _ histogram: DurationTotals) {
         head("histogram", name, help)
         var sum: UInt64 = 0
         for (place, count) in histogram.counts.enumerated() {

@@ -37,7 +37,7 @@ package struct WebError: Error, Equatable {
             case "IDEMMISMATCH": .unprocessable
             case "TOOLARGE": .contentTooLarge
             case "OOM", "NOSPACE": .insufficientStorage
-            case "INDOUBT", "CLUSTERDOWN", "BUSY", "LOADING": .unavailable
+            case "INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "BUSY", "LOADING": .unavailable
             default: .badRequest
             }
         self.init(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftHTTP
 internal import SwiftRaftJSON
@@ -11,6 +12,7 @@ extension WebSession {
         else { return }
         switch question {
         case .cluster: respond(.ok, "application/json", report.cluster.text() + "\n")
+        case .groups: respond(.ok, "application/json", report.groups.text() + "\n")
         case .metrics: respond(.ok, MetricsWriter.type, report.metrics)
         case .snapshot:
             if !exchange.head.takesChunks {
@@ -32,11 +34,18 @@ extension WebSession {
     }
 
     private mutating func tellReadiness(_ report: MemberReport, _ verbose: Bool) {
-        let checks = [
+        var checks = [
             ("leader", report.status.leader != nil, "no leader is known"),
             ("read", report.isReadable, "cannot confirm a read with a majority"),
             ("disk", !report.isDiskSilent, "the disk is not responding"),
         ]
+        if report.isCreatingGroups {
+            checks.append(("groups", false, "the cluster is creating its groups"))
+        } else if report.sharding != nil {
+            let groups: String = report.startingGroups.map { String($0) }.joined(separator: ", ")
+            checks.append(
+                ("groups", groups.isEmpty, "replicas are catching up, in groups \(groups)"))
+        }
         let failed = checks.filter { !$0.1 }
         var text = failed.isEmpty ? "ok\n" : failed.map { "not ready: \($0.2)\n" }.joined()
         if verbose {

@@ -20,6 +20,8 @@ export class Cluster extends EventTarget {
   /** What happened in the last two minutes, oldest first. */
   history = []
   needsPassword = false
+  /** The last response of `GET /v1/groups`; null unless the cluster is sharded. */
+  map = null
   #home = location.origin
   #credentials = sessionStorage.getItem('credentials')
   #last = new Map()
@@ -110,7 +112,16 @@ export class Cluster extends EventTarget {
     })
     this.#judge()
     this.#remember()
+    await this.#readMap()
     this.dispatchEvent(new Event('change'))
+  }
+
+  /** Asks the member that has applied the most of the directory's log. */
+  async #readMap() {
+    const sharded = [...this.members.values()].filter(m => m.isReached && m.report.replicas)
+    const [member] = sharded.sort((a, b) => b.report.appliedIndex - a.report.appliedIndex)
+    const map = member && await this.#report(member, ROUND, '/v1/groups')
+    if (map?.sharded) this.map = map
   }
 
   /** Whether all answered the last time, and their leader still leads and hears them. */
@@ -125,9 +136,9 @@ export class Cluster extends EventTarget {
 
   #isWorthAsking(member, now) { return member.isReached || now >= (member.retryAt ?? 0) }
 
-  async #report({base}, patience = PATIENCE) {
+  async #report({base}, patience = PATIENCE, path = '/v1/cluster') {
     try {
-      const response = await this.#fetch(base + '/v1/cluster', {signal: AbortSignal.timeout(patience)})
+      const response = await this.#fetch(base + path, {signal: AbortSignal.timeout(patience)})
       return response.ok ? await response.json() : response.status
     } catch {
       return null

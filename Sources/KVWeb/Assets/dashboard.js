@@ -5,11 +5,12 @@
 import {Changes} from './changes.js'
 import {Cluster} from './cluster.js'
 import {Editor} from './editor.js'
+import {assess, keyCount, showGroups} from './groups.js'
 import {Clients, LargestKeys, SlowLog} from './inspect.js'
 import {Keys} from './keys.js'
 import {Members} from './members.js'
 import {drawMember, drawSeries, span} from './score.js'
-import {duration, list, number, rate, write} from './words.js'
+import {count, duration, list, number, rate, write} from './words.js'
 
 const $ = id => document.getElementById(id)
 const cluster = new Cluster()
@@ -28,12 +29,14 @@ const AILMENTS = [
     who => `Disk space is low on ${who}`, 'When the disk is full, writes that add data are refused. Free some space or delete keys.'],
   [r => r.datasetLimit && r.datasetBytes > .9 * r.datasetLimit,
     () => 'The data is near the memory limit', 'At the limit, writes that add data are refused. Delete keys or raise --max-memory.'],
+  [r => r.replicas?.some(g => g.datasetLimit && g.datasetBytes > .9 * g.datasetLimit),
+    () => 'A group is near its share of the memory limit', 'At the limit, it refuses writes that add data. Move slots or raise --max-memory.'],
   [r => r.clockAlarm,
     who => `The clock is wrong on ${who}`, 'Keys may expire early or late. Synchronize the clock with NTP.'],
 ]
 
 /** What somebody has to know first, and what that means. */
-function judge() {
+function judge(groups) {
   const members = [...cluster.members.values()]
   if (cluster.needsPassword) return ['Sign in to see this cluster', '', false]
   const away = members.filter(m => m.isAway)
@@ -42,11 +45,20 @@ function judge() {
   const voters = members.filter(m => m.voter !== false)
   const there = voters.filter(m => !m.isAway).length
   const majority = Math.floor(voters.length / 2) + 1
-  const spare = there - majority
-  if (spare < 0) {
+  const serving = groups?.filter(g => g.slotCount) ?? []
+  const spare = Math.min(there - majority, ...serving.map(g => g.spare))
+  if (there < majority) {
     return [`No majority: ${voters.length - there} of ${voters.length} voters are down`,
-      `The cluster needs ${majority} voters. Restart ${list(away).toLowerCase()}. Until then, commands are refused and`
+      `The cluster needs ${majority} voters. Restart ${list(away).toLowerCase()}. Until then, `
+        + (groups ? 'only groups with a majority of their own serve their keys, and' : 'commands are refused and')
         + ' no data is lost. If the members are lost for good, use “kvd recover”.', true]
+  }
+  const stopped = serving.filter(g => !g.leader)
+  if (stopped.length) {
+    return [`${list(stopped, 'Group')} ${stopped.length > 1 ? 'have' : 'has'} no ${stopped.every(g => g.spare < 0) ? 'majority' : 'leader'}`,
+      `Commands fail for ${count(stopped.reduce((slots, g) => slots + g.slotCount, 0), 'slot')}.`
+        + (stopped.length < serving.length ? ' The other groups are available.' : '')
+        + (away.length ? ` Restart ${list(away).toLowerCase()}.` : ''), true]
   }
   if (!cluster.leaderId) {
     const unknown = members.filter(m => m.isUnknown)
@@ -54,7 +66,8 @@ function judge() {
       ? ['No leader', `${majority} voters must be running and connected. Check ${list(unknown).toLowerCase()}.`, true]
       : ['Electing a leader', 'Commands wait until the election ends, usually in under a second.', true]
   }
-  const leads = `Member ${cluster.leaderId} is the leader`
+  const leads = !groups ? `Member ${cluster.leaderId} is the leader`
+    : `${count(serving.length, 'group')} ${serving.length > 1 ? 'serve' : 'serves'} all slots`
   const tolerance = `The cluster can tolerate ${spare} ${away.length ? 'more ' : ''}member failure${spare > 1 ? 's' : ''}.`
   const silent = reached.filter(m => m.report.diskSilentMs >= 1000)
   if (silent.length) {
@@ -63,24 +76,29 @@ function judge() {
   if (away.length) {
     return [`${list(away)} ${away.length > 1 ? 'are' : 'is'} down`,
       `${leads}, and the cluster is available. ` + (spare
-        ? tolerance : `One more failure would stop it. Restart ${list(away).toLowerCase()}.`), true]
+        ? tolerance : `One more failure ${groups ? 'could stop a group' : 'would stop it'}. Restart ${list(away).toLowerCase()}.`), true]
   }
   for (const [has, verdict, advice] of AILMENTS) {
     const ailing = reached.filter(m => has(m.report))
     if (ailing.length) return [verdict(list(ailing).toLowerCase()), `${leads}. ${advice}`, true]
   }
-  if (!cluster.leader) return [leads, 'This page cannot reach the leader, so replication lag is not shown.', false]
+  if (!cluster.leader) return [leads, `This page cannot reach the leader${groups ? ' of the directory' : ''}, so replication lag is not shown.`, false]
   const behind = members.filter(m => m.lag > 1000)
   if (behind.length) return [`${list(behind)} ${behind.length > 1 ? 'are' : 'is'} catching up`, `${leads}.`, false]
   if (members.length === 1) return [leads, 'It is the only member, so the data is not replicated.', false]
-  return [leads, (members.some(m => m.lag > 0) ? '' : 'All members are up to date. ')
+  return [leads, (groups ? `Member ${cluster.leaderId} leads the directory. ` : members.some(m => m.lag > 0) ? '' : 'All members are up to date. ')
     + (spare ? tolerance : 'The cluster cannot tolerate a failure. That takes three voters.'), false]
 }
 
-function describe(member) {
+function describe(member, groups) {
   if (member.isAway) return ['Down', member.silentMs >= 1000 ? `for ${duration(member.silentMs)}` : '']
   const note = !member.isReached ? 'unreachable from here' : member.voter === false ? 'learner' : ''
   if (member.isUnknown) return ['Unknown', note]
+  if (groups && cluster.leaderId && !member.lag) {
+    const own = groups.filter(g => g.replicas.some(r => r.node === member.id))
+    const share = own.length ? `leads ${own.filter(g => g.leader === member.id).length} of its ${count(own.length, 'group')}` : 'no groups'
+    return [member.role === 'leader' ? 'Directory leader' : 'Up', member.isReached ? share : note]
+  }
   if (member.role === 'leader') return ['Leader', note || `term ${member.report.term}, index ${number(member.report.lastIndex)}`]
   if (!cluster.leaderId || member.isReached && !member.report.leader) return ['No leader known', '']
   if (member.lag > 0) return [`${number(member.lag)} behind`, note]
@@ -99,13 +117,13 @@ function row(member) {
   return row
 }
 
-function showMembers() {
+function showMembers(groups) {
   for (const element of [...$('members').children]) {
     if (!cluster.members.has(Number(element.id.slice('member-'.length)))) element.remove()
   }
   for (const member of cluster.members.values()) {
     const element = row(member)
-    const [state, detail] = describe(member)
+    const [state, detail] = describe(member, groups)
     write(element.querySelector('h2 small'), member.client ?? member.peer ?? '')
     write(element.querySelector('p span'), state)
     write(element.querySelector('p small'), detail)
@@ -146,7 +164,8 @@ function draw() {
 }
 
 function show() {
-  const [verdict, advice, isTrouble] = judge()
+  const groups = cluster.map && assess(cluster)
+  const [verdict, advice, isTrouble] = judge(groups)
   write($('verdict').querySelector('h1'), verdict)
   write($('verdict').querySelector('p'), advice)
   $('verdict').classList.toggle('trouble', isTrouble)
@@ -156,9 +175,12 @@ function show() {
   if (!cluster.members.size) return
   const report = cluster.leader ?? [...cluster.members.values()].find(m => m.report)?.report
   write($('origin'), `${report.version} · cluster ${report.clusterId.slice(0, 8)}`)
-  keys.showCounts(report)
+  $('sharding').hidden = !groups
+  if (groups) showGroups(cluster.map, groups)
+  if (groups) keys.showTotal(keyCount(groups))
+  else keys.showCounts(report)
   for (const panel of memberPanels) panel.showMembers()
-  showMembers()
+  showMembers(groups)
   showTraffic()
   members.show()
   draw()

@@ -58,6 +58,15 @@ export class Keys extends EventTarget {
     }
   }
 
+  /** Shows the number of keys of a sharded cluster, which has only database 0. */
+  showTotal(text) {
+    write($('key-count'), text)
+    $('database').parentElement.hidden = true
+    if (!this.scope.db) return
+    $('database').value = 0
+    $('database').dispatchEvent(new Event('change'))
+  }
+
   /** Shows the keys with the prefix, or more of them. Returns false if the request should be repeated. */
   async list(after = null) {
     const search = ++this.#search

@@ -73,7 +73,8 @@ export class Members {
     if (action === 'lead') {
       this.#confirm(`Transfer leadership to ${name}?`, [
         `Member ${leaderId ?? '?'} steps down when ${name} has caught up.`,
-        'Commands pause, usually for a few milliseconds. None is lost.',
+        this.#cluster.map ? 'Only the directory changes its leader. The groups keep theirs.'
+          : 'Commands pause, usually for a few milliseconds. None is lost.',
       ], `Transfer to ${name}`, 'POST', `transfer-leadership?to=${member.id}`, `Transferred leadership to ${name}.`)
     } else if (action === 'promote') {
       this.#confirm(`Promote ${name} to voter?`, [
@@ -85,6 +86,8 @@ export class Members {
       this.#confirm(`Remove ${name}?`, [
         member.role === 'leader' ? 'It is the leader and transfers leadership first. Commands pause briefly.' : '',
         member.voter === false ? '' : this.#bearing(left.length),
+        this.#cluster.map?.groups.some(g => g.replicas.some(r => r.node === member.id))
+          ? `It holds replicas. To keep all groups fully replicated, run “kvcli drain ${member.id}” first.` : '',
         away.length ? `${list(away)} ${away.length > 1 ? 'are' : 'is'} down. Restore the cluster first if you can.` : '',
         member.isAway ? 'It is down, and exits if it is started again.' : 'It shuts down, and its clients must reconnect to another member.',
         'Its data directory cannot be used again. To add it back, join with an empty directory.',

@@ -25,10 +25,10 @@ export function size(bytes) {
 }
 
 /** `Member 1`, `Members 1 and 2`, `Members 1, 2 and 3`. */
-export function list(members) {
+export function list(members, noun = 'Member') {
   const ids = members.map(m => m.id)
   const names = ids.length > 1 ? `${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}` : `${ids[0]}`
-  return (ids.length > 1 ? 'Members ' : 'Member ') + names
+  return `${noun}${ids.length > 1 ? 's' : ''} ${names}`
 }
 
 /** Changes a text only if it is another: a screen reader would read it again. */

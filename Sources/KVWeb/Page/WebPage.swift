@@ -7,6 +7,7 @@ enum WebPage: String, CaseIterable {
     case script = "/dashboard.js"
     case cluster = "/cluster.js"
     case score = "/score.js"
+    case groups = "/groups.js"
     case keys = "/keys.js"
     case editor = "/editor.js"
     case form = "/form.js"
@@ -28,7 +29,8 @@ enum WebPage: String, CaseIterable {
         switch self {
         case .index: "text/html; charset=utf-8"
         case .style: "text/css; charset=utf-8"
-        case .script, .cluster, .score, .keys, .editor, .form, .types, .byteStrings, .api, .table,
+        case .script, .cluster, .score, .groups, .keys, .editor, .form, .types, .byteStrings, .api,
+            .table,
             .inspect,
             .members, .changes, .words:
             "text/javascript; charset=utf-8"
@@ -44,6 +46,7 @@ enum WebPage: String, CaseIterable {
         case .script: PackageResources.dashboard_js
         case .cluster: PackageResources.cluster_js
         case .score: PackageResources.score_js
+        case .groups: PackageResources.groups_js
         case .keys: PackageResources.keys_js
         case .editor: PackageResources.editor_js
         case .form: PackageResources.form_js

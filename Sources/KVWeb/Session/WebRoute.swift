@@ -7,6 +7,8 @@ internal import SwiftRaftHTTP
 public enum WebQuestion: Sendable, Equatable {
     /// How the cluster is, as far as this member knows.
     case cluster
+    /// The groups, slots and moves of a sharded cluster.
+    case groups
     /// All figures.
     case metrics
     /// The newest snapshot, when it has all that was acknowledged before.
@@ -71,6 +73,7 @@ enum WebRoute {
                 self = .question(.readiness(verbose: query.contains { $0.name == "verbose" }))
             case "/metrics": self = .question(.metrics)
             case "/v1/cluster": self = .question(.cluster)
+            case "/v1/groups": self = .question(.groups)
             case "/v1/snapshot":
                 self = .question(.snapshot)
                 try Self.allow([.get], head.method)

@@ -121,6 +121,7 @@ extension WebSession {
         if error.status == .unauthorized {
             fields.append(("WWW-Authenticate", "Basic realm=\"kvd\", charset=\"UTF-8\""))
         }
+        if error.code == "TRYAGAIN" { fields.append(("Retry-After", "1")) }
         if let methods = error.allowedMethods { fields.append(("Allow", methods)) }
         if error.status == .upgradeRequired { fields.append(WebSocketHandshake.versionField) }
         respond(error.status, "application/json", error.json, fields)

@@ -19,7 +19,8 @@ enum MemberWeb {
 
     /// The text at a path; on a thread of its own, as it blocks.
     static func get(
-        _ path: String, at endpoint: String, _ arguments: Arguments
+        _ path: String, at endpoint: String, _ arguments: Arguments,
+        accepting statuses: [Substring] = ["200"]
     ) async throws(Complaint) -> String {
         let tls = try arguments.tlsContext()
         let result = await withCheckedContinuation { continuation in
@@ -38,7 +39,7 @@ enum MemberWeb {
             throw Complaint("\(endpoint) did not send an HTTP response", .failure)
         }
         let status = answer.dropFirst(9).prefix(3)
-        guard status == "200" else {
+        guard statuses.contains(status) else {
             throw Complaint("\(endpoint)\(path) answered with status \(status)", .failure)
         }
         return String(answer[head.upperBound...])

@@ -103,6 +103,9 @@ final class ClientServer: @unchecked Sendable {
         report.datasetLimit = backEnd.datasetLimit
         report.writeTimes = group.writeTimes
         report.readTimes = group.readTimes
+        report.sharding = gateway.routing.map { ShardingReport($0, gateway.groupReports) }
+        report.groupCounters = gateway.groupCounters
+        report.isCreatingGroups = gateway.isCreatingGroups
     }
 
     /// Waits briefly for ``retire()``, then finishes the pending commands and closes every connection, within a few seconds.

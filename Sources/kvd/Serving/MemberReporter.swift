@@ -20,6 +20,8 @@ final class MemberReporter: @unchecked Sendable {
     private let startedAt = SystemClock.wallMilliseconds()
     /// How often another leader was heard of.
     var leaderChanges: UInt64 = 0
+    /// True once the node has been ready. Replicas that it gets later do not make it unready while they catch up.
+    private var hasBeenReady = false
 
     /// For so long a read may take that shows that this member can answer.
     static let readTimeout = Interval.seconds(1)
@@ -62,7 +64,7 @@ final class MemberReporter: @unchecked Sendable {
     func answer(_ question: WebQuestion, _ body: @escaping (MemberReport) -> Void) {
         let body = Handover(body)
         switch question {
-        case .cluster, .metrics: report { body.take($0) }
+        case .cluster, .groups, .metrics: report { body.take($0) }
         case .snapshot:
             Task { [self] in
                 let timeout = Duration.nanoseconds(Self.readTimeout.nanoseconds)
@@ -77,15 +79,20 @@ final class MemberReporter: @unchecked Sendable {
             }
         case .readiness:
             node.read(.linearizable, timeout: Self.readTimeout) { [self] _, _ in
-                report {
-                    var report = $0
-                    report.isReadable = true
-                    body.take(report)
-                }
+                report { [self] in body.take(readiness($0, isReadable: true)) }
             } failure: { [self] _ in
-                report { body.take($0) }
+                report { [self] in body.take(readiness($0, isReadable: false)) }
             }
         }
+    }
+
+    private func readiness(_ report: MemberReport, isReadable: Bool) -> MemberReport {
+        var report: MemberReport = report
+        report.isReadable = isReadable
+        guard !hasBeenReady else { return report }
+        report.startingGroups = report.sharding?.startingGroups ?? []
+        hasBeenReady = isReadable && !report.isCreatingGroups && report.startingGroups.isEmpty
+        return report
     }
 
     func report(_ body: @escaping @Sendable (MemberReport) -> Void) {

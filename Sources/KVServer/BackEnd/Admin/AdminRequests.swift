@@ -149,6 +149,7 @@ final class AdminRequests {
         case .resetStatistics:
             member.diagnostics.statistics.reset()
             member.statistics = GatewayStatistics()
+            member.groups?.resetStatistics()
             // As in Redis, the command itself counts.
             member.statistics.commandsProcessed = 1
         }

@@ -130,6 +130,7 @@ struct InfoReport {
         _ store: KVStore.Statistics
     ) -> [(name: String, value: String)] {
         let statistics = member.statistics
+        let groups: ReplicaCounters = member.groups?.counters ?? ReplicaCounters()
         let rate = member.diagnostics.commandRate(
             commands: statistics.commandsProcessed, at: member.now)
         return [
@@ -141,8 +142,8 @@ struct InfoReport {
             ("rejected_connections", String(statistics.connectionsRejected)),
             ("expired_keys", String(store.expired)), ("evicted_keys", String(store.evicted)),
             ("evicted_clients", String(statistics.connectionsEvicted)),
-            ("keyspace_hits", String(statistics.keyspaceHits)),
-            ("keyspace_misses", String(statistics.keyspaceMisses)),
+            ("keyspace_hits", String(statistics.keyspaceHits &+ groups.keyspaceHits)),
+            ("keyspace_misses", String(statistics.keyspaceMisses &+ groups.keyspaceMisses)),
             ("pubsub_channels", String(pubSub.subscribers.channels.count)),
             ("pubsub_patterns", String(pubSub.subscribers.patterns.count)),
             ("pubsubshard_channels", String(pubSub.subscribers.shardChannels.count)),

@@ -18,6 +18,12 @@ package struct GroupReport: Sendable {
     package var requests: GatewayStatistics = GatewayStatistics()
     /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
     package var moves: MoveStatistics = MoveStatistics()
+    /// The keys that clients can read. ``statistics`` also counts those that a move has staged.
+    package var keyCount: Int = 0
+    /// The group's share of `--max-memory` in bytes; nil if there is no limit.
+    package var datasetLimit: Int?
+    package var writeTimes: DurationHistogram = DurationHistogram()
+    package var readTimes: DurationHistogram = DurationHistogram()
 }
 
 /// Delivers messages between the threads of one node, and holds the little that they share. It is thread-safe.
@@ -32,6 +38,8 @@ final class Switchboard: Sendable {
     let definitions: Mutex<Definitions?> = Mutex(nil)
     private let groups: Mutex<[GroupNumber: (inbox: Inbox<GroupMessage>, report: GroupReport)]> =
         Mutex([:])
+    /// What the replicas that have stopped had counted. It is locked after ``groups``.
+    private let stopped: Mutex<ReplicaCounters> = Mutex(ReplicaCounters())
 
     init(node: MemberID, frontEnds: [Inbox<FrontEndMessage>], agent: Inbox<AgentMessage>) {
         self.node = node
@@ -46,7 +54,12 @@ final class Switchboard: Sendable {
     }
 
     /// Nothing is added to the group's inbox after this returns.
-    func unregister(_ group: GroupNumber) { groups.withLock { $0[group] = nil } }
+    func unregister(_ group: GroupNumber) {
+        groups.withLock { groups in
+            guard let report = groups.removeValue(forKey: group)?.report else { return }
+            stopped.withLock { $0.add(report) }
+        }
+    }
 
     func publish(_ report: GroupReport) { groups.withLock { $0[report.group]?.report = report } }
 
@@ -54,6 +67,26 @@ final class Switchboard: Sendable {
     var reports: [GroupReport] {
         groups.withLock {
             $0.values.map(\.report).sorted { $0.group < $1.group }  // unordered: sorted
+        }
+    }
+
+    /// What the replicas of data groups have counted in this process. The sums do not fall when a replica stops.
+    var counters: ReplicaCounters {
+        groups.withLock { groups in
+            var sum: ReplicaCounters = stopped.withLock { $0 }
+            for group in groups.keys.sorted() where group != .directory {
+                if let report = groups[group]?.report { sum.add(report) }
+            }
+            return sum
+        }
+    }
+
+    /// Makes the keyspace hits and misses of ``counters`` start at zero again.
+    func resetLookups() {
+        let current: ReplicaCounters = counters
+        stopped.withLock {
+            $0.keyspaceHits &-= current.keyspaceHits
+            $0.keyspaceMisses &-= current.keyspaceMisses
         }
     }
 

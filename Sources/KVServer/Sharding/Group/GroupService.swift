@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVStateMachine
-internal import Raft
+package import Raft
 internal import Synchronization
 
 /// Connects the back end of one local replica to the rest of a sharded cluster, and owns its links.
@@ -198,6 +198,10 @@ final class GroupService {
         (report.leader, report.isServing, report.status) = (leader, backEnd.isServing, status)
         report.statistics = backEnd.member.node.inspect { $0.statistics }
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
+        report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.count : 0 }
+        report.datasetLimit = backEnd.datasetLimit
+        report.writeTimes = backEnd.member.node.writeTimes
+        report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
         guard let table = calls.table else { return }
@@ -215,7 +219,7 @@ final class GroupService {
 
 extension NodeStatus {
     /// The node of a data group's member, which is the member's address.
-    func node(of member: MemberID) -> MemberID? {
+    package func node(of member: MemberID) -> MemberID? {
         configuration?.members.first { $0.id == member }.flatMap { UInt64($0.address) }.flatMap {
             MemberID($0)
         }

@@ -245,6 +245,11 @@ final class GroupAdmin {
         return sum
     }
 
+    var counters: ReplicaCounters { switchboard.counters }
+
+    /// For `CONFIG RESETSTAT`.
+    func resetStatistics() { switchboard.resetLookups() }
+
     // MARK: Members of the directory
 
     /// The error for removing a node that a group cannot spare; nil if the changes are safe.

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVServer
+package import KVStateMachine
+internal import Raft
+internal import SwiftRaftJSON
+
+/// What a node knows about its sharded cluster: the map, and the state of its own replicas.
+package struct ShardingReport: Sendable {
+    let table: RoutingTable
+    /// The replicas on this node that have reported a status, the directory's first.
+    let replicas: [(report: GroupReport, status: NodeStatus)]
+    private let servingGroups: [GroupNumber]
+
+    package init(_ table: RoutingTable, _ reports: [GroupReport]) {
+        self.table = table
+        replicas = reports.compactMap { report in report.status.map { (report, $0) } }
+        servingGroups = reports.filter(\.isServing).map(\.group)
+    }
+
+    /// The replicas of data groups.
+    var dataReplicas: [(report: GroupReport, status: NodeStatus)] {
+        replicas.filter { $0.report.group != .directory }
+    }
+
+    /// The groups whose replica on this node has not caught up yet.
+    package var startingGroups: [GroupNumber] {
+        table.map.groups.filter {
+            $0.replica(on: table.node)?.state == .created && !servingGroups.contains($0.id)
+        }.map(\.id)
+    }
+
+    /// The body of `GET /v1/groups`.
+    /// - Parameter time: The cluster time.
+    func json(at time: Int64) -> JSON {
+        let map: ClusterMap = table.map
+        let moves: [JSON] = map.moves.map { Self.move($0.slots, $0.source, $0.target) }
+        let planned: [JSON] = map.owners.differences(from: map.goal).map(Self.move)
+        let steps: [JSON] = ClusterPlan(of: map).steps(from: map).map { .string($0) }
+        return .object([
+            ("sharded", .bool(true)), ("settled", .bool(map.isSettled)),
+            ("paused", .bool(map.pausedUntil > time)), ("replicas", .integer(map.replicaCount)),
+            ("slotsPlanned", .integer(map.plannedSlotCount)),
+            ("slotsRemaining", .integer(map.remainingSlotCount)),
+            ("groups", .array(directory + map.groups.map(group))),
+            ("moves", .array(moves)), ("plannedMoves", .array(planned)),
+            ("nodes", .array(map.nodes.map(Self.node))), ("steps", .array(steps)),
+        ])
+    }
+
+    /// The field `replicas` of `GET /v1/cluster`.
+    var replicasJSON: JSON {
+        .array(
+            replicas.map { report, status in
+                .object([
+                    ("group", .integer(report.group)), ("serving", .bool(report.isServing)),
+                    ("leader", .integer(report.leader?.rawValue)),
+                    ("term", .integer(status.term.rawValue)),
+                    ("commitIndex", .integer(status.commitIndex.rawValue)),
+                    ("appliedIndex", .integer(status.appliedIndex.rawValue)),
+                    ("keys", .integer(report.keyCount)),
+                    ("datasetBytes", .integer(report.statistics.datasetBytes)),
+                    ("datasetLimit", .integer(report.datasetLimit)),
+                ])
+            })
+    }
+
+    /// The directory is listed only while it owns slots.
+    private var directory: [JSON] {
+        guard table.map.owners.count(of: .directory) > 0 else { return [] }
+        return [group(.directory, table.map.nodes.map { Self.replica($0.id, .created) })]
+    }
+
+    private func group(_ entry: ClusterMap.Group) -> JSON {
+        group(entry.id, entry.replicas.map { Self.replica($0.node, $0.state) })
+    }
+
+    private func group(_ id: GroupNumber, _ replicas: [JSON]) -> JSON {
+        let leader: MemberID? = table[id]?.leader
+        let isReachable: Bool = table.place(of: leader)?.isDown != true
+        return .object([
+            ("id", .integer(id)), ("slots", .array(table.map.owners.slots(of: id).map(Self.range))),
+            ("leader", .integer(isReachable ? leader?.rawValue : nil)),
+            ("replicas", .array(replicas)),
+            ("retiring", .bool(table.map.group(id)?.placement.isRetiring == true)),
+        ])
+    }
+
+    private static func replica(_ node: MemberID, _ state: ClusterMap.Replica.State) -> JSON {
+        let name: String =
+            switch state {
+            case .planned: "planned"
+            case .created: "created"
+            case .leaving: "leaving"
+            case .lost: "lost"
+            }
+        return .object([("node", .integer(node.rawValue)), ("state", .string(name))])
+    }
+
+    private static func node(_ node: ClusterMap.Node) -> JSON {
+        .object([
+            ("id", .integer(node.id.rawValue)),
+            ("zone", .string(node.zone.isEmpty ? nil : node.zone)),
+            ("draining", .bool(node.isDraining)),
+        ])
+    }
+
+    private static func move(_ slots: SlotRange, _ source: GroupNumber, _ target: GroupNumber)
+        -> JSON
+    {
+        .object([
+            ("slots", range(slots)), ("source", .integer(source)), ("target", .integer(target)),
+        ])
+    }
+
+    private static func range(_ slots: SlotRange) -> JSON {
+        .array([.integer(slots.lowerBound), .integer(slots.upperBound)])
+    }
+}

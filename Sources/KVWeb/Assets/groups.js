@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Shows the groups of a sharded cluster on one axis of slots, and the moves between them.
+
+import {count, number, size, write} from './words.js'
+
+const SLOTS = 16384
+const STEPS = 6
+
+const $ = id => document.getElementById(id)
+const sum = numbers => numbers.reduce((a, b) => a + b, 0)
+const width = ([first, last]) => last - first + 1
+const make = (tag, properties) => Object.assign(document.createElement(tag), properties)
+
+/** The groups of the map, each with its newest replica's report, and the number of failures that it tolerates (`spare`). */
+export function assess(cluster) {
+  const isUp = id => cluster.members.get(id)?.isAway === false
+  const replicas = [...cluster.members.values()].flatMap(m => m.isReached && m.report.replicas || [])
+  replicas.sort((a, b) => b.term - a.term || b.appliedIndex - a.appliedIndex)
+  return cluster.map.groups.map(group => {
+    const replica = replicas.find(r => r.group === group.id)
+    const nodes = group.replicas.filter(r => r.state !== 'planned')
+    const spare = nodes.filter(r => r.state !== 'lost' && isUp(r.node)).length - Math.floor(nodes.length / 2) - 1
+    const {leader} = replica ?? group
+    return {...group, replica, spare, slotCount: sum(group.slots.map(width)), leader: spare >= 0 && isUp(leader) ? leader : null}
+  })
+}
+
+/** The text for the number of keys in all groups. */
+export function keyCount(groups) {
+  const keys = number(sum(groups.map(g => g.replica?.keys ?? 0)))
+  return `${groups.some(g => g.slotCount && !g.replica) ? 'at least ' : ''}${keys} in all groups`
+}
+
+function showStrip(strip, group, {moves, plannedMoves}) {
+  const spans = [
+    ...group.slots.map(slots => ['owned', slots, '']),
+    ...plannedMoves.filter(m => m.target === group.id).map(m => ['planned', m.slots, `, from group ${m.source}`]),
+    ...moves.filter(m => m.source === group.id).map(m => ['leaving', m.slots, `, to group ${m.target}`]),
+    ...moves.filter(m => m.target === group.id).map(m => ['arriving', m.slots, `, from group ${m.source}`]),
+  ]
+  if (strip.dataset.spans === `${spans}`) return
+  strip.dataset.spans = spans
+  strip.ariaLabel = `Slots: ${group.slots.map(slots => slots.join(' to ')).join(', ') || 'none'}`
+  strip.replaceChildren(...spans.map(([className, slots, note]) => {
+    const span = make('span', {className, title: `Slots ${slots.join('–')}${note}`})
+    Object.assign(span.style, {left: `${100 * slots[0] / SLOTS}%`, width: `${100 * width(slots) / SLOTS}%`})
+    return span
+  }))
+}
+
+function showRow(row, group, map) {
+  const {id, leader, replica, slotCount} = group
+  const nodes = group.replicas.map(r => r.node + ({planned: ' (adding)', leaving: ' (leaving)', lost: ' (lost)'}[r.state] ?? ''))
+  const texts = [
+    id ? `Group ${id}` : 'Directory', `member${nodes.length > 1 ? 's' : ''} ${nodes.join(', ')}`,
+    !leader && slotCount ? (group.spare < 0 ? 'No majority' : 'No leader')
+      : group.retiring ? 'Being removed' : leader ? `Led by member ${leader}` : 'Starting',
+    count(slotCount, 'slot') + (replica ? `, ${count(replica.keys, 'key')}, ${size(replica.datasetBytes)}` : ''),
+  ]
+  row.querySelectorAll('h2 > *, p > *').forEach((element, index) => write(element, texts[index]))
+  row.classList.toggle('trouble', !leader && slotCount > 0)
+  showStrip(row.children[1], group, map)
+}
+
+function progress({settled, paused, slotsPlanned, slotsRemaining, replicas, nodes}) {
+  const total = Math.max(slotsPlanned, slotsRemaining)
+  const drained = nodes.filter(node => node.draining).map(node => ` Member ${node.id} takes no replicas, because of a drain.`)
+  return (slotsRemaining ? `${paused ? 'Moves are paused' : 'Moving slots'}: ${number(total - slotsRemaining)} of ${number(total)} moved.`
+    : settled ? `Every group has ${count(replicas, 'replica')}, and no slot is moving.` : 'Changing groups and replicas.') + drained.join('')
+}
+
+/** `map` is the response of `GET /v1/groups`, and `groups` the result of `assess`. */
+export function showGroups(map, groups) {
+  const rows = $('group-rows')
+  while (rows.children.length > groups.length) rows.lastChild.remove()
+  while (rows.children.length < groups.length) {
+    rows.append(make('div', {className: 'row',
+      innerHTML: '<h2><span></span><small></small></h2><div class="slots" role="img"></div><p><span></span><small></small></p>'}))
+  }
+  groups.forEach((group, index) => showRow(rows.children[index], group, map))
+  write($('progress'), progress(map))
+  const steps = map.steps.slice(0, STEPS).map(step => step[0].toUpperCase() + step.slice(1))
+  if (map.steps.length > STEPS) steps.push(count(map.steps.length - STEPS, 'more step'))
+  $('plan').hidden = !steps.length
+  if ($('steps').textContent !== steps.join('')) $('steps').replaceChildren(...steps.map(textContent => make('li', {textContent})))
+}
