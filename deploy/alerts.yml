@@ -80,3 +80,41 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejected connections because it reached its client limit"
           description: Check applications for connection leaks, or raise `--max-clients`.
+  # Only a sharded cluster has these metrics. Group 0 is the directory, which the rules above cover.
+  - name: kvd-sharding
+    rules:
+      - alert: KvdGroupHasNoLeader
+        expr: max by (job, group) (kv_group_slots{group!="0"}) > 0 unless max by (job, group) (raft_group_has_leader) == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} has no leader; commands for its {{ $value }} slots are failing"
+          description: A majority of the group's nodes must be running and able to reach each other. `kvcli group list` names them.
+      - alert: KvdGroupBearsNoMoreFailure
+        expr: sum by (job, group) (raft_group_has_leader{group!="0"}) == floor(max by (job, group) (raft_group_voters) / 2) + 1 and max by (job, group) (raft_group_voters) > 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} cannot tolerate another node failure"
+          description: Restart the nodes that are down. If a node is lost, remove it with `kvcli member remove`, and other nodes take over its replicas.
+      - alert: KvdReplicaIsBehind
+        expr: raft_group_follower_lag_entries > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.member }} is {{ $value | humanize }} log entries behind in group {{ $labels.group }}"
+          description: The group's writes stall if another of its nodes fails before this one catches up. Check its disk and network.
+      - alert: KvdGroupIsNearlyFull
+        expr: kv_group_dataset_bytes{group!="0"} > 0.9 * (kv_group_dataset_limit_bytes > 0) unless on (job, instance) increase(kv_evicted_keys_total[1h]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} holds {{ $value | humanize1024 }}B of data, over 90% of its share of the limit"
+          description: At the limit, the group's writes that add data fail with -OOM. Move slots to other groups, or raise `--max-memory`.
+      - alert: KvdMovesAreStuck
+        expr: min by (job) (kv_sharding_remaining_slots) > 0 unless max by (job) (changes(kv_sharding_remaining_slots[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.job }} are waiting to move, and none has moved for 15 minutes"
+          description: Check that the source and target groups have leaders, free memory and free disk space.

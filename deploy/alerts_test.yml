@@ -64,3 +64,40 @@ tests:
           - {labels: '{alertname="KvdClockIsWrong"}', value: 1}
           - {labels: '{alertname="KvdIsNearlyFull"}', value: 1}
           - {labels: '{alertname="KvdRefusesClients"}', value: 1}
+  - name: of three groups, the first is healthy, the second has lost a replica and the third all of them
+    interval: 10s
+    input_series:
+      - {series: 'kv_group_slots{job="kvd",instance="a",group="0"}', values: '0x180'}
+      - {series: 'kv_group_slots{job="kvd",instance="a",group="1"}', values: '5000x180'}
+      - {series: 'kv_group_slots{job="kvd",instance="a",group="2"}', values: '5000x180'}
+      - {series: 'kv_group_slots{job="kvd",instance="a",group="3"}', values: '6384x180'}
+      - {series: 'kv_group_slots{job="kvd",instance="a",group="4"}', values: '0x180'}
+      - {series: 'raft_group_has_leader{job="kvd",instance="a",group="1"}', values: '1x180'}
+      - {series: 'raft_group_has_leader{job="kvd",instance="b",group="1"}', values: '1x180'}
+      - {series: 'raft_group_has_leader{job="kvd",instance="c",group="1"}', values: '1x180'}
+      - {series: 'raft_group_voters{job="kvd",instance="a",group="1"}', values: '3x180'}
+      - {series: 'raft_group_follower_lag_entries{job="kvd",instance="a",group="1",member="3"}', values: '40x180'}
+      - {series: 'kv_group_dataset_bytes{job="kvd",instance="a",group="1"}', values: '500x180'}
+      - {series: 'kv_group_dataset_limit_bytes{job="kvd",instance="a",group="1"}', values: '1000x180'}
+      - {series: 'raft_group_has_leader{job="kvd",instance="a",group="2"}', values: '1x180'}
+      - {series: 'raft_group_has_leader{job="kvd",instance="b",group="2"}', values: '1x180'}
+      - {series: 'raft_group_voters{job="kvd",instance="a",group="2"}', values: '3x180'}
+      - {series: 'raft_group_follower_lag_entries{job="kvd",instance="a",group="2",member="3"}', values: '200000x180'}
+      - {series: 'kv_group_dataset_bytes{job="kvd",instance="a",group="2"}', values: '950x180'}
+      - {series: 'kv_group_dataset_limit_bytes{job="kvd",instance="a",group="2"}', values: '1000x180'}
+      - {series: 'kv_sharding_remaining_slots{job="kvd",instance="a"}', values: '4000x180'}
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KvdGroupHasNoLeader",group="3"}', value: 1}
+          - {labels: '{alertname="KvdGroupBearsNoMoreFailure",group="2"}', value: 1}
+          - {labels: '{alertname="KvdReplicaIsBehind",group="2"}', value: 1}
+          - {labels: '{alertname="KvdGroupIsNearlyFull",group="2"}', value: 1}
+          - {labels: '{alertname="KvdMovesAreStuck"}', value: 1}
+  - name: slow moves raise no alert
+    interval: 10s
+    input_series:
+      - {series: 'kv_sharding_remaining_slots{job="kvd",instance="a"}', values: '4000-1x180'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 25m, exp_samples: [{labels: '{}', value: 0}]}

@@ -18,6 +18,8 @@ from clock_steps import HOUR, WallClock
 from cluster import Cluster, expect, free_ports, wait_until
 from deploy import DEPLOY, ask, firing, watch
 from script import Skipped, run, say
+from sharded import Sharded, slot_of
+from sharded_web import with_http
 from strace import Tracer
 
 environment.require_tools("unshare", "nsenter")
@@ -105,6 +107,62 @@ def stopped(cluster, count, entries=0):
         member.resume()
 
 
+@contextmanager
+def full_group(cluster):
+    # Each node has three groups, which share its limit equally.
+    with cluster.proxy() as connection:
+        connection.call("SET", "much", "x" * (MEMORY // 3 * 95 // 100))
+        yield
+        connection.call("DEL", "much")
+
+
+@contextmanager
+def paused_move(cluster):
+    cluster.admin("PAUSE", 120_000)
+    cluster.admin("MOVE", slot_of("key"), slot_of("key"), cluster.owner("key").id % 3 + 1)
+    yield
+    cluster.admin("PAUSE", 0)
+
+
+@contextmanager
+def stopped_replicas(cluster, count, entries=0):
+    group = cluster.owner("count")
+    members = [member for member in cluster.members if member.id != group.leader][:count]
+    for member in members:
+        member.pause()
+    with cluster.node(group.leader).connect(15) as connection:
+        for _ in range(entries):
+            connection.call("INCR", "count")
+    yield
+    for member in members:
+        member.resume()
+
+
+def check_all(cluster, reasons, text):
+    rules = cluster.folder / "rules.yml"
+    rules.write_text(re.sub(r"\[\d+m\]", "[15s]", re.sub(r"for: \d+[sm]", "for: 2s", text)))
+    prometheus, api = watch([member.http_port for member in cluster.members], cluster.folder, rules)
+    with ExitStack() as stack:
+        stack.callback(prometheus.wait)
+        stack.callback(prometheus.kill)
+        wait_until("three members are watched", lambda: len(
+            ask(f"{api}/query?query=raft_has_leader==1").get("result", [])) == 3, 60, 0.2)
+        for names, reason in reasons:
+            check(api, names, reason)
+        wait_until("all alerts silent again", lambda: ask(f"{api}/alerts").get("alerts") == [], 60, 0.2)
+    return set().union(*(names for names, _ in reasons))
+
+
+def check_sharded(text):
+    with with_http(Sharded(groups=3, max_memory=MEMORY)) as cluster:
+        return check_all(cluster.start(), [
+            ({"KvdGroupIsNearlyFull"}, full_group(cluster)),
+            ({"KvdMovesAreStuck"}, paused_move(cluster)),
+            ({"KvdGroupBearsNoMoreFailure", "KvdReplicaIsBehind"}, stopped_replicas(cluster, 1, entries=10_100)),
+            ({"KvdGroupHasNoLeader"}, stopped_replicas(cluster, 2)),
+        ], text)
+
+
 def check(api, names, reason):
     wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
     start = time.monotonic()
@@ -118,7 +176,8 @@ def check(api, names, reason):
 def body(_):
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
         raise Skipped("file systems can't be mounted here")
-    with Cluster() as cluster, ExitStack() as stack:
+    text = (DEPLOY / "alerts.yml").read_text()
+    with Cluster() as cluster:
         give_disk(cluster.members[1])
         clock = WallClock(cluster.members[2])
         ports = free_ports(3)
@@ -138,22 +197,12 @@ def body(_):
             ({"KvdMemberIsBehind"}, stopped(cluster, 1, entries=10_100)),
             ({"KvdHasNoLeader"}, stopped(cluster, 2)),
         ]
-        text = (DEPLOY / "alerts.yml").read_text()
-        alerts = set(re.findall(r"alert: (\w+)", text))
-        uncaused = alerts.difference(*(names for names, _ in reasons))
-        expect(not uncaused, f"nothing here causes {uncaused}")
-        rules = cluster.folder / "rules.yml"
-        rules.write_text(re.sub(r"\[\d+m\]", "[15s]", re.sub(r"for: \d+[sm]", "for: 2s", text)))
-        prometheus, api = watch(ports, cluster.folder, rules)
-        stack.callback(prometheus.wait)
-        stack.callback(prometheus.kill)
-        wait_until("three members are watched", lambda: len(
-            ask(f"{api}/query?query=raft_has_leader==1").get("result", [])) == 3, 60, 0.2)
-        for names, reason in reasons:
-            check(api, names, reason)
-        wait_until("all alerts silent again", lambda: ask(f"{api}/alerts").get("alerts") == [], 60, 0.2)
+        caused = check_all(cluster, reasons, text)
+    alerts = set(re.findall(r"alert: (\w+)", text))
+    uncaused = alerts - caused - check_sharded(text)
+    expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 
 
 if __name__ == "__main__":
-    run(__doc__, body, limit=400)
+    run(__doc__, body, limit=600)

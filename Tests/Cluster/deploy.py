@@ -79,6 +79,9 @@ def check_files(places, folder):
     expect(done.returncode == 0 and not complaints, f"promtool check metrics: {complaints}")
 
     known = set(re.findall(r"^# TYPE (\S+)", metrics, re.MULTILINE)) | {"up"}
+    # sharded_web.py checks that a sharded cluster has these.
+    sharding = (environment.REPOSITORY / "docs/reference/metrics.md").read_text().partition("\n## Sharding")[2]
+    known |= set(re.findall(r"^\| `(\w+)", sharding, re.MULTILINE))
     dashboard = json.loads((DEPLOY / "grafana/kvd.json").read_text())
     queries = [target["expr"] for panel in dashboard["panels"] for target in panel["targets"]]
     queries += re.findall(r"expr: (.*)", (DEPLOY / "alerts.yml").read_text())
