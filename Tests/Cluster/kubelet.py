@@ -160,8 +160,11 @@ def _variables(pod, container, services):
             variables |= _service_links(service["metadata"]["name"], service["spec"])
     for entry in container.get("env", []):
         if "valueFrom" in entry:
-            section, key = entry["valueFrom"]["fieldRef"]["fieldPath"].split(".")
-            variables[entry["name"]] = pod[section][key]
+            path = entry["valueFrom"]["fieldRef"]["fieldPath"]
+            section, key, label = re.fullmatch(r"(\w+)\.(\w+)(?:\['(.+)'\])?", path).groups()
+            variables[entry["name"]] = (
+                pod[section][key].get(label, "") if label else pod[section][key]
+            )
         else:
             variables[entry["name"]] = _expanded(entry.get("value", ""), variables)
     return variables

@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 
 import environment
-from cluster import expect
+from cluster import expect, wait_until
 from conda_tools import tool
 from control_plane import TOOLS, control_plane
 from debian_root import make_certificates
@@ -23,9 +23,11 @@ from image import Image, binaries_option
 from kubelet import Kubelet
 from namespaces import Network
 from script import run, say
+from wire import Wire
 
 MANIFEST = environment.REPOSITORY / "deploy/kubernetes.yaml"
 CHART = environment.REPOSITORY / "deploy/helm/kvd"
+ZONE = "topology.kubernetes.io/zone"
 #: Stands in for the Prometheus Operator's definition. check_service_monitor tests the fields.
 SERVICE_MONITORS = """
 apiVersion: apiextensions.k8s.io/v1
@@ -114,8 +116,11 @@ def check_rendering(plane, namespace):
         "tls.enabled=true,tls.existingSecret=tls,image.pullSecrets={registry},nodeSelector.a=b",
         "tolerations[0].operator=Exists,podAnnotations.a=b,priorityClassName=high",
         "serviceMonitor.enabled=true,serviceMonitor.labels.a=b,backup.enabled=true",
+        f"sharding.groups=8,sharding.replicasPerGroup=5,sharding.zoneLabel={ZONE}",
+        "proxy.enabled=true",
     )
     alone = values("replicas=1,antiAffinity.mode=none,restore.fromClaim=a,settings.leases=true")
+    alone += values("sharding.groups=4,sharding.replicasPerGroup=3")
     for release, given in (("kvd", []), ("a" * 41, everything), ("alone", alone)):
         text = plane.run("helm", "template", release, CHART, "-n", namespace, *given)
         plane.run("kubectl", "-n", namespace, "apply", "--dry-run=server", "-f", "-", text=text)
@@ -126,10 +131,14 @@ def check_rendering(plane, namespace):
         ("settings.data-dir=/tmp", "data-dir"),
         ("settings.tls-auth-clients=yes", "probes"),
         ("restore.fromClaim=a", "replicas=1"),
+        ("replicas=10", "sharding.groups"),
+        ("sharding.replicasPerGroup=3", "sharding.groups"),
+        ("sharding.groups=2,sharding.replicasPerGroup=5", "only 3 members"),
+        ("settings.groups=4", "set by the chart"),
     ):
         done = plane.attempt("helm", "template", CHART, *values(wrong))
         expect(done.returncode and named in done.stderr, f"{wrong} is not rejected: {done.stderr}")
-    say("chart: three renderings accepted under 'restricted'; six wrong values rejected")
+    say("chart: three renderings accepted under 'restricted'; ten wrong values rejected")
 
 
 def check_service_monitor(kubelet, pod):
@@ -194,6 +203,67 @@ def check_chart(kubelet):
     say("chart: the backup job ran; a new release restored the backup and grew to three members")
 
 
+def run_scale_down_check(kubelet, upgrade, name):
+    """Runs the upgrade's hook as a Job of its own, because no kubelet would report its end to Helm."""
+    plane, namespace = kubelet.plane, kubelet.namespace
+    (hook,) = json.loads(plane.run(*upgrade, "--dry-run=server", "-o", "json"))["hooks"]
+    expect(hook["events"] == ["pre-upgrade"], f"the hook runs at {hook['events']}")
+    text = hook["manifest"].replace("name: kvd-scale-down", f"name: {name}")
+    plane.run("kubectl", "-n", namespace, "create", "-f", "-", text=text)
+    (job,) = kubelet.wait_for_pods(name, 1)
+    code = kubelet.start(job).process.wait(120)
+    return code, (kubelet.folder / f"{job}.log").read_text()
+
+
+def check_sharded_chart(kubelet):
+    plane, namespace = kubelet.plane, kubelet.namespace
+    install = ["helm", "-n", namespace, "upgrade", "--install", "kvd", CHART]
+    install += values(f"sharding.groups=4,sharding.zoneLabel={ZONE},proxy.enabled=true")
+    plane.run(*install, *values("replicas=4"))
+    # Kubernetes copies the label from the node when it binds a pod, but there are no nodes here.
+    for pod, zone in zip(kubelet.wait_for_pods("kvd", 4), "abca", strict=True):
+        plane.run("kubectl", "-n", namespace, "label", "pod", pod, f"{ZONE}={zone}")
+    pods = kubelet.wait_for_pods("kvd", 4)
+    for pod in pods:
+        kubelet.start(pod)
+    kubelet.wait_ready(pods)
+    password, address = secret(kubelet, "kvd", "password"), kubelet.addresses[pods[0]]
+
+    def admin(*words):
+        return kvcli(kubelet, pods[0], f"{pods[0]}.kvd.{namespace}.svc", *words)
+
+    def settled_map():
+        connection = http.client.HTTPConnection(address, 8080, timeout=10)
+        connection.request("GET", "/v1/groups", None, {"Authorization": f"Bearer {password}"})
+        found = json.load(connection.getresponse())
+        return found if found["settled"] else None
+
+    found = wait_until("the groups are settled", settled_map, 60, 0.2)
+    zones = {node["id"]: node["zone"] for node in found["nodes"]}
+    placed = [sorted(zones[replica["node"]] for replica in g["replicas"]) for g in found["groups"]]
+    expect(placed == [["a", "b", "c"]] * 4, f"the replicas are in the zones {placed}")
+    services = {item["metadata"]["name"]: item for item in plane.items(namespace, "services")}
+    ports = {p["name"]: p for p in kubelet.pods[pods[0]]["spec"]["containers"][0]["ports"]}
+    port = ports[services["kvd-proxy"]["spec"]["ports"][0]["targetPort"]]["containerPort"]
+    with Wire(port, 15, address) as proxy:
+        proxy.call("AUTH", password)
+        for number in range(20):
+            proxy.call("SET", number, number)
+        smaller = [*install, *values("replicas=3")]
+        code, log = run_scale_down_check(kubelet, smaller, "early")
+        expect(code and "kvd-3 is still a member" in log, f"the check ended with {code}: {log}")
+        admin("kv.group", "drain", "4")
+        wait_until("the node is drained", settled_map, 120, 0.2)
+        admin("member", "remove", "4")
+        wait_until("three members", lambda: "kvd-3." not in admin("member", "list"), 60, 0.5)
+        code, log = run_scale_down_check(kubelet, smaller, "late")
+        expect(code == 0, f"the check refuses to delete a removed member: {log}")
+        expect(proxy.call("DBSIZE") == 20, "the drain has lost keys")
+    say(
+        "chart: four groups span three zones; the proxy forwards; only a removed member may be deleted"
+    )
+
+
 def body(options):
     for name in TOOLS:
         tool(name)
@@ -203,10 +273,15 @@ def body(options):
         image = Image(folder / "image", options.binaries)
         with Network(7) as network, control_plane(folder / "plane") as plane:
             plane.run("kubectl", "create", "-f", "-", text=SERVICE_MONITORS)
-            for namespace in ("rendered", "manifest", "chart"):
+            for namespace in ("rendered", "manifest", "chart", "sharded"):
                 plane.restricted_namespace(namespace)
             check_rendering(plane, "rendered")
-            for namespace, check in (("manifest", check_manifest), ("chart", check_chart)):
+            checks = {
+                "manifest": check_manifest,
+                "chart": check_chart,
+                "sharded": check_sharded_chart,
+            }
+            for namespace, check in checks.items():
                 with Kubelet(plane, namespace, image, network, folder / namespace) as kubelet:
                     check(kubelet)
 

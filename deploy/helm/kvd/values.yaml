@@ -1,8 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 
-# Number of members, 1 to 9. Three tolerate one failure, and five tolerate two.
-# Before you lower it, remove the members with `kvcli member remove`.
+# Number of members: 1 to 9, or up to 64 with sharding. Three tolerate one failure, and five
+# tolerate two. Before you lower it, remove the members with `kvcli member remove`. In a sharded
+# cluster, run `kvcli drain` first. `helm upgrade` refuses to delete the pod of a member.
 replicas: 3
+
+sharding:
+  # Number of Raft groups that a new cluster starts with. 1 means no sharding. To change a running
+  # cluster, use `kvcli group add` and `kvcli group remove`.
+  groups: 1
+  # Members that hold each group of a new cluster. Default: 3, or all members if there are fewer.
+  replicasPerGroup: null
+  # A label that both the Kubernetes nodes and the pods have, such as topology.kubernetes.io/zone.
+  # The pods are spread over its values, and the replicas of a group are placed in different ones.
+  # Kubernetes 1.35 copies that label to pods. A pod without the label does not start.
+  zoneLabel: ""
+
+proxy:
+  # Adds the Service NAME-proxy, for Redis clients that know nothing of slots.
+  enabled: false
 
 # No image is published. Build deploy/Dockerfile and push it to your registry.
 image:
@@ -39,7 +55,8 @@ tls:
   # Encrypts the traffic of members, Redis clients and HTTP.
   enabled: false
   # A Secret with the keys tls.crt, tls.key and ca.crt, such as cert-manager writes. The
-  # certificate must cover *.NAME.NAMESPACE.svc and NAME-clients.NAMESPACE.svc.
+  # certificate must cover *.NAME.NAMESPACE.svc and NAME-clients.NAMESPACE.svc, and with the
+  # proxy also NAME-proxy.NAMESPACE.svc.
   existingSecret: ""
 
 antiAffinity:

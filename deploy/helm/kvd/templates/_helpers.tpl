@@ -74,6 +74,38 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* The options with which a job's kvcli reaches the members. */}}
+{{- define "kvd.clientArguments" -}}
+- --endpoints={{ include "kvd.addresses" (list . 6379) }}
+- --password-file=/secrets/password
+{{- if .Values.tls.enabled }}
+- --cacert=/tls/ca.crt
+{{- end }}
+- --timeout=30
+{{- end }}
+
+{{- define "kvd.clientMounts" -}}
+- {name: secrets, mountPath: /secrets, readOnly: true}
+{{- if .Values.tls.enabled }}
+- {name: tls, mountPath: /tls, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "kvd.clientVolumes" -}}
+# The job gets neither the cluster secret nor the members' private key.
+- name: secrets
+  secret:
+    secretName: {{ include "kvd.authSecret" . | quote }}
+    defaultMode: 288
+    items: [{key: password, path: password}]
+{{- if .Values.tls.enabled }}
+- name: tls
+  secret:
+    secretName: {{ include "kvd.tlsSecret" . | quote }}
+    items: [{key: ca.crt, path: ca.crt}]
+{{- end }}
+{{- end }}
+
 {{/* A volume claim's spec. Takes a "storage" value. */}}
 {{- define "kvd.claim" -}}
 accessModes: [ReadWriteOnce]
@@ -85,7 +117,7 @@ storageClassName: {{ quote . }}
 
 {{/* Rejects values with which the members could not run. */}}
 {{- define "kvd.validate" -}}
-{{- $managed := "^(id|data-dir|initial-cluster|join|.*-address|(cluster-secret|password|tls-cert|tls-key|tls-ca-cert)-file)$" -}}
+{{- $managed := "^(id|data-dir|initial-cluster|join|groups|replicas|zone|.*-address|(cluster-secret|password|tls-cert|tls-key|tls-ca-cert)-file)$" -}}
 {{- range $name, $_ := .Values.settings -}}
 {{- if regexMatch $managed $name -}}
 {{- fail (printf "settings.%s is set by the chart: remove it" $name) -}}
@@ -93,6 +125,18 @@ storageClassName: {{ quote . }}
 {{- end -}}
 {{- if has (toString (get .Values.settings "tls-auth-clients")) (list "yes" "true") -}}
 {{- fail "settings.tls-auth-clients cannot be yes, because the kubelet's probes have no certificate: use optional" -}}
+{{- end -}}
+{{- $sharding := .Values.sharding | default dict -}}
+{{- $isSharded := gt (int $sharding.groups) 1 -}}
+{{- if and (gt (int .Values.replicas) 9) (not $isSharded) -}}
+{{- fail "replicas above 9 need a sharded cluster: set sharding.groups to 2 or more" -}}
+{{- end -}}
+{{- if and $sharding.replicasPerGroup (not $isSharded) -}}
+{{- fail "sharding.replicasPerGroup needs sharding.groups of 2 or more: a single group runs on all members" -}}
+{{- end -}}
+{{- /* A restored cluster takes its groups and replicas from the backup. */ -}}
+{{- if and (gt (int $sharding.replicasPerGroup) (int .Values.replicas)) (not .Values.restore.fromClaim) -}}
+{{- fail (printf "sharding.replicasPerGroup is %v, but there are only %v members: raise replicas" $sharding.replicasPerGroup .Values.replicas) -}}
 {{- end -}}
 {{- if and .Values.restore.fromClaim (ne (int .Values.replicas) 1) -}}
 {{- fail "restore.fromClaim needs replicas=1: restore one member first, then clear it and add replicas" -}}

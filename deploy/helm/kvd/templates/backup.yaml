@@ -27,12 +27,7 @@ spec:
               {{- include "kvd.container" . | nindent 14 }}
               command: [kvcli]
               args:
-                - --endpoints={{ include "kvd.addresses" (list . 6379) }}
-                - --password-file=/secrets/password
-                {{- if .Values.tls.enabled }}
-                - --cacert=/tls/ca.crt
-                {{- end }}
-                - --timeout=30
+                {{- include "kvd.clientArguments" . | nindent 16 }}
                 - snapshot
                 - save
                 - /backups/
@@ -41,25 +36,11 @@ spec:
               resources: {{ toJson .Values.backup.resources }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
-                - {name: secrets, mountPath: /secrets, readOnly: true}
-                {{- if .Values.tls.enabled }}
-                - {name: tls, mountPath: /tls, readOnly: true}
-                {{- end }}
+                {{- include "kvd.clientMounts" . | nindent 16 }}
           volumes:
             - name: backups
               persistentVolumeClaim: {claimName: {{ .Values.backup.existingClaim | default $name | quote }}}
-            # The job gets neither the cluster secret nor the members' private key.
-            - name: secrets
-              secret:
-                secretName: {{ include "kvd.authSecret" . | quote }}
-                defaultMode: 288
-                items: [{key: password, path: password}]
-            {{- if .Values.tls.enabled }}
-            - name: tls
-              secret:
-                secretName: {{ include "kvd.tlsSecret" . | quote }}
-                items: [{key: ca.crt, path: ca.crt}]
-            {{- end }}
+            {{- include "kvd.clientVolumes" . | nindent 12 }}
 {{- if not .Values.backup.existingClaim }}
 ---
 apiVersion: v1

@@ -28,3 +28,15 @@ spec:
     - {name: redis, port: 6379}
     - {name: sentinel, port: 26379}
     - {name: http, port: 8080}
+{{- if (.Values.proxy).enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "kvd.name" . }}-proxy
+  labels: {{- include "kvd.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "kvd.selector" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379, targetPort: proxy}
+{{- end }}

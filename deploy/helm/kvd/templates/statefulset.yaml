@@ -3,6 +3,9 @@
 {{- $name := include "kvd.name" . -}}
 {{- $domain := printf "%s.%s.svc" $name .Release.Namespace -}}
 {{- $scheme := .Values.tls.enabled | ternary "HTTPS" "HTTP" -}}
+{{- /* `helm upgrade --reuse-values` of an older release has neither of these. */ -}}
+{{- $sharding := .Values.sharding | default dict -}}
+{{- $hasProxy := (.Values.proxy).enabled -}}
 {{- $hosts := list -}}
 {{- range $host := list (printf "%s-clients" $name) (printf "$(POD).%s" $name) -}}
 {{- $qualified := printf "%s.%s" $host $.Release.Namespace -}}
@@ -42,6 +45,13 @@ spec:
             - weight: 100
               podAffinityTerm: {{- toYaml $term | nindent 16 }}
       {{- end }}
+      {{- with $sharding.zoneLabel }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: {{ quote . }}
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector: {{ toJson $term.labelSelector }}
+      {{- end }}
       {{- if .Values.restore.fromClaim }}
       initContainers:
         - name: restore
@@ -67,6 +77,18 @@ spec:
             - {name: KVD_HTTP_NAMES, value: {{ join "," $hosts | quote }}}
             - {name: KVD_CLUSTER_SECRET_FILE, value: /secrets/cluster-secret}
             - {name: KVD_PASSWORD_FILE, value: /secrets/password}
+            {{- if gt (int $sharding.groups) 1 }}
+            - {name: KVD_GROUPS, value: {{ int $sharding.groups | quote }}}
+            {{- end }}
+            {{- with $sharding.replicasPerGroup }}
+            - {name: KVD_REPLICAS, value: {{ int . | quote }}}
+            {{- end }}
+            {{- with $sharding.zoneLabel }}
+            - {name: KVD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
+            {{- end }}
+            {{- if $hasProxy }}
+            - {name: KVD_PROXY_ADDRESS, value: "0.0.0.0:6380"}
+            {{- end }}
             {{- if .Values.tls.enabled }}
             - {name: KVD_TLS_CERT_FILE, value: /tls/tls.crt}
             - {name: KVD_TLS_KEY_FILE, value: /tls/tls.key}
@@ -84,6 +106,9 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: sentinel, containerPort: 26379}
             - {name: http, containerPort: 8080}
+            {{- if $hasProxy }}
+            - {name: proxy, containerPort: 6380}
+            {{- end }}
           # Allows ten minutes to join or to load the data before liveness checks begin.
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
