@@ -286,6 +286,10 @@ final class ConnectionRouter {
     }
 
     private func fail(_ request: RoutedRequest, _ text: String) {
+        // The first attempt of a redirected flush may have emptied the other groups.
+        if request.target == .allGroups, request.deadline != .max, !request.isRead {
+            return complete(request.reply, with: .failed(.outcomeUnknown))
+        }
         complete(request.reply, with: .refused(Array(text.utf8)))
     }
 
@@ -326,6 +330,10 @@ final class ConnectionRouter {
 }
 
 extension RoutedRequest {
+    fileprivate var isRead: Bool {
+        if case .read = body { true } else { false }
+    }
+
     /// True if the request is a blocking command.
     fileprivate var isWaiting: Bool {
         if case .other(.blocking) = details { true } else { false }
