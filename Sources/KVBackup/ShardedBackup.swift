@@ -70,6 +70,18 @@ package struct ShardedBackup: Sendable {
         return "slots of \(list(conflicting)) have moved between the snapshots"
     }
 
+    /// What a group will serve after a restore. That includes slots that were released to it, but not yet taken over.
+    package func contents(of snapshot: GroupSnapshot) -> (slotCount: Int, keyCount: UInt64) {
+        let outline: SnapshotOutline = snapshot.outline
+        let slotCount: Int = outline.slots.owners.count(of: snapshot.group)
+        guard let move = map.move(involving: snapshot.group), move.target == snapshot.group,
+            let outgoing = snapshots.first(where: { $0.group == move.source })?.outline.slots.outgoing,
+            outgoing.id == move.id, case .released = outgoing.stage,
+            outline.slots.incoming?.stage == .ready
+        else { return (slotCount, outline.keyCount) }
+        return (slotCount + outgoing.slots.count, outline.keyCount + outline.stagedKeyCount)
+    }
+
     private struct Row {
         let entry: GroupSnapshot.Entry
         let range: Range<Int>

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Import, export, backup, restore and disaster recovery of a sharded cluster.
 
-One set of data goes from Redis through three clusters, and is compared with Redis after each step.
+One set of data goes from Redis through four clusters, and is compared with Redis after each step.
 """
 
 import json
@@ -201,13 +201,29 @@ def recover(cluster, redis, folder, foreign_backup):
     return merged
 
 
+def recover_while_moving(cluster, redis, folder):
+    """Kills the only node during a move, which the restored cluster has to complete or abort."""
+    (node,) = cluster.members
+    node.call("KV.GROUP", "ADD", 4)
+    wait_until("a move starts", lambda: group_status(node)[b"moves"], 60)
+    node.kill()
+    call("kvd", "recover", "--data-dir", node.data, "--yes")
+    file = node.data / "recovered.kvd"
+    status = json.loads(call("kvcli", "snapshot", "status", file, "-w", "json"))
+    expect(status["keys"] == redis.call("DBSIZE"), f"status: {status}")
+    with new_cluster(folder / "fourth", 1) as restored:
+        restore(restored, file)
+        wait_settled(restored.members[0])
+        say(f"recovered {compare(restored, redis, databases=1)} keys during a move")
+
+
 def main(_):
     folder = Path(tempfile.mkdtemp(prefix="kvd-sharded-backups-"))
     try:
         with Server("system", folder) as redis:
             fill(redis, "small", 10)
             fill(redis, "large", 600)
-            redis.call("MSET", *(word for n in range(1000) for word in (f"key:{n}", "v" * 300)))
+            redis.call("MSET", *(word for n in range(200) for word in (f"key:{n}", "v" * 2000)))
             with new_cluster(folder / "first", 3, "--groups", "3") as cluster:
                 cluster.start(60)
                 imports(cluster, redis)
@@ -222,6 +238,7 @@ def main(_):
                 restore(cluster, merged)
                 count = compare(cluster, redis, databases=1)
                 say(f"recovered {count} keys from two of four nodes")
+                recover_while_moving(cluster, redis, folder)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 

@@ -53,8 +53,8 @@ struct SnapshotTranscoder {
     private var databasesLeft: UInt8?
     /// True while the keys of the current database are left out.
     private var skipsKeys: Bool = false
-    /// The number of keys in database 0.
-    private var keyCount: UInt64 = 0
+    /// The numbers of keys in database 0 and in the others.
+    private var keyCounts: (first: UInt64, others: UInt64) = (0, 0)
 
     private var isSharded: Bool { parts & KVStore.shardingInFormat != 0 }
 
@@ -141,7 +141,7 @@ struct SnapshotTranscoder {
             let number: UInt8 = if let known { known } else { try reader.read() }
             _ = try reader.skip(8)
             let count: UInt64 = try reader.read()
-            if number == 0 { keyCount = count }
+            if number == 0 { keyCounts.first = count } else { keyCounts.others &+= count }
             // The other database of a sharded store holds copies of keys that are moving in.
             skipsKeys = selection == .outline || isSharded && number != 0
             section = .keys(count)
@@ -192,7 +192,7 @@ struct SnapshotTranscoder {
         if parts & KVStore.memberLimitsInFormat != 0 { _ = try MemberLimits(restoring: &reader) }
         _ = try reader.skip(8)
         let (slots, map) = try ShardState.readSlotsAndMap(from: &reader)
-        return SnapshotOutline(slots: slots, map: map, keyCount: keyCount)
+        return SnapshotOutline(slots: slots, map: map, keyCount: keyCounts.first, stagedKeyCount: keyCounts.others)
     }
 
     /// Reads the number of items of an optional section; 0 if the snapshot lacks the section.

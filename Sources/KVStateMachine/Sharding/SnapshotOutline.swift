@@ -7,8 +7,10 @@ package struct SnapshotOutline: Sendable {
     package let slots: GroupSlots
     /// Only the directory has one.
     package let map: ClusterMap?
-    /// The keys that the group serves, without the staged keys of an incoming move.
+    /// The keys that the group serves.
     package let keyCount: UInt64
+    /// The copied keys of an incoming move.
+    package let stagedKeyCount: UInt64
 
     /// Reads a snapshot file in parts.
     /// - Parameter read: Returns a range of the file; fewer bytes only at its end.

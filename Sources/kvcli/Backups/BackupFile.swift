@@ -55,18 +55,15 @@ enum BackupFile {
 extension ShardedBackup {
     fileprivate func render(_ format: Arguments.Format) -> String {
         let hash: String = Backup.hexadecimal(checksum)
-        let keyCount: UInt64 = snapshots.reduce(0) { $0 + $1.outline.keyCount }
+        let keyCount: UInt64 = snapshots.reduce(0) { $0 + contents(of: $1).keyCount }
         func time(of snapshot: GroupSnapshot) -> String {
             "\(Timestamp(milliseconds: snapshot.entry.time.milliseconds))"
-        }
-        func slotCount(of snapshot: GroupSnapshot) -> Int {
-            snapshot.outline.slots.owners.count(of: snapshot.group)
         }
         guard format != .json else {
             let groups: [JSON] = snapshots.map {
                 .object([
-                    ("id", .integer($0.group)), ("slots", .integer(slotCount(of: $0))),
-                    ("keys", .integer($0.outline.keyCount)),
+                    ("id", .integer($0.group)), ("slots", .integer(contents(of: $0).slotCount)),
+                    ("keys", .integer(contents(of: $0).keyCount)),
                     ("term", .integer($0.entry.term.rawValue)),
                     ("index", .integer($0.entry.index.rawValue)), ("time", .string(time(of: $0))),
                     ("bytes", .integer($0.byteCount)),
@@ -84,7 +81,7 @@ extension ShardedBackup {
             header: ["GROUP", "SLOTS", "KEYS", "TERM", "INDEX", "TIME", "BYTES"],
             rows: snapshots.map {
                 [
-                    "\($0.group)", "\(slotCount(of: $0))", "\($0.outline.keyCount)",
+                    "\($0.group)", "\(contents(of: $0).slotCount)", "\(contents(of: $0).keyCount)",
                     "\($0.entry.term)", "\($0.entry.index)", time(of: $0), "\($0.byteCount)",
                 ]
             })

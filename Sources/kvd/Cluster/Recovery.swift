@@ -18,7 +18,7 @@ enum Recovery {
             } else {
                 var recovery = try DisasterRecovery<KVStore>(in: files)
                 say(summary(recovery, options.dataDirectory) + (try groups.summary()))
-                say(damage(recovery.loss, after: recovery.index) + warning)
+                say(damage(recovery.loss, after: recovery.index) + (groups.warning ?? warning))
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "recovery was not confirmed; nothing was changed")
                 }

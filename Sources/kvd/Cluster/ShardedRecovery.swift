@@ -29,6 +29,19 @@ struct ShardedRecovery {
         }
     }
 
+    /// What the operator has to know before confirming; nil if the node has no replicas.
+    var warning: String? {
+        guard !replicas.isEmpty else { return nil }
+        return """
+            Continue only if the directory or a group has lost its majority for good, and
+            all surviving nodes are stopped. A new cluster will start from their data:
+            - This node cannot start on this data directory again.
+            - Writes that only the lost nodes had are lost, even acknowledged ones.
+            - Writes whose outcome no client was told may have taken effect.
+
+            """
+    }
+
     /// One line for each replica. It changes no file.
     func summary() throws(RaftError) -> String {
         var text: String = ""
