@@ -75,7 +75,8 @@ package struct ShardedBackup: Sendable {
         let outline: SnapshotOutline = snapshot.outline
         let slotCount: Int = outline.slots.owners.count(of: snapshot.group)
         guard let move = map.move(involving: snapshot.group), move.target == snapshot.group,
-            let outgoing = snapshots.first(where: { $0.group == move.source })?.outline.slots.outgoing,
+            let outgoing = snapshots.first(where: { $0.group == move.source })?.outline.slots
+                .outgoing,
             outgoing.id == move.id, case .released = outgoing.stage,
             outline.slots.incoming?.stage == .ready
         else { return (slotCount, outline.keyCount) }

@@ -97,6 +97,34 @@ private let library = "#!lua name=l\nredis.register_function('f', function() end
         #expect(contents.libraries == [library.bytes])
     }
 
+    @Test func `of several groups has no staged keys, and only the directory's libraries`() throws {
+        let directory: GroupBench = try .directory()
+        try directory.run("FUNCTION LOAD", library.bytes)
+        let (source, target): (GroupBench, GroupBench) = (try .owningAll(1), try .dataGroup(2))
+        try source.require(Definitions(of: directory.leader.store, at: .zero).update)
+        try source.run("SET text 1")
+        try source.run("RPUSH list a b")
+        try MoveBench(from: source, to: target).freeze()
+        let files = try [directory, source, target].map { try snapshotFile($0.leader.captured) }
+        let export = RDBExport(ofSnapshotIn: .redis, snapshotCount: files.count, partBytes: 37)
+        var bytes: [UInt8] = []
+        while case let step = try export.next(), step != .done {
+            let file: [UInt8] = files[export.currentSnapshot]
+            if case .read(let range) = step {
+                export.receive(Array(file[range.clamped(to: file.indices)]))
+            }
+            if case .send(let part) = step { bytes += part }
+        }
+        let contents = try Contents(bytes)
+        #expect(contents.values.keys.sorted() == ["0:list", "0:text"])
+        #expect(contents.libraries == [library.bytes])
+        let outlines = files.map { file in
+            SnapshotOutline.read { Array(file[$0.clamped(to: file.indices)]) }
+        }
+        #expect(outlines.map { $0?.slots } == [directory.slots, source.slots, target.slots])
+        #expect(outlines.map { $0?.keyCount } == [0, 2, 0] && outlines[2]?.stagedKeyCount == 2)
+    }
+
     @Test func `needs a format only for data that the servers store differently`() throws {
         let bench = StoreBench()
         func header(_ format: RDBExport.Format) throws -> String {

@@ -192,7 +192,8 @@ struct SnapshotTranscoder {
         if parts & KVStore.memberLimitsInFormat != 0 { _ = try MemberLimits(restoring: &reader) }
         _ = try reader.skip(8)
         let (slots, map) = try ShardState.readSlotsAndMap(from: &reader)
-        return SnapshotOutline(slots: slots, map: map, keyCount: keyCounts.first, stagedKeyCount: keyCounts.others)
+        return SnapshotOutline(
+            slots: slots, map: map, keyCount: keyCounts.first, stagedKeyCount: keyCounts.others)
     }
 
     /// Reads the number of items of an optional section; 0 if the snapshot lacks the section.
