@@ -137,7 +137,8 @@ final class GroupAdmin {
         + " These stop working: commands, transactions and scripts with keys in different slots;"
         + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
         + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
-        + " CLIENT TRACKING, CLIENT UNBLOCK, WAIT, WAITAOF, SENTINEL and SYNC."
+        + " CLIENT TRACKING, CLIENT UNBLOCK, WAIT, WAITAOF, SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
+        + " backups over HTTP."
         + " Repeat the command with CONFIRM to proceed"
 
     /// - Parameter whenOutdated: Called if another change came first.
