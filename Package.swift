@@ -132,7 +132,7 @@ let package = Package(
             name: "KVSimulation",
             dependencies: [
                 "RaftSimulation", "Linearizability", "KVServer", "KVStateMachine", "KVClient",
-                "RESP", "Raft",
+                "RESP", "Raft", "SwiftRaftSlots",
             ],
             swiftSettings: common + unchecked),
         .executableTarget(

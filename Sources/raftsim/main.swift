@@ -12,4 +12,17 @@ if arguments.first == "coverage" {
     let isComplete: Bool = table.missing.isEmpty || arguments.contains("--allow-missing")
     Process.exit(isComplete ? code : max(code, 1))
 }
+if arguments.first == "sharded" {
+    LastWords.enable()
+    Process.exit(
+        arguments == ["sharded", "scale"]
+            ? ScaleTable.run() : ShardedRun.main(Array(arguments.dropFirst())))
+}
+if ["--help", "-h", "help"].contains(arguments.first) {
+    let code: Int32 = RaftSim.run(arguments) { _ in }
+    Console.write(
+        "\nraftsim sharded run|replay|scale\n    Simulate a cluster with several groups.\n",
+        to: .standardOutput)
+    Process.exit(code)
+}
 RaftSim.main()

@@ -5,6 +5,9 @@ import Raft
 
 /// Decides when the front end of one I/O thread runs: some time after something has woken it, and never otherwise.
 final class SimulatedIOThread {
+    /// Set by another thread that has something for this one.
+    var isWoken: Bool = false
+
     private let number: Int
     private let frontEnd: FrontEnd
     private let sockets: SimulatedSockets
@@ -27,7 +30,7 @@ final class SimulatedIOThread {
     /// When the thread next wakes or runs; nil if it sleeps until there is input.
     var nextDeadline: MonotonicTime? {
         if let scheduledAt { return scheduledAt }
-        if frontEnd.hasWork || sockets.isAnyReady { return .zero }
+        if isWoken || frontEnd.hasWork || sockets.isAnyReady { return .zero }
         return earliest(frontEnd.nextDeadline, queues.wakeUp(of: number))
     }
 
@@ -37,6 +40,7 @@ final class SimulatedIOThread {
         let time = scheduledAt ?? now + delays.draw()
         scheduledAt = time > now ? time : nil
         guard scheduledAt == nil else { return }
+        isWoken = false
         frontEnd.beginIteration(now: now)
         sockets.poll(for: frontEnd, queues: queues)
         frontEnd.run(through: queues)

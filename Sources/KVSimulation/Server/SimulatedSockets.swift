@@ -23,13 +23,17 @@ final class SimulatedSockets: ConnectionSink {
 
     private final class Socket {
         let stream: Stream
+        let kind: FrontEnd.Kind
         /// nil until the front end has accepted the connection.
         var id: ConnectionID?
         var unread: [[UInt8]] = []
         var interest = ConnectionInterest(reads: true, writes: false)
         var peer = Peer.connected
 
-        init(_ stream: Stream) { self.stream = stream }
+        init(_ stream: Stream, _ kind: FrontEnd.Kind) {
+            self.stream = stream
+            self.kind = kind
+        }
 
         var isReady: Bool {
             id == nil || peer == .broken || interest.writes
@@ -51,7 +55,9 @@ final class SimulatedSockets: ConnectionSink {
 
     // MARK: The clients' side
 
-    func connected(_ stream: Stream) { sockets.append(Socket(stream)) }
+    func connected(_ stream: Stream, kind: FrontEnd.Kind = .client) {
+        sockets.append(Socket(stream, kind))
+    }
 
     /// Does nothing unless the stream leads to one of these sockets.
     func received(_ bytes: [UInt8], on stream: Stream) {
@@ -76,7 +82,9 @@ final class SimulatedSockets: ConnectionSink {
     /// - Parameter queues: The queues of an I/O thread; nil on the event loop.
     func poll(for frontEnd: FrontEnd, queues: DelayedQueues?) {
         for socket in sockets where socket.isReady {
-            socket.id = socket.id ?? frontEnd.connect(address: "127.0.0.1:\(socket.stream)")
+            socket.id =
+                socket.id
+                ?? frontEnd.connect(address: "127.0.0.1:\(socket.stream)", kind: socket.kind)
             guard let id = socket.id else {
                 close(socket)
                 continue

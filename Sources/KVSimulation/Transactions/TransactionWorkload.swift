@@ -38,7 +38,7 @@ final class TransactionWorkload {
     }
 
     private static let property = "transactions are strictly serializable"
-    private static let database: UInt8 = 4
+
     /// Keys are replaced after this many transactions, so that lists stay short.
     private static let transactionsPerGeneration = 48
     /// Runs commands that are given as their length followed by their words.
@@ -52,14 +52,23 @@ final class TransactionWorkload {
         """
 
     private let violations: Violations
+    private let database: UInt8
+    private let hashTag: String
     private var history = TransactionHistory()
     private var lastValue = 0
     private var startedCount = 0
 
-    init(_ violations: Violations) { self.violations = violations }
+    /// - Parameter hashTag: The end of every key, so that all are in one slot.
+    init(_ violations: Violations, database: UInt8 = 4, hashTag: String = "") {
+        self.violations = violations
+        self.database = database
+        self.hashTag = hashTag
+    }
 
-    private static func keys(of generation: Int) -> [String] {
-        ["list0", "list1", "list2", "register0", "register1"].map { "\($0).\(generation)" }
+    private func keys(of generation: Int) -> [String] {
+        ["list0", "list1", "list2", "register0", "register1"].map {
+            "\($0).\(generation)\(hashTag)"
+        }
     }
 
     /// A transaction, which a second one may follow at once.
@@ -76,7 +85,7 @@ final class TransactionWorkload {
         _ user: Int, at now: MonotonicTime, _ random: inout SplitMix64,
         then next: @escaping (MonotonicTime) -> ClientCall?
     ) -> ClientCall {
-        let keys = Self.keys(of: startedCount / Self.transactionsPerGeneration)
+        let keys = self.keys(of: startedCount / Self.transactionsPerGeneration)
         startedCount += 1
         let kind = random.next(below: 4)
         let operations = (0..<random.number(in: 2...4)).map { _ in
@@ -107,10 +116,10 @@ final class TransactionWorkload {
     ) -> ClientCall {
         let reads = keys.map { Operation(key: $0) }
         let commands = [["WATCH"] + keys] + reads.map(\.command)
-        return ClientCall(database: Self.database, commands: commands) { [self] result in
+        return ClientCall(database: database, commands: commands) { [self] result in
             guard result.isComplete else { return nil }
             guard result.replies.allSatisfy({ CallResult.Outcome($0) == .reply($0) }) else {
-                return ClientCall(database: Self.database, commands: [["UNWATCH"]]) { _ in nil }
+                return ClientCall(database: database, commands: [["UNWATCH"]]) { _ in nil }
             }
             var transaction = begun
             transaction.steps = steps(of: reads, .array(Array(result.replies.dropFirst())))
@@ -122,7 +131,7 @@ final class TransactionWorkload {
         _ commands: [[String]], _ operations: [Operation], _ begun: RecordedTransaction,
         then next: @escaping (MonotonicTime) -> ClientCall?
     ) -> ClientCall {
-        ClientCall(database: Self.database, commands: commands) { [self] result in
+        ClientCall(database: database, commands: commands) { [self] result in
             var transaction = begun
             transaction.completed = Int(result.now.nanoseconds)
             switch result.outcome {
@@ -155,8 +164,8 @@ final class TransactionWorkload {
     /// Adds a transaction that reads every key.
     func inspect(called: MonotonicTime, now: MonotonicTime, _ query: StoreQuery) {
         let generations = 0...startedCount / Self.transactionsPerGeneration
-        let reads = generations.flatMap(Self.keys).map { Operation(key: $0) }
-        let replies = reads.map { query(Self.database, $0.command) }
+        let reads = generations.flatMap(keys).map { Operation(key: $0) }
+        let replies = reads.map { query(database, $0.command) }
         history.transactions.append(
             RecordedTransaction(
                 client: Workloads.userCount, invoked: Int(called.nanoseconds),

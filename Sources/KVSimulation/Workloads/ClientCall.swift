@@ -35,7 +35,9 @@ struct CallResult {
             self =
                 switch reply.errorCode {
                 case "INDOUBT", "REPLYGONE": .unknown
-                case "BUSY", "CLUSTERDOWN", "EXECABORT", "LOADING", "NOSPACE", "OOM": .notExecuted
+                case "BUSY", "CLUSTERDOWN", "EXECABORT", "LOADING", "MOVED", "NOSPACE", "OOM",
+                    "TRYAGAIN":
+                    .notExecuted
                 case _: .reply(reply)
                 }
         }

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import Raft
+internal import RaftSimulation
+
+/// Owns the ghost state: the newest applied state of every group. It checks each entry that any replica applies.
+///
+/// The dictionaries are only looked up, or sorted.
+final class GroupChecker {
+    /// The directory's newest map; nil until the cluster is sharded.
+    private(set) var map: ClusterMap?
+    /// Each group's newest record of its slots.
+    private(set) var slots: [GroupNumber: GroupSlots] = [:]
+    /// The numbers of moves that sources have released and aborted.
+    private(set) var releasedCount: Int = 0
+    private(set) var abortedCount: Int = 0
+    /// Called with a group's old and new record when it has changed.
+    var onChange: ((GroupSlots?, GroupSlots) -> Void)?
+
+    private let scheduler: Scheduler
+    /// Each group's state hash after every entry. The first is for the empty log.
+    private var hashes: [GroupNumber: [UInt64?]] = [:]
+    /// The source's time at the release of each move, and the time below which each target must not fall.
+    private var releaseTimes: [UInt32: ClusterTime] = [:]
+    private var timeFloors: [GroupNumber: ClusterTime] = [:]
+    /// The directory in which each member has run.
+    private var disks: [ReplicaName: SimulatedDisk] = [:]
+
+    init(_ scheduler: Scheduler) { self.scheduler = scheduler }
+
+    func started(_ name: ReplicaName, on disk: SimulatedDisk) {
+        if let known = disks.updateValue(disk, forKey: name), known !== disk {
+            scheduler.violations.report(
+                "a member never starts again with a new directory", found: "\(name) does",
+                expected: "a new member id, because the old member may have voted")
+        }
+    }
+
+    func observe(_ applier: borrowing Applier<KVStore>, on replica: ReplicaLoop) {
+        let (group, index): (GroupNumber, Int) = (replica.name.group, Int(applier.index.rawValue))
+        guard index > 0 else { return }
+        guard index >= hashes[group]?.count ?? 1 else {
+            if hashes[group]?[index] != applier.stateHash {
+                scheduler.violations.report(
+                    "the replicas of a group have equal states",
+                    found: "\(replica) differs after entry \(index)",
+                    expected: "the state hash of the first replica that applied the entry")
+            }
+            return
+        }
+        hashes[group, default: [nil]].append(applier.stateHash)
+        if group == .directory, let new = applier.machine.clusterMap { observe(new) }
+        let time: ClusterTime = applier.machine.clusterTime
+        if let new = applier.machine.slots, new != slots[group] { observe(new, at: time) }
+        if let floor = timeFloors[group], time < floor {
+            scheduler.violations.report(
+                "time does not fall for keys that have moved",
+                found: "group \(group) is at \(time)",
+                expected: "at least \(floor), the source's time at the release")
+        }
+    }
+
+    private func observe(_ new: ClusterMap) {
+        if scheduler.trace != nil, new != map {
+            let groups: [String] = new.groups.map { group in
+                "\(group.id): plan \(group.placement.nodes) leader \(group.leader?.rawValue ?? 0) "
+                    + "\(group.replicas.map { "\($0.member)@\($0.node) \($0.state)" })"
+            }
+            let moves: [String] = new.moves.map {
+                "\($0.id): \($0.slots) \($0.source)>\($0.target)"
+            }
+            scheduler.log("map: \(groups.joined(separator: "; ")) moves \(moves)")
+        }
+        map = new
+    }
+
+    private func observe(_ new: GroupSlots, at time: ClusterTime) {
+        let old: GroupSlots? = slots.updateValue(new, forKey: new.group)
+        if let move = new.outgoing, move != old?.outgoing {
+            scheduler.log(
+                "group \(new.group): outgoing move \(move.id) of \(move.slots) is \(move.stage)")
+            if case .aborted = move.stage { abortedCount += 1 }
+            if case .released = move.stage {
+                releasedCount += 1
+                releaseTimes[move.id] = time
+            }
+        }
+        if let move = new.incoming,
+            (move.id, move.stage) != (old?.incoming?.id ?? 0, old?.incoming?.stage ?? .discarded)
+        {
+            scheduler.log("group \(new.group): incoming move \(move.id) is \(move.stage)")
+            if move.stage == .owned, let floor = releaseTimes[move.id] {
+                timeFloors[new.group] = floor
+            }
+        }
+        if new.owners != old?.owners { checkOwners(of: new) }
+        onChange?(old, new)
+    }
+
+    private func checkOwners(of record: GroupSlots) {
+        let own: [SlotRange] = record.owners.slots(of: record.group)
+        for group in slots.keys.sorted() where group != record.group {
+            for range in slots[group]?.owners.slots(of: group) ?? []
+            where own.contains(where: range.overlaps) {
+                scheduler.violations.report(
+                    "at most one group owns a slot",
+                    found: "group \(group) owns \(range), and group \(record.group) owns \(own)",
+                    expected: "no common slot")
+            }
+        }
+    }
+}

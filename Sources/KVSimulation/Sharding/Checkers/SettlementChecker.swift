@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import SwiftRaftSlots
+
+/// Decides whether a cluster has carried out its plan and cleaned up after it. It owns nothing.
+struct SettlementChecker {
+    let cluster: ShardedCluster
+
+    /// Runs the cluster until it has settled, and reports a violation if it does not.
+    @discardableResult
+    func settle(within seconds: Int = 60) -> Bool {
+        for _ in 0..<seconds * 10 where cluster.scheduler.violations.first == nil {
+            guard unfinishedWork != nil else { return true }
+            cluster.scheduler.run(for: .milliseconds(100))
+        }
+        cluster.scheduler.violations.report(
+            "a healed cluster settles", found: unfinishedWork ?? "",
+            expected: "the plan is carried out within \(seconds) s")
+        return false
+    }
+
+    /// Runs a read on the leader of the group that owns its key, which is the command's first argument.
+    func query(_ command: [String]) -> Value {
+        let slot: UInt16 = KeySlot.of(Array(command[1].utf8))
+        let owner: GroupNumber = cluster.groups.map?.owners[slot].group ?? .directory
+        return cluster.leader(of: owner)?.node.applier.machine.query(0, command)
+            ?? .error("NOLEADER")
+    }
+
+    /// Checks that no group stores staged keys, or keys of another group's slots.
+    func checkKeys() {
+        guard let map = cluster.groups.map else { return }
+        for group in [.directory] + map.groups.map(\.id) {
+            guard let leader = cluster.leader(of: group), !leader.node.applier.isHalfway else {
+                continue
+            }
+            let staged: Int64 = leader.stagedKeyCount
+            let strays: [String] = leader.node.applier.machine.query(0, ["KEYS", "*"]).texts.filter
+            {
+                map.owners[KeySlot.of(Array($0.utf8))].group != group
+            }
+            guard staged > 0 || !strays.isEmpty else { continue }
+            cluster.scheduler.violations.report(
+                "a settled group stores only the keys of its slots",
+                found: "\(leader) has \(staged) staged keys, and \(strays)",
+                expected: "no such keys")
+        }
+    }
+
+    /// The first thing that is left to do; nil if there is none.
+    private var unfinishedWork: String? {
+        guard let map = cluster.groups.map else {
+            return cluster.settings.groupCount > 1
+                ? "the cluster is not sharded" : unfinishedWork(in: .directory)
+        }
+        guard map.isSettled else {
+            return "steps remain: \(ClusterPlan(of: map).steps(from: map).prefix(4))"
+        }
+        for node in map.nodes {
+            let planned: [ReplicaName] = map.groups.compactMap { group in
+                group.replica(on: node.id).map { ReplicaName(group: group.id, member: $0.member) }
+            }
+            guard let process = cluster.network.processes[node.id] else {
+                return "node \(node.id) is down"
+            }
+            let stored: [ReplicaName] = process.scheduler.hardware.replicaNames
+            guard stored == planned, process.dataReplicas.map(\.name) == planned else {
+                return
+                    "node \(node.id) stores \(stored) and runs \(process.dataReplicas), but the map lists \(planned)"
+            }
+            guard process.front.backEnd.isServing, process.front.gateway.routing?.map == map else {
+                return "node \(node.id) does not serve with the newest map"
+            }
+        }
+        for group in [.directory] + map.groups.map(\.id) {
+            if let work = unfinishedWork(in: group) { return work }
+            guard let slots = cluster.groups.slots[group],
+                slots.owners.digest(of: group) == map.owners.digest(of: group)
+            else { return "the slots or epochs of group \(group) differ from the map" }
+            if slots.incoming?.isOpen == true { return "group \(group) has an open incoming move" }
+            if slots.outgoing?.stage == .copying || slots.outgoing?.stage == .frozen {
+                return "group \(group) has an open outgoing move"
+            }
+            guard let record = map.group(group), let leader = cluster.leader(of: group) else {
+                continue
+            }
+            guard leader.nodeID == record.placement.nodes.first, leader.nodeID == record.leader
+            else {
+                return "\(leader) leads, but the plan is \(record.placement.nodes)"
+            }
+            let status: NodeStatus = leader.node.status
+            guard status.voters.sorted() == record.replicas.map(\.member).sorted(),
+                status.learners.isEmpty
+            else {
+                return
+                    "group \(group) has the voters \(status.voters) and the learners \(status.learners)"
+            }
+        }
+        return nil
+    }
+
+    private func unfinishedWork(in group: GroupNumber) -> String? {
+        guard let leader = cluster.leader(of: group)?.node.status else {
+            return "group \(group) has no leader"
+        }
+        let members: [MemberID] = leader.configuration?.members.map(\.id) ?? []
+        let behind: ReplicaLoop? = cluster.replicas(of: group).first {
+            members.contains($0.name.member)
+                && ($0.node.applier.index < leader.lastIndex
+                    || $0.server?.backEnd.isServing != true)
+        }
+        return behind.map { "\($0) has not caught up" }
+    }
+}
+
+extension ReplicaLoop {
+    /// The keys of an incoming move, which wait in database 1.
+    var stagedKeyCount: Int64 { node.applier.machine.query(1, ["DBSIZE"]).integer ?? 0 }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import RESP
+internal import Raft
+
+/// Owns what clients have appended to lists and popped from queues. It checks the order of pipelined commands, and that
+/// blocking pops neither lose nor repeat an element.
+final class ListWorkload {
+    /// What has become of the elements of one list.
+    private struct Elements {
+        /// The length that each acknowledged append has returned.
+        var lengths: [String: Int] = [:]
+        var refused: Set<String> = []
+        var popped: Set<String> = []
+        var unknownPops: Int = 0
+    }
+
+    private let violations: Violations
+    private var lists: [String: Elements] = [:]
+    private var lastValue: Int = 0
+
+    init(_ violations: Violations) { self.violations = violations }
+
+    /// Appends and reads in one pipeline, which is sent slowly so that a slot can move in the middle of it.
+    func pipeline(tag: String, _ random: inout SplitMix64) -> ClientCall {
+        let key: String = "ordered:\(lastValue / 200)\(tag)"
+        let commands: [[String]] = (0..<random.number(in: 3...12)).map { _ in
+            random.isOne(in: 4) ? ["LLEN", key] : push(to: key)
+        }
+        let gap: Interval? =
+            random.isOne(in: 4) ? nil : Interval(nanoseconds: random.next(below: 4_000_000))
+        return ClientCall(database: 0, commands: commands, gap: gap) { [self] result in
+            var length: Int64 = 0
+            for (command, reply) in zip(commands, result.replies) {
+                if command[0] == "RPUSH" { record(command, reply) }
+                guard let new = reply.integer else { continue }
+                if new < length + (command[0] == "RPUSH" ? 1 : 0) {
+                    violations.report(
+                        "a connection's commands for one slot take effect in order",
+                        found: "\(result.replies.map(\.outline)) to \(commands)",
+                        expected: "growing lengths")
+                }
+                length = new
+            }
+            return nil
+        }
+    }
+
+    /// Appends to a queue, or waits for its next element.
+    func queue(tag: String, _ random: inout SplitMix64) -> ClientCall {
+        let key: String = "queue\(tag)"
+        let command: [String] = random.isOne(in: 2) ? push(to: key) : ["BLPOP", key, "0.15"]
+        return ClientCall(database: 0, commands: [command]) { [self] result in
+            if command[0] == "RPUSH" {
+                for reply in result.replies { record(command, reply) }
+            } else if result.outcome == .unknown {
+                lists[key, default: Elements()].unknownPops += 1
+            } else if let element = result.replies.first?[position: 1].text,
+                !lists[key, default: Elements()].popped.insert(element).inserted
+            {
+                report("\(element) was popped from \(key) twice")
+            }
+            return nil
+        }
+    }
+
+    func check(_ query: ([String]) -> Value) {
+        for (key, list) in lists.sorted(by: { $0.key < $1.key }) {
+            let stored: [String] = query(["LRANGE", key, "0", "-1"]).texts
+            let all: Set<String> = list.popped.union(stored)
+            if all.count != list.popped.count + stored.count {
+                report("\(key) has had an element twice")
+            }
+            if let element = all.intersection(list.refused).min() {
+                report("\(key) has had \(element), which was refused")
+            }
+            let missing: [String] = list.lengths.keys.sorted().filter { element in
+                guard key.hasPrefix("ordered"), let length = list.lengths[element] else {
+                    return !all.contains(element)
+                }
+                return length > stored.count || stored[length - 1] != element
+            }
+            if missing.count > list.unknownPops { report("\(key) lacks \(missing)") }
+        }
+    }
+
+    private func push(to key: String) -> [String] {
+        lastValue += 1
+        return ["RPUSH", key, "\(lastValue)"]
+    }
+
+    private func record(_ command: [String], _ reply: Value) {
+        if let length = reply.integer {
+            lists[command[1], default: Elements()].lengths[command[2]] = Int(length)
+        } else if CallResult.Outcome(reply) == .notExecuted {
+            lists[command[1], default: Elements()].refused.insert(command[2])
+        }
+    }
+
+    private func report(_ found: String) {
+        violations.report(
+            "a list holds each acknowledged element once", found: found,
+            expected: "every acknowledged element in its place, and no refused one")
+    }
+}

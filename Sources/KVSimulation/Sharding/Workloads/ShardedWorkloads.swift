@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import SwiftRaftSlots
+
+/// Owns the clients of a sharded run, and chooses their calls. They prefer the hash tags whose slots are moving.
+final class ShardedWorkloads {
+    /// What clients do, and what they may expect.
+    enum Phase {
+        case running
+        /// Every call has to succeed.
+        case healed
+        case stopped
+    }
+
+    static let tags: [String] = ["{a}", "{b}", "{c}", "{d}"]
+    static let tagSlots: [UInt16] = tags.map { KeySlot.of(Array($0.utf8)) }
+
+    private(set) var phase: Phase = .stopped
+    /// True in a run without faults, in which every call gets a reply.
+    let isCalm: Bool
+    var answeredCount: Int = 0
+
+    private unowned let cluster: ShardedCluster
+    private let transactions: [TransactionWorkload]
+    private let retries: [RetryWorkload]
+    private let metadata: [KeyMetadataWorkload]
+    private let lists: ListWorkload
+    private let scans: ScanWorkload
+    private var users: [ShardedUser] = []
+    private var watchers: [ChangeWatcher] = []
+    private var blocked: [BlockedClient] = []
+    /// The indexes of the tags in the latest move, and until when clients prefer them.
+    private var hot: (tags: [Int], until: MonotonicTime) = ([], .zero)
+
+    private static var userCount: Int { 5 }
+
+    init(_ cluster: ShardedCluster, isCalm: Bool, random: SplitMix64) {
+        self.cluster = cluster
+        self.isCalm = isCalm
+        let violations: Violations = cluster.scheduler.violations
+        transactions = Self.tags.map { TransactionWorkload(violations, database: 0, hashTag: $0) }
+        retries = (0..<Self.userCount).map { RetryWorkload(user: $0, violations) }
+        metadata = (0..<Self.userCount).map { KeyMetadataWorkload(user: $0, violations) }
+        lists = ListWorkload(violations)
+        scans = ScanWorkload(violations)
+        users = (0..<Self.userCount).map {
+            ShardedUser($0, cluster, self, random: random.split("user", UInt64($0)))
+        }
+        watchers = (0..<2).map { ChangeWatcher(cluster, self, random: random.split("watcher", $0)) }
+        blocked = Self.tags.map {
+            BlockedClient(key: "blocked" + $0, cluster, self, random: random.split($0))
+        }
+    }
+
+    /// The nodes that clients connect to. A healed cluster has told them which nodes have left.
+    var servingNodes: [MemberID] {
+        guard phase != .running, let map = cluster.groups.map else { return cluster.nodeIDs }
+        return map.nodes.map(\.id)
+    }
+
+    var timeout: Interval { .seconds(isCalm || phase == .healed ? 8 : 1) }
+
+    /// Stores the initial data, and starts the clients.
+    func start() {
+        cluster.callUntilServed(ScanWorkload.setup)
+        phase = .running
+        for user in users { user.start() }
+        for watcher in watchers { watcher.connect() }
+        for client in blocked { client.block() }
+    }
+
+    /// Lets the calls in flight end.
+    func stop() {
+        phase = .stopped
+        cluster.scheduler.run(for: .seconds(20)) { !users.contains(where: \.isRunning) }
+    }
+
+    /// Has one watcher reconnect. The other stays connected for as long as it can.
+    func interruptWatcher() { watchers[0].disconnect() }
+
+    /// Makes clients hurry to the slots of a move for a moment.
+    func prefer(_ slots: SlotRange) {
+        hot = (
+            Self.tags.indices.filter { slots.contains(Self.tagSlots[$0]) },
+            cluster.scheduler.now + .milliseconds(40)
+        )
+    }
+
+    func pause(_ random: inout SplitMix64) -> Interval {
+        Interval(nanoseconds: random.next(below: isHot ? 2_000_000 : 80_000_000))
+    }
+
+    func call(of user: Int, isProxy: Bool, _ random: inout SplitMix64) -> (
+        tag: String, call: ClientCall
+    ) {
+        let index: Int = random.one(of: isHot ? hot.tags : Array(Self.tags.indices))
+        let tag: String = Self.tags[index]
+        switch random.next(below: 16) {
+        case 0..<3: return retries[user].call(tag: tag, &random)
+        case 3..<6: return (tag, lists.pipeline(tag: tag, &random))
+        case 6: return (tag, lists.queue(tag: tag, &random))
+        case 7: return (tag, metadata[user].expiry(tag: tag, &random))
+        case 8: return (tag, metadata[user].revision(tag: tag))
+        // A cursor from before the cluster was sharded is not valid afterwards.
+        case 9..<12 where user == 0 && cluster.groups.map != nil: return (tag, scans.scan())
+        case 9 where isProxy: return (tag, scans.list())
+        case 10..<13 where isProxy:
+            return (
+                tag, ClientCall(database: 0, commands: [ChangeWatcher.write(&random)]) { _ in nil }
+            )
+        case _:
+            let context: CallContext = CallContext(
+                user: user, clientID: 0, monitor: nil, now: cluster.scheduler.now)
+            return (tag, transactions[index].call(context, &random))
+        }
+    }
+
+    /// Checks that a settled cluster serves all clients, and then checks its data against what they have seen.
+    func finish() {
+        let (scheduler, checker) = (cluster.scheduler, SettlementChecker(cluster: cluster))
+        phase = .healed
+        for user in users { user.start() }
+        scheduler.run(for: .milliseconds(400))
+        stop()
+        cluster.callUntilServed(blocked.map { ["RPUSH", $0.key, "x"] }, through: servingNodes[0])
+        var waiting: String?
+        for _ in 0..<100 {
+            scheduler.run(for: .milliseconds(50))
+            waiting =
+                blocked.first { !$0.isServed }.map { "a client is still blocked on \($0.key)" }
+                ?? watchers.compactMap { $0.difference(checker.query) }.first
+            if waiting == nil { break }
+        }
+        if let waiting {
+            scheduler.violations.report(
+                "watchers and blocked clients miss nothing", found: waiting,
+                expected: "delivery within 5 s")
+        }
+        guard checker.settle() else { return }
+        for workload in transactions {
+            workload.inspect(called: scheduler.now, now: scheduler.now + .milliseconds(1)) {
+                checker.query($1)
+            }
+            workload.check()
+        }
+        for workload in retries { workload.check(checker.query) }
+        lists.check(checker.query)
+        checker.checkKeys()
+    }
+
+    private var isHot: Bool { cluster.scheduler.now < hot.until && !hot.tags.isEmpty }
+}
