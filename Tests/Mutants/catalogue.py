@@ -11,6 +11,7 @@ Each `[[mutant]]` has
     step      only if it cannot be made yet: what has to exist before
     test      only if simulated worlds meet it too rarely: the name of the test that notices it
     fallback  only if simulated worlds take many seeds: a test that is tried when a few have passed
+    sharded   true if `raftsim sharded` has to find it
     change    one or more `[[mutant.change]]`, each with `file`, `original` (occurs exactly once in the
               file), `mutated`, and for a single expression that stands outside any function, or that
               all of a long function is not worth repeating for, `form = "expression"`
@@ -51,6 +52,7 @@ class Mutant:
     test: str | None
     fallback: str | None
     changes: tuple[Change, ...]
+    is_sharded: bool = False
 
     @property
     def is_applicable(self):
@@ -90,7 +92,7 @@ def _number(name):
 
 def _mutant(number, entry):
     name = entry["name"]
-    known = {"name", "title", "breaks", "property", "step", "test", "fallback", "change"}
+    known = {"name", "title", "breaks", "property", "step", "test", "fallback", "sharded", "change"}
     if unknown := set(entry) - known:
         raise CatalogueError(f"{name} has {', '.join(sorted(unknown))}, which nobody knows")
     changes = []
@@ -104,4 +106,5 @@ def _mutant(number, entry):
     if bool(changes) == ("step" in entry):
         raise CatalogueError(f"{name} needs either changes, or the step that it waits for")
     return Mutant(number, name, entry["title"], entry["breaks"], entry["property"],
-                  entry.get("step"), entry.get("test"), entry.get("fallback"), tuple(changes))
+                  entry.get("step"), entry.get("test"), entry.get("fallback"), tuple(changes),
+                  entry.get("sharded", False))

@@ -37,8 +37,8 @@ class Verdict:
 class Hunter:
     """Runs the simulator with one mutant at work at a time."""
 
-    def __init__(self, program, package, options=(), first=1, limit=2000):
-        self.program = program
+    def __init__(self, program, package, options=(), first=1, limit=2000, is_sharded=False):
+        self.command = [program, "sharded", "run"] if is_sharded else [program, "run"]
         self.package = package
         self.options = list(options)
         self.first = first
@@ -104,7 +104,7 @@ class Hunter:
     def _simulate(self, number, low, high, limit, **variables):
         """Runs the simulator; None if it does not end in time."""
         command = [
-            self.program, "run", "--seeds", f"{low}..{high}", "--fail-fast", "--jobs", "1",
+            *self.command, "--seeds", f"{low}..{high}", "--fail-fast", "--jobs", "1",
             *self.options]
         try:
             result = subprocess.run(

@@ -33,17 +33,22 @@ def main():
                 "" if mutant.is_applicable else f" (waits for step {mutant.step})"))
         return 0
     program = prepare(arguments.scratch, applicable)
-    hunter = Hunter(program, arguments.scratch, arguments.options, limit=arguments.seeds)
     if not arguments.only and not check_unmutated(program, arguments):
         return 1
-    results = hunt_all(hunter, chosen, arguments.jobs, arguments.fallback_seeds)
-    for seed, property, details in hunter.unsound():
+    results, unsound = [], []
+    for is_sharded in (False, True):
+        hunter = Hunter(program, arguments.scratch, [] if is_sharded else arguments.options,
+                        limit=arguments.seeds, is_sharded=is_sharded)
+        results += hunt_all(hunter, [mutant for mutant in chosen if mutant.is_sharded == is_sharded],
+                            arguments.jobs, arguments.fallback_seeds)
+        unsound += hunter.unsound()
+    for seed, property, details in unsound:
         print(f"seed {seed} fails without a mutant: {property}\n        {details}")
     print(report.summary(results))
     if arguments.table:
         arguments.table.write_text(report.table(results, waiting))
     survived = any(verdict.seed is None for _, verdict in results)
-    return 1 if survived or hunter.unsound() else 0
+    return 1 if survived or unsound else 0
 
 
 def parse():

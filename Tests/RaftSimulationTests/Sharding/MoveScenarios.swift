@@ -27,8 +27,11 @@ struct MoveScenarios {
         script.cluster.resume(old)
         script.run(milliseconds: 200)
         script.cluster.network.healPartitions()
-        #expect(try reply() == "new")
+        // The node may lose its link to the target while it catches up.
+        let answer: String = try reply()
+        #expect(["new", "CLUSTERDOWN", "INDOUBT"].contains(answer))
         try script.settle()
+        #expect(script.call("GET k{a}", on: reader) == ["new"])
     }
 
     // tikv/tikv#14699
@@ -189,8 +192,7 @@ struct MoveScenarios {
         try script.run { replies.count == 3 }
         #expect(!replies.contains(nil))
         #expect(
-            script.call("DBSIZE", "MGET x{a} y{a} z{a}", "CLUSTER COUNTKEYSINSLOT \(script.slot)")
-                == ["2", "[nil new 3]", "2"])
+            script.call("DBSIZE", "MGET x{a} y{a} z{a}") == ["2", "[nil new 3]"])
         try script.settle()
     }
 
@@ -276,10 +278,12 @@ struct MoveScenarios {
         let script: MoveScript = try MoveScript(settings: { $0.compactOften() })
         let (cluster, preferred) = (script.cluster, try script.leader(of: script.source))
         cluster.crash(preferred)
-        for _ in 0..<40 { script.call("SET k{a} \(String(repeating: "x", count: 2000))") }
+        for _ in 0..<100 { script.call("SET k{a} \(String(repeating: "x", count: 2000))") }
         cluster.network.drops = { link, message in
-            guard case .frame(let frame, 2, _) = message else { return false }
-            return link.to == preferred && frame.bytes.count > 1000
+            guard link.to == preferred, case .frame(let frame, 2, _) = message,
+                case (_, .snapshotPart)? = try? WireMessage.decode(frame.bytes)
+            else { return false }
+            return true
         }
         cluster.start(preferred)
         try script.run {

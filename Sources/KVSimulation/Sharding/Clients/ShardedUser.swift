@@ -79,8 +79,10 @@ final class ShardedUser {
                 { MemberID($0) }
             } else if !isForbidden {
                 failure = reply.text
-                isForbidden = !["INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "BUSY", "NOSPACE"]
-                    .contains(code)
+                isForbidden = ![
+                    "INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "BUSY", "NOSPACE", "OOM",
+                ]
+                .contains(code)
             }
         }
         guard let failure else {

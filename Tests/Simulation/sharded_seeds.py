@@ -1,0 +1,44 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Thousands of simulated sharded clusters pass, and one grows to 48 nodes and 128 groups."""
+
+import argparse
+import subprocess
+
+from raftsim import Failure, binary
+from script import run, say
+
+#: The least that the average seed has to do.
+PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1}
+
+
+def simulate(*arguments: str) -> str:
+    """Runs `raftsim sharded`, and returns its output."""
+    result = subprocess.run(
+        [str(binary()), "sharded", *arguments],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=1800,
+        check=False,
+    )
+    if result.returncode:
+        raise Failure(f"exit code {result.returncode}:\n{result.stdout[-6000:]}")
+    return result.stdout.rstrip()
+
+
+def body(options: argparse.Namespace) -> None:
+    say(simulate("scale"))
+    summary = simulate("run", "--seeds", f"1..{options.seeds}")
+    counts = dict(field.split("=") for field in summary.split())
+    for name, least in PER_SEED.items():
+        if int(counts[name]) < least * options.seeds:
+            raise Failure(f"expected at least {least} {name} per seed: {summary}")
+    say(summary)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--seeds", type=int, default=2000)
+
+
+run(__doc__, body, add_options, limit=3600)
