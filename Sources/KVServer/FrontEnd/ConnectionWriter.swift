@@ -14,7 +14,8 @@ struct ConnectionWriter {
             return close(connection)
         }
         if context.view.isRetiring, connection.isBetweenCommands, connection.replies.hasOutput {
-            connection.beginClosing()
+            // It schedules another flush, so repeating it would never end while the socket is full.
+            if !connection.isClosing { connection.beginClosing() }
             sink.expectEnd(of: connection.id)
         }
         var backlog = connection.socket.backlog
