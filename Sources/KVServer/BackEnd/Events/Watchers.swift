@@ -54,6 +54,8 @@ final class Watchers {
     func begin(_ request: WatchRequest, _ ticket: Ticket) {
         remove(ticket.client)
         reads.add(for: ticket, .linearizable) { [self] _ in
+            // A ``MergedWatch`` may ask again before its previous request has started.
+            remove(ticket.client)
             ticket.answer { $0.ok(to: &$1) }
             if ticket.client.wantsEvents { start(request, for: ticket.client) }
         }
