@@ -118,10 +118,10 @@ final class MergedWatch {
             ended[stream.group] = stream.position
             streams.removeAll { $0 === stream }
         }
-        // A new group starts empty, so its stream starts with its log.
+        // A new group starts empty, so its stream starts with its log. That may be older than an initial sync.
         for group in table.groups.dropFirst()
         where !streams.contains(where: { $0.group == group.id }) {
-            streams.append(Stream(group.id, at: ChangePosition(index: .zero)))
+            streams.append(Stream(group.id, at: isReady ? ChangePosition(index: .zero) : nil))
         }
         streams.sort { $0.group < $1.group }
         for stream in streams where stream.link == nil {
@@ -224,9 +224,12 @@ final class MergedWatch {
         guard let event = stream.events.first, !startsNow || stream.position == nil else {
             return false
         }
-        guard let (group, index) = event.change?.arrival,
-            let source = streams.first(where: { $0.group == group })
-        else { return true }
+        guard let (group, index) = event.change?.arrival else { return true }
+        guard let source = streams.first(where: { $0.group == group }) else {
+            // Unless the source has been removed, this node has yet to learn of it.
+            guard let map = router.connection.context.view.routing?.map else { return true }
+            return group <= map.lastGroup && map.group(group) == nil
+        }
         // A source that waits for an arrival itself has passed everything before that.
         let waiting: ChangeEvent? = source.events.first.flatMap {
             $0.change?.arrival == nil ? nil : $0
