@@ -96,6 +96,12 @@ struct MoveTarget {
                 try store.changeDatabase(KVStore.stagingDatabase) { staging in
                     Result { () throws(DecodingFailure) in try staging.stageKey(from: &record) }
                 }.get()
+            case .edit:
+                try store.changeDatabase(KVStore.stagingDatabase) { staging in
+                    Result { () throws(DecodingFailure) in
+                        try CollectionCopy.applyEdit(from: &record, to: &staging)
+                    }
+                }.get()
             case .removal:
                 let (slot, position): (UInt16, UInt64) = (try record.read(), try record.read())
                 store.changeDatabase(KVStore.stagingDatabase) { staging in

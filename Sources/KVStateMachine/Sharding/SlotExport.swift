@@ -16,6 +16,8 @@ package final class SlotExport {
         case removal = 2
         /// See ``RetryRecords/write(_:to:)``.
         case retries = 3
+        /// See ``CollectionCopy/writeEdit(byteCount:to:)``.
+        case edit = 4
     }
 
     private struct Location: Hashable, Comparable {
@@ -27,7 +29,7 @@ package final class SlotExport {
         }
     }
 
-    /// The rest of a long value, which is written from a copy that shares the collection's nodes.
+    /// The rest of a long string, or of a hash with field TTLs, which is written from a copy.
     private struct LongValue {
         var head: [UInt8]
         let copy: Entry
@@ -46,6 +48,9 @@ package final class SlotExport {
     private var next: Location?
     private var isFinal: Bool = false
     private var longValues: [LongValue] = []
+    private var collections: [Location: CollectionCopy] = [:]
+    /// The collection whose edits are being sent.
+    private var edited: CollectionCopy?
     private var output: ByteWriter = ByteWriter()
     private var sentBytes: Int = 0
     private let allocator: SlabAllocator
@@ -65,8 +70,11 @@ package final class SlotExport {
 
     /// True if the pass has produced all of its chunks.
     package var isPassComplete: Bool {
-        next == nil && longValues.isEmpty && sentBytes == output.bytes.count
+        next == nil && !isWithinKey && sentBytes == output.bytes.count
     }
+
+    /// True while a key takes further chunks. No other record may come in between.
+    private var isWithinKey: Bool { edited != nil || !longValues.isEmpty }
 
     /// Starts another pass.
     /// - Parameter isFinal: True if the slots are frozen. The pass then ends with the retry records.
@@ -87,8 +95,9 @@ package final class SlotExport {
     {
         if sentBytes == output.bytes.count {
             (output, sentBytes) = (ByteWriter(), 0)
-            if longValues.isEmpty { scan(store, byteCount, keyCount) }
+            if !isWithinKey { scan(store, byteCount, keyCount) }
             if !longValues.isEmpty { writeLongValue(byteCount) }
+            writeEdits(byteCount * 7 / 8)
         }
         let end: Int = min(output.bytes.count, sentBytes + byteCount)
         defer { sentBytes = end }
@@ -103,7 +112,7 @@ package final class SlotExport {
             let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
             {
                 let location: Location = Location(slot: slot, position: $0)
-                guard keysLeft > 0, output.bytes.count < byteCount * 7 / 8, longValues.isEmpty
+                guard keysLeft > 0, output.bytes.count < byteCount * 7 / 8, !isWithinKey
                 else {
                     next = location
                     return false
@@ -114,8 +123,7 @@ package final class SlotExport {
             }
             guard isComplete else { return }
         }
-        // A long value's record must end before the next record begins.
-        guard longValues.isEmpty else {
+        guard !isWithinKey else {
             return next = Location(slot: slots.upperBound, position: .max)
         }
         while let gone = previous.popFirst() { remove(gone.location, gone.digest) }
@@ -128,22 +136,40 @@ package final class SlotExport {
             remove(gone.location, gone.digest)
             previous.removeFirst()
         }
-        var sum: UInt64 = 0
+        var (sum, count): (UInt64, Int) = (0, 0)
+        var last: Entry?
         store.shards.visit(location.slot, at: location.position) {
             sum &+= $0.stateDigest(KeyHash($0.key))
+            (last, count) = ($0, count + 1)
         }
         current.append((location, sum))
-        if previous.first?.location == location {
-            let old: UInt64 = previous.removeFirst().digest
-            guard old != sum else { return }
-            remove(location, old)
-        }
+        let old: UInt64? =
+            previous.first?.location == location ? previous.removeFirst().digest : nil
+        guard old != sum, let entry = last else { return }
         digest &+= sum
-        store.shards.visit(location.slot, at: location.position) { write($0, byteCount) }
+        guard count == 1, let copy = CollectionCopy(entry, freeingInto: removedNodes) else {
+            if let old { remove(location, old) }
+            return store.shards.visit(location.slot, at: location.position) { write($0, byteCount) }
+        }
+        if let old, let earlier = collections[location], copy.follow(earlier) {
+            digest &-= old
+        } else {
+            if let old { remove(location, old) }
+            record(.key) { copy.writeStart(of: entry, to: &$0) }
+        }
+        (collections[location], edited) = (copy, copy)
+    }
+
+    private func writeEdits(_ byteCount: Int) {
+        while let copy = edited, output.bytes.count <= byteCount {
+            record(.edit) { copy.writeEdit(byteCount: byteCount - $0.bytes.count, to: &$0) }
+            if copy.isSent { edited = nil }
+        }
     }
 
     private func remove(_ location: Location, _ old: UInt64) {
         digest &-= old
+        if !collections.isEmpty { collections[location] = nil }
         record(.removal) {
             $0.write(location.slot)
             $0.write(location.position)
