@@ -134,7 +134,7 @@ struct NondeterminismCause {
             evidence: "\(spread) These two also iterate over \(names) in different orders, which "
                 + "may be unrelated.",
             cause: "Either system randomness, a system clock, or the iteration order of a Set or "
-                + "Dictionary. The replays cannot tell which.", fix: "\(fix) \(Self.sortFix)")
+                + "Dictionary. The replays cannot tell which.", fix: "\(Self.sortFix) \(fix)")
     }
 
     /// The sorted names of the collections that have the same elements in different orders in the

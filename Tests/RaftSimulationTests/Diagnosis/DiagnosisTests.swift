@@ -104,6 +104,14 @@ import Testing
         #expect(diagnosis.fix.contains("context.now"))
     }
 
+    @Test(arguments: [(0, "Draw random values"), (2, "Sort the elements")])
+    func `an unexplained result suggests sorting first if collection orders differ`(
+        sets: Int, advice: String
+    ) throws {
+        let (_, diagnosis) = try Flawed.Dice.$count.withValue(sets) { try check(Flawed.Dice.self) }
+        #expect(diagnosis.fix.hasPrefix(advice))
+    }
+
     @Test func `a static counter is recognized`() throws {
         #expect(try check(Flawed.Tickets.self).1.cause.contains("share a counter"))
     }
