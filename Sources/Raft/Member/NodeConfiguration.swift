@@ -36,7 +36,8 @@ public struct NodeConfiguration: Sendable {
     /// Whether the node records commands for ``AppliedCommands`` from its start, including those
     /// that it replays from its log.
     ///
-    /// By default, recording starts when you first ask for applied commands.
+    /// By default, recording starts when you first ask for applied commands. To receive the replayed
+    /// commands, call ``RaftNode/recordedCommands(timeout:)`` or ``RaftNode/appliedCommands(after:)``.
     public var recordsCommandsFromStart = false
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes

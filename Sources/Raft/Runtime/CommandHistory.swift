@@ -46,6 +46,9 @@ final class CommandHistory: Sendable {
 
     init(byteLimit: Int) { self.byteLimit = byteLimit }
 
+    /// The position after which the history has every command. Nil until recording starts.
+    var floor: CommandPosition? { state.withLock { $0.floor } }
+
     /// Drops all entries. The next appended entry is the first with commands after `index`.
     ///
     /// The index may be lower than before, if the member rebuilds its state. Consumers then skip

@@ -5,13 +5,29 @@ extension RaftNode where Machine: ~Copyable {
     /// Returns the commands that this member executes from now on.
     ///
     /// The sequence includes every command that is proposed on any member after this call returns,
-    /// and none that was acknowledged before the call.
+    /// and none that was acknowledged before the call. So it omits the commands that a restart
+    /// replays, even if they are recorded. To get those too, use ``recordedCommands(timeout:)``.
     /// - Parameter timeout: How long to wait for the starting position, as for a linearizable read.
     /// - Throws: ``ReadError``.
     public func appliedCommands(
         timeout: Duration? = nil
     ) async throws(ReadError) -> AppliedCommands<Machine> {
         try await readAndFollow(timeout: timeout) { _ in }.commands
+    }
+
+    /// Returns the commands from the oldest one in this member's history, and then those that follow.
+    ///
+    /// With ``NodeConfiguration/recordsCommandsFromStart``, the history includes the commands that
+    /// the member replayed at its start. It lacks those that a snapshot covered or that were
+    /// evicted. ``AppliedCommands/position`` tells you where the sequence starts.
+    /// - Parameter timeout: How long to wait for the member to catch up, as for a linearizable read.
+    /// - Throws: ``ReadError``.
+    public func recordedCommands(
+        timeout: Duration? = nil
+    ) async throws(ReadError) -> AppliedCommands<Machine> {
+        // After the read, the member has loaded its state and has started recording.
+        let latest = try await appliedCommands(timeout: timeout).position
+        return AppliedCommands(position: lane.history.floor ?? latest, history: lane.history)
     }
 
     /// Returns the commands that this member executes, or has executed, after a position.

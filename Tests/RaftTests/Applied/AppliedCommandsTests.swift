@@ -114,6 +114,42 @@ import Testing
         try await group.stopAll()
     }
 
+    @Test(arguments: [false, true])
+    func `recordedCommands delivers the replayed commands, and appliedCommands does not`(
+        hasSnapshot: Bool
+    ) async throws {
+        let group = try await Group(members: 1, configure: { $0.recordsCommandsFromStart = true })
+        let first = try await group.nodes[0].propose(1).index
+        if hasSnapshot {
+            group.nodes[0].takeSnapshot()
+            try await waitUntil { await group.nodes[0].status().snapshotIndex >= first }
+        }
+        for command in 2...3 as ClosedRange<Int64> { _ = try await group.nodes[0].propose(command) }
+        try await group.stopAll()
+
+        try await group.startAll()
+        let recorded = try await group.nodes[0].recordedCommands()
+        let new = try await group.nodes[0].appliedCommands()
+        _ = try await group.nodes[0].propose(4)
+        try await group.stopAll()
+        let expected: [Int64] = hasSnapshot ? [2, 3, 4] : [1, 2, 3, 4]
+        #expect(try await recorded.first(.max).map(\.command) == expected)
+        #expect((recorded.position == .start) == !hasSnapshot)
+        #expect(try await new.first(.max).map(\.command) == [4])
+    }
+
+    @Test func `recordedCommands starts after unrecorded and evicted commands`() async throws {
+        let group = try await Group(members: 1, configure: { $0.commandHistoryBytes = 1 })
+        let node = group.nodes[0]
+        _ = try await node.propose(1)
+        let recorded = try await node.recordedCommands()
+        _ = try await node.propose(2)
+        #expect(try await recorded.first(1).map(\.command) == [2])
+        _ = try await node.propose(3)
+        #expect(try await node.recordedCommands().first(1).map(\.command) == [3])
+        try await group.stopAll()
+    }
+
     @Test func `cancelling the task or stopping the node ends a waiting consumer`() async throws {
         let group = try await Group(members: 1)
         let commands = try await group.nodes[0].appliedCommands()
