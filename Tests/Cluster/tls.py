@@ -191,6 +191,21 @@ def check_refusals(cluster):
     say("refused, and told on both sides: no certificate, expired, of another CA, revoked; TLS 1.1, plain text")
 
 
+def check_join_with_wrong_host(cluster):
+    """A process whose certificate is for another host exits before the cluster adds it."""
+    folder = cluster.folder
+    shell("openssl req -CA ca.crt -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=b "
+          "-addext subjectAltName=DNS:b -addext basicConstraints=CA:FALSE -keyout b.key -out b.crt", folder)
+    member = cluster.newcomer(*free_ports(2))
+    encrypt(member, folder, KVD_TLS_CERT_FILE=str(folder / "b.crt"), KVD_TLS_KEY_FILE=str(folder / "b.key"))
+    member.start()
+    code = member.wait(10)
+    cluster.members.remove(member)
+    expect(code == 2 and "not valid for the advertised host 127.0.0.1" in member.tail(1),
+           f"kvd --join with a certificate for another host exits with {code}: {member.tail(2)}")
+    say("kvd --join refuses a certificate for another host")
+
+
 def restart(cluster, member, **more):
     expect(member.terminate() == 0, f"member {member.id} did not end well: {member.tail(2)}")
     encrypt(member, cluster.folder, **more)
@@ -365,6 +380,7 @@ def body(options):
             check_clients(cluster)
             if not options.no_page:
                 check_page(cluster)
+            check_join_with_wrong_host(cluster)
             check_refusals(cluster)
             check_slow(cluster)
             check_reload(cluster)

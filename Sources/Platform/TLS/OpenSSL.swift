@@ -30,6 +30,9 @@ final class OpenSSL: @unchecked Sendable {
     let useChain: @convention(c) (Object?, Text?) -> Int32
     let useKey: @convention(c) (Object?, Text?, Int32) -> Int32
     let checkKey: @convention(c) (Object?) -> Int32
+    let ownCertificate: @convention(c) (Object?) -> Object?
+    let matchAddress: @convention(c) (Object?, Text?, UInt32) -> Int32
+    let matchHost: @convention(c) (Object?, Text?, Int, UInt32, OpaquePointer?) -> Int32
     let trustFile: @convention(c) (Object?, Text?, Text?) -> Int32
     let trustSystem: @convention(c) (Object?) -> Int32
     let store: @convention(c) (Object?) -> Object?
@@ -72,6 +75,9 @@ final class OpenSSL: @unchecked Sendable {
     /// How sessions read and write: see ``TLSLink``.
     let transportMethod: Object?
 
+    /// X509_CHECK_FLAG_NEVER_CHECK_SUBJECT: a client's certificate has a name there, and stands for no host.
+    static let hostFlags: UInt32 = 0x20
+
     /// The system's, or why there is none.
     static let system = Result { () throws(TLSError) in try OpenSSL("libssl.so.3") }
 
@@ -104,6 +110,9 @@ final class OpenSSL: @unchecked Sendable {
         useChain = try find("SSL_CTX_use_certificate_chain_file")
         useKey = try find("SSL_CTX_use_PrivateKey_file")
         checkKey = try find("SSL_CTX_check_private_key")
+        ownCertificate = try find("SSL_CTX_get0_certificate")
+        matchAddress = try find("X509_check_ip_asc")
+        matchHost = try find("X509_check_host")
         trustFile = try find("SSL_CTX_load_verify_locations")
         trustSystem = try find("SSL_CTX_set_default_verify_paths")
         store = try find("SSL_CTX_get_cert_store")

@@ -44,6 +44,7 @@ public final class TLSContext: @unchecked Sendable {
     let openSSL: OpenSSL
     let pointer: OpaquePointer
     let fingerprint: Int
+    private let certificateFile: String?
 
     private static let pem: Int32 = 1
 
@@ -52,6 +53,7 @@ public final class TLSContext: @unchecked Sendable {
     public init(_ files: TLSFiles) throws(TLSError) {
         openSSL = try OpenSSL.system.get()
         fingerprint = try files.fingerprint()
+        certificateFile = files.certificate
         openSSL.clearErrors()
         guard let pointer = openSSL.newContext(openSSL.method()) else { throw openSSL.reason() }
         self.pointer = pointer
@@ -87,6 +89,27 @@ public final class TLSContext: @unchecked Sendable {
     }
 
     deinit { openSSL.freeContext(pointer) }
+
+    /// Checks that this side's certificate is valid for the host in an address, as a peer that
+    /// dials the address does. It does not verify the certificate's chain or dates.
+    /// - Parameter address: The `HOST:PORT` that this side advertises.
+    /// - Throws: If there is no certificate, or its subject alternative names do not match the host.
+    public func checkCertificate(isValidFor address: String) throws(TLSError) {
+        let host = SocketAddress.host(of: address)
+        guard let certificateFile, let certificate = openSSL.ownCertificate(pointer) else {
+            throw TLSError("there is no certificate for the advertised host \(host)")
+        }
+        let addressMatch = openSSL.matchAddress(certificate, host, OpenSSL.hostFlags)
+        // OpenSSL returns -2 if the text is not an IP address.
+        let isName = addressMatch == -2
+        let match =
+            isName ? openSSL.matchHost(certificate, host, 0, OpenSSL.hostFlags, nil) : addressMatch
+        guard match != 1 else { return }
+        let entry = isName ? "DNS:\(host)" : "IP:\(host)"
+        throw TLSError(
+            "the certificate \(certificateFile) is not valid for the advertised host \(host); add "
+                + "\(entry) to its subjectAltName, or advertise a host that it lists")
+    }
 
     private func setUp() {
         let ignoresUnexpectedEnd: UInt64 = 1 << 7

@@ -52,8 +52,7 @@ final class TLSSession {
         openSSL.setDialer(session)
         openSSL.setVerification(session, 1, nil)
         let parameters = openSSL.parameters(session)
-        // X509_CHECK_FLAG_NEVER_CHECK_SUBJECT: a client's certificate has a name there, and stands for no host.
-        openSSL.setHostFlags(parameters, 0x20)
+        openSSL.setHostFlags(parameters, OpenSSL.hostFlags)
         if openSSL.expectAddress(parameters, host) == 1 { return }
         guard openSSL.expectHost(parameters, host, 0) == 1 else {
             throw TLSError("\"\(host)\" is not a valid host name for a certificate")

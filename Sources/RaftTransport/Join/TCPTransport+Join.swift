@@ -24,9 +24,10 @@ extension TCPTransport {
     ///   - timeout: How long to keep retrying. A request that is in progress is finished first,
     ///     also when the task is cancelled.
     /// - Throws: `invalidConfiguration` if the transport has no cluster secret, an address is
-    ///   invalid, or all contacts refuse permanently. `transport` after the timeout or cancellation,
-    ///   or if the address is in use. `foreignCluster` if the directory belongs to another cluster
-    ///   than the contacts. Also the errors of an unusable data directory.
+    ///   invalid, the certificate is not valid for the advertised host, or all contacts refuse
+    ///   permanently. `transport` after the timeout or cancellation, or if the address is in use.
+    ///   `foreignCluster` if the directory belongs to another cluster than the contacts. Also the
+    ///   errors of an unusable data directory.
     public func join(
         through contacts: [String], in fileSystem: any FileSystem, isLearner: Bool = false,
         timeout: Duration = .seconds(30)
@@ -77,6 +78,12 @@ extension TCPTransport {
             throw invalid("other members cannot dial \(address); pass advertise: to the transport")
         }
         guard !contacts.isEmpty else { throw invalid("no address of another member was given") }
+        // A contact does not check the host. The members check it only when they dial the new member.
+        do throws(TLSError) {
+            try endpoint.tls?.context.checkCertificate(isValidFor: joinAddress)
+        } catch {
+            throw invalid("\(error)")
+        }
         // Otherwise the cluster could gain a member that is unable to start.
         let port: FileDescriptor
         do throws(SystemError) { port = try TCP.reserve(address) } catch {

@@ -28,6 +28,12 @@ enum Joining {
             }
             return stored.member
         }
+        // A contact does not check the host. The members check it only when they dial the new member.
+        do throws(TLSError) {
+            try tls?.checkCertificate(isValidFor: options.advertisedPeerAddress)
+        } catch {
+            throw RaftError(.invalidConfiguration, "cannot join a cluster: \(error)")
+        }
         // Whoever can't have them after all would be a member that never comes.
         let ports = try Ports(options)
         defer { ports.close() }

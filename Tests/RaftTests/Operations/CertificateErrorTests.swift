@@ -8,10 +8,11 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1))) struct CertificateErrorTests {
     private var cluster: LoopbackCluster
+    private let certificates: Certificates
 
     init() throws {
         cluster = try LoopbackCluster()
-        _ = try Certificates(in: cluster.directory.path)
+        certificates = try Certificates(in: cluster.directory.path)
         cluster.tls = options("server")
     }
 
@@ -32,6 +33,38 @@ import Testing
         let message = error?.message ?? ""
         #expect(message.contains(": TLS failed: the other side rejected our certificate"))
         #expect(message.hasSuffix("); use a valid certificate from the cluster's CA"))
+        try await nodes[0].stop()
+    }
+
+    @Test(arguments: [("127.0.0.1", "IP"), ("localhost", "DNS")])
+    func `a process joins only with a certificate for its advertised host`(
+        host: String, kind: String
+    ) async throws {
+        // The common name does not count, as in a handshake.
+        try certificates.run(
+            """
+            openssl req -CA ca.crt -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+                -subj /CN=\(host) -addext subjectAltName=IP:192.0.2.1 \
+                -addext basicConstraints=CA:FALSE -keyout elsewhere.key -out elsewhere.crt
+            """)
+        let (nodes, addresses) = try await cluster.bootstrap("1")
+        let address = LoopbackCluster.freeAddress()
+        let advertised = "\(host):\(try SocketAddress(parsing: address).port)"
+        func join(with certificate: String) async throws -> NodeConfiguration {
+            try await TCPTransport(
+                listen: address, advertise: advertised, secret: cluster.secret,
+                tls: options(certificate)
+            ).join(through: addresses, in: cluster.files("2"))
+        }
+        let error = await #expect(throws: RaftError.self) { try await join(with: "elsewhere") }
+        #expect(error?.code == .invalidConfiguration)
+        let reason =
+            "elsewhere.crt is not valid for the advertised host \(host); add \(kind):\(host)"
+        #expect(error?.message.contains(reason) == true, "\(String(describing: error))")
+        #expect(await nodes[0].node.status().configuration?.members.count == 1)
+        #expect(try StoredMember.read(from: cluster.files("2")) == nil)
+
+        #expect(try await join(with: "server").member == MemberID(2))
         try await nodes[0].stop()
     }
 
