@@ -218,8 +218,6 @@ def earlier_release() -> None:
         subprocess.run(["tar", "-xJf", fixture, "-C", folder], check=True)
         expected = json.loads((folder / "expected.json").read_text())
         expected["keys"] = {k: v for k, v in expected["keys"].items() if k.startswith("0 ")}
-        # New groups start at the current time, when the stored retry records have expired.
-        expected["retries"] = []
         with Sharded(groups=1, folder=folder) as cluster:
             stored_data.use_stored_addresses(cluster)
             stored_data.start_upgraded(cluster, expected)

@@ -72,6 +72,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         var lastMember: UInt16 = 0
         /// True if the initial members start from a backup's snapshot of the group.
         package var isRestored: Bool = false
+        /// The directory's cluster time in milliseconds when it planned the group. The group's clock starts there.
+        package var createdAt: Int64 = 0
 
         package var id: GroupNumber { placement.group }
 

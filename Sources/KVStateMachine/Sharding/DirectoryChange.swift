@@ -55,6 +55,16 @@ package struct ClusterPlan: Codable, Equatable, Sendable {
 }
 
 extension ClusterMap {
+    /// Applies a change at a cluster time, which becomes the start time of the groups that it creates.
+    mutating func apply(_ change: DirectoryChange, at now: Int64) -> Bool {
+        guard apply(change) else { return false }
+        guard case .plan = change else { return true }
+        for index in groups.indices where groups[index].createdAt == 0 {
+            groups[index].createdAt = now
+        }
+        return true
+    }
+
     /// - Returns: False if the change does not apply. The map is then unchanged.
     package mutating func apply(_ change: DirectoryChange) -> Bool {
         switch change {

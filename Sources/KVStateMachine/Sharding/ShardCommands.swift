@@ -107,7 +107,9 @@ extension KVStore {
             return SlotIndexing(index: shards.startSlotIndex())
         }
         if case .startMove = change, now < sharding?.map?.pausedUntil ?? 0 { throw .outdatedStep }
-        guard let sharding, sharding.map?.apply(change) == true else { throw .outdatedStep }
+        guard let sharding, sharding.map?.apply(change, at: now) == true else {
+            throw .outdatedStep
+        }
         // A group's snapshot in the backup may have later definitions than the directory's. These must replace them.
         if case .restore = change { sharding.definitionsVersion += 1 << 32 }
         sharding.mapChanges += 1

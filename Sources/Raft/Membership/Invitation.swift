@@ -63,10 +63,12 @@ public struct Invitation: Sendable, Hashable {
     ///   - group: The id of the group.
     ///   - cluster: A random id. No earlier group with the same group id may have used it.
     ///   - machineVersion: The machine version to start in. All members must support it.
+    ///   - time: The cluster time to start at. Pass another group's time if data will move from there
+    ///     to this group, so that the data never sees the clock go back.
     /// - Throws: `.invalidConfiguration` if `members` is not a valid list that includes `member`.
     public init(
         initialMember member: MemberID, of members: [Peer], group: GroupID, cluster: ClusterID,
-        machineVersion: MachineVersion = .first
+        machineVersion: MachineVersion = .first, time: ClusterTime = .zero
     ) throws(RaftError) {
         let problem =
             members.isEmpty
@@ -76,7 +78,7 @@ public struct Invitation: Sendable, Hashable {
         self.init(
             identity: Identity(cluster: cluster, group: group, member: member),
             origin: Origin(
-                members: members.sorted { $0.id < $1.id },
+                time: time, members: members.sorted { $0.id < $1.id },
                 versions: Versions(machine: machineVersion)))
     }
 

@@ -37,11 +37,11 @@ struct ReplicaDirectories: Sendable {
         let invitation: Invitation =
             switch origin {
             case .invited(let invitation): invitation
-            case .initial(let cluster, let members):
+            case .initial(let cluster, let members, let time):
                 try Invitation(
                     initialMember: name.member, of: members, group: GroupID(UInt64(name.group)),
                     cluster: cluster,
-                    machineVersion: KVStore.shardingVersion)
+                    machineVersion: KVStore.shardingVersion, time: time)
             }
         try create(name, filledBy: invitation.accept)
     }

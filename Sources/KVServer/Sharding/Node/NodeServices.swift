@@ -21,7 +21,7 @@ package struct ReplicaName: Hashable, Comparable, Sendable {
 /// What the data directory of a new replica starts with. A member's address is the id of its node.
 package enum ReplicaOrigin: Sendable {
     /// A new group, at ``KVStore/shardingVersion``.
-    case initial(ClusterID, members: [Peer])
+    case initial(ClusterID, members: [Peer], time: ClusterTime)
     case invited(Invitation)
 }
 

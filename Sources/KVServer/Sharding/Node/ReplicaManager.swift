@@ -119,7 +119,7 @@ final class ReplicaManager {
         if replica.addedAt == 0 {
             origin = .initial(
                 ClusterID(high: cluster.high, low: cluster.low &+ UInt64(group.id)),
-                members: group.initialMembers)
+                members: group.initialMembers, time: ClusterTime(milliseconds: group.createdAt))
         } else {
             guard let invitation = try? Invitation(from: &reader) else { return }
             origin = .invited(invitation)

@@ -147,11 +147,12 @@ final class NodeProcess: NodeServices {
         let invitation: Invitation =
             switch origin {
             case .invited(let invitation): invitation
-            case .initial(let cluster, let members):
+            case .initial(let cluster, let members, let time):
                 Invitation(
                     identity: Identity(cluster: cluster, member: name.member),
                     origin: Origin(
-                        members: members, versions: Versions(machine: KVStore.shardingVersion)))
+                        time: time, members: members,
+                        versions: Versions(machine: KVStore.shardingVersion)))
             }
         changeDisk(then: completion) { hardware throws(RaftError) in
             let disk: SimulatedDisk = SimulatedDisk()
