@@ -105,6 +105,8 @@ def grow_and_shrink(cluster: Cluster) -> None:
 
     victim = cluster.members[groups(cluster)[0]["leader"] - 1]
     victim.kill()
+    warning = f"node {victim.id} is unreachable"
+    wait_until("a warning", lambda: warning in kvcli(cluster, "group status"), 30)
     cluster.start(TIMEOUT)
     change(cluster, "group remove 1")
     change(cluster, "drain 4")

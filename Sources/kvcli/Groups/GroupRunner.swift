@@ -35,6 +35,11 @@ struct GroupRunner: Sendable {
         case .status: try print(try await ask("STATUS", PlanStatus.init).render(arguments.format))
         case .change(let change, let replicas, let flags):
             let request = change.request + (replicas.map { ["REPLICAS", "\($0)"] } ?? [])
+            if replicas == 1 {
+                Console.show(
+                    "Warning: with one replica, the loss of a node loses its groups' keys.\n",
+                    to: .standardError)
+            }
             let steps =
                 flags.isDryRun
                 ? try parse(await call(request + ["DRYRUN"]), Self.steps)
@@ -130,7 +135,7 @@ struct GroupRunner: Sendable {
         try report(
             isDone: true,
             "\n" + list.render(arguments.format) + "\n" + Self.summary(of: change, hasSteps: true)
-                + rest)
+                + rest + status.warningText)
         return .success
     }
 
@@ -166,6 +171,7 @@ struct GroupRunner: Sendable {
                     Console.complain(
                         "no progress for \(PlanProgress.stallSeconds) s; still waiting. See: kvcli group status"
                     )
+                    Console.show(status.warningText, to: .standardError)
                 case .waiting: break
                 }
                 // A log gets a line at most every two seconds.

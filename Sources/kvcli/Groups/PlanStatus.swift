@@ -18,6 +18,7 @@ struct PlanStatus: Equatable {
     let isSettled: Bool
     let steps: [String]
     let nodes: [Node]
+    private let warnings: [String]
     private let isPaused: Bool
     private let replicas: Int
     private let plannedSlots: Int
@@ -34,6 +35,7 @@ struct PlanStatus: Equatable {
         remainingSlots = fields.number("slots_remaining") ?? 0
         plannedSlots = max(remainingSlots, fields.number("slots_planned") ?? 0)
         steps = fields.list("steps").compactMap(\.text)
+        warnings = fields.list("warnings").compactMap(\.text)
         nodes = fields.list("nodes").map(ReplyFields.init).map {
             Node(
                 id: $0.number("id") ?? 0, zone: $0.text("zone"),
@@ -57,6 +59,9 @@ struct PlanStatus: Equatable {
         return parts.joined(separator: ", ")
     }
 
+    /// The failures that the cluster reports; empty if there are none.
+    var warningText: String { warnings.isEmpty ? "" : "Warnings:\n" + Self.text(of: warnings) }
+
     /// Steps as an indented list.
     static func text(of steps: [String]) -> String {
         steps.map { "  " + $0.wrapped(to: 76).joined(separator: "\n    ") + "\n" }.joined()
@@ -64,7 +69,7 @@ struct PlanStatus: Equatable {
 
     func render(_ format: Arguments.Format) -> String {
         guard format != .json else { return json.outputLine }
-        guard isSharded else { return "The cluster is not sharded. See: kvcli help group\n" }
+        guard isSharded else { return "The cluster is not sharded. To shard it: kvcli group add\n" }
         let rows: [[String]] = nodes.map { node in
             [
                 "\(node.id)", node.zone.isEmpty ? "-" : node.zone, node.isDraining ? "yes" : "no",
@@ -72,9 +77,10 @@ struct PlanStatus: Equatable {
                 Table.list(node.leads.map { "\($0)" }, width: 14),
             ]
         }
-        let table = Table(header: ["NODE", "ZONE", "DRAINING", "GROUPS", "LEADS"], rows: rows)
+        let table = Table(header: ["NODE", "ZONE", "DRAINING", "GROUPS", "LEADER OF"], rows: rows)
         return table.text(isBoxed: format == .table) + "\nReplicas per group: \(replicas)\n"
             + (isDone ? "No change is in progress.\n" : "\(progress):\n" + Self.text(of: steps))
+            + warningText
     }
 
     private var json: JSON {
@@ -89,6 +95,7 @@ struct PlanStatus: Equatable {
             "replicas": .integer(replicas), "slotsPlanned": .integer(plannedSlots),
             "slotsRemaining": .integer(remainingSlots),
             "steps": .array(steps.map { .string($0) }), "nodes": .array(rows),
+            "warnings": .array(warnings.map { .string($0) }),
         ]
     }
 }

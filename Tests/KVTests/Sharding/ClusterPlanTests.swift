@@ -22,6 +22,17 @@ extension ClusterMap {
         self.init(zones: Array(repeating: "", count: nodes), replicas: replicas)
     }
 
+    /// A map with two groups whose replicas all exist.
+    fileprivate init(runningOn nodes: Int) throws {
+        self.init(nodes: nodes)
+        try plan { try $0.addGroups(2) }
+        for group in groups {
+            for replica in group.replicas {
+                try require(.replicaState(group: group.id, member: replica.member, .created))
+            }
+        }
+    }
+
     fileprivate mutating func require(_ change: DirectoryChange) throws {
         let isApplied: Bool = apply(change)
         try #require(isApplied, "\(change)")
@@ -226,6 +237,28 @@ extension ClusterMap {
         #expect(map.replicaCounts[1] == 0 && map.addedReplicas(since: old) == 4)
         try map.plan { try $0.rebalance() }
         #expect(map.replicaCounts[1] == 0)
+    }
+
+    @Test func `undoing a drain keeps the replicas that are still on the node`() throws {
+        var map: ClusterMap = try ClusterMap(runningOn: 4)
+        let old: [Set<MemberID>] = map.placements.map(Set.init)
+        try map.plan { try $0.drain(id(2), true) }
+        #expect(map.replicaCounts[1] == 0)
+        try map.plan { try $0.drain(id(2), false) }
+        #expect(map.placements.map(Set.init) == old)
+    }
+
+    @Test func `warns of unreachable nodes, lost majorities and missing replicas`() throws {
+        var map: ClusterMap = try ClusterMap(runningOn: 3)
+        #expect(map.warnings(downNodes: []).isEmpty)
+        #expect(map.warnings(downNodes: [id(3)]) == ["node 3 is unreachable"])
+        #expect(
+            map.warnings(downNodes: [id(2), id(3)]).last
+                == "group 2 has no majority: 1 of 3 replicas are reachable")
+        map = try ClusterMap(runningOn: 2)
+        #expect(
+            map.warnings(downNodes: []).first
+                == "group 1 has nodes for only 2 of 3 replicas: add a node")
     }
 
     @Test func `replaces the replicas of a removed node, and adds those that had no node`() throws {

@@ -85,7 +85,15 @@ package struct ClusterPlanner {
         }
         plan.drainingNodes = (plan.drainingNodes.filter { $0 != node } + (isDraining ? [node] : []))
             .sorted()
-        guard isDraining else { return }
+        guard isDraining else {
+            for (index, group) in map.groups.enumerated()
+            where group.replica(on: node) != nil && !group.placement.nodes.contains(node) {
+                keepReplicas(ofGroupAt: index)
+            }
+            // The group may also have a replica on another node that is being drained.
+            placer.fill(&plan.placements)
+            return
+        }
         try requireNodes()
         placer.fill(&plan.placements)
         placer.balanceLeaders(&plan.placements)
@@ -96,17 +104,22 @@ package struct ClusterPlanner {
         for run in map.owners.runs { plan.goal.assign(run.slots, to: run.group) }
         for (index, group) in map.groups.enumerated() {
             if map.owners.count(of: group.id) > 0 { plan.placements[index].isRetiring = false }
-            let oldest: [MemberID] = group.replicas.filter { $0.state == .created }.sorted {
-                $0.member < $1.member
-            }
-            .prefix(plan.replicaCount).map(\.node)
-            guard oldest.count == plan.replicaCount, Set(oldest) != Set(group.placement.nodes)
-            else { continue }
-            plan.placements[index].nodes =
-                oldest.filter { $0 == group.leader } + oldest.filter { $0 != group.leader }
+            keepReplicas(ofGroupAt: index)
         }
         plan.drainingNodes.removeAll { node in plan.placements.contains { $0.nodes.contains(node) }
         }
+    }
+
+    /// Places a group on the nodes of its oldest replicas, if it still has enough of them.
+    private mutating func keepReplicas(ofGroupAt index: Int) {
+        let group: ClusterMap.Group = map.groups[index]
+        let oldest: [MemberID] = group.replicas.filter { $0.state == .created }
+            .sorted { $0.member < $1.member }.prefix(plan.replicaCount).map(\.node)
+        guard oldest.count == plan.replicaCount, Set(oldest) != Set(group.placement.nodes) else {
+            return
+        }
+        plan.placements[index].nodes =
+            oldest.filter { $0 == group.leader } + oldest.filter { $0 != group.leader }
     }
 
     /// Replaces the replicas of nodes that have left, and adds those for which there were too few nodes.

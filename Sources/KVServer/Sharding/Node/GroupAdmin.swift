@@ -101,6 +101,9 @@ final class GroupAdmin {
             if case .rebalance = change, options.replicaCount == nil {
                 return ticket.send(.output(.array([])))
             }
+            if case .drain = change {
+                throw KVError("ERR the cluster is not sharded: use kvcli member remove")
+            }
             throw KVError(Self.notSharded)
         }
         guard member.view.supports(KVStore.shardingVersion) else {
@@ -135,6 +138,7 @@ final class GroupAdmin {
         "CONFIRM sharding cannot be undone, and closes all client connections once."
         + " Clients then have to use Redis Cluster mode, or the proxy port."
         + " These stop working: commands, transactions and scripts with keys in different slots;"
+        + " access to keys from scripts that declare none;"
         + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
         + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
         + " CLIENT TRACKING, CLIENT UNBLOCK, WAIT, WAITAOF, SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
@@ -176,7 +180,7 @@ final class GroupAdmin {
         }
         var rows: [KVReply?] = Array(repeating: nil, count: groups.count)
         for (index, group) in groups.enumerated() {
-            let isUp: Bool = member.view.routing?.place(of: group.leader)?.isDown != true
+            let isUp: Bool = !isDown(group.leader)
             calls.call(group.id, nil) { keys in
                 let slots: [KVReply] = owners.slots(of: group.id).map {
                     .array([.number($0.lowerBound), .number($0.upperBound)])
@@ -200,18 +204,24 @@ final class GroupAdmin {
                 "source": .number($0.source), "target": .number($0.target),
             ])
         }
+        let down: [MemberID] = (map?.nodes ?? []).map(\.id).filter(isDown)
         let nodes: [KVReply] = (map?.nodes ?? []).map { node in
             let groups: [ClusterMap.Group] =
                 map?.groups.filter { $0.replica(on: node.id) != nil } ?? []
+            let led: [ClusterMap.Group] =
+                down.contains(node.id) ? [] : groups.filter { $0.leader == node.id }
             return .map([
                 "id": .number(node.id.rawValue), "zone": .text(node.zone),
                 "draining": .number(node.isDraining ? 1 : 0),
                 "groups": .array(groups.map { .number($0.id) }),
-                "leads": .array(groups.filter { $0.leader == node.id }.map { .number($0.id) }),
+                "leads": .array(led.map { .number($0.id) }),
             ])
         }
         var steps: [String] = map.map { ClusterPlan(of: $0).steps(from: $0) } ?? []
         if let count = map?.initialGroupCount, count > 0 { steps = ["plan \(count) groups"] }
+        if steps.isEmpty {
+            steps = (map?.moves ?? []).map { "end the cancelled move of slots \($0.slots.text)" }
+        }
         return .map([
             "sharded": .number(map == nil ? 0 : 1),
             "settled": .number(map?.isSettled == false ? 0 : 1),
@@ -222,7 +232,12 @@ final class GroupAdmin {
             "paused": .number(map?.pausedUntil ?? 0 > member.clusterTime ? 1 : 0),
             "moves": .array(moves),
             "nodes": .array(nodes), "steps": .array(steps.map(KVReply.text)),
+            "warnings": .array((map?.warnings(downNodes: down) ?? []).map(KVReply.text)),
         ])
+    }
+
+    private func isDown(_ node: MemberID?) -> Bool {
+        member.view.routing?.place(of: node)?.isDown == true
     }
 
     /// The clients that wait in a blocking command at this node's replicas of data groups.
@@ -264,8 +279,10 @@ final class GroupAdmin {
                 guard 2 * rest <= group.replicas.count(where: { $0.state != .planned }) else {
                     continue
                 }
-                return
-                    "ERR group \(group.id) would lose its majority: run kvcli drain \(node) first"
+                let advice: String =
+                    isDown(node)
+                    ? "restart node \(node), and then drain it" : "run kvcli drain \(node) first"
+                return "ERR group \(group.id) would lose its majority: \(advice)"
             }
         }
         return nil
