@@ -53,11 +53,11 @@ final class Watchers {
     /// Starts a watch after a linearizable read. It replaces the client's previous watch.
     func begin(_ request: WatchRequest, _ ticket: Ticket) {
         remove(ticket.client)
-        reads.add(for: ticket, .linearizable) { [self] _ in
+        reads.add(for: ticket, .linearizable) { [self] store in
             // A ``MergedWatch`` may ask again before its previous request has started.
             remove(ticket.client)
             ticket.answer { $0.ok(to: &$1) }
-            if ticket.client.wantsEvents { start(request, for: ticket.client) }
+            if ticket.client.wantsEvents { start(request, for: ticket.client, store) }
         }
     }
 
@@ -96,9 +96,15 @@ final class Watchers {
 
     private var latest: ChangePosition { ChangePosition(index: member.appliedIndex) }
 
-    private func start(_ request: WatchRequest, for client: Client) {
+    private func start(_ request: WatchRequest, for client: Client, _ store: borrowing KVStore) {
         let watcher = Watcher(client, request, at: latest)
         switch request.start {
+        case .beginning where client.outbox.isLink:
+            // A ``MergedWatch`` checks which slots the group owns at the start of the sync.
+            watcher.sync = KeyCursor()
+            let digest: UInt32 = store.slots.map { $0.owners.digest(of: $0.group) } ?? 0
+            let event = ChangeEvent(name: "begin", revision: "\(digest)")
+            client.send(.change(event), byteCount: event.byteCount)
         case .beginning: beginSync(watcher)
         // The client needs a revision to resume from, even if it loses its connection before the first change.
         case .now: send("ready", at: watcher.position, to: watcher)

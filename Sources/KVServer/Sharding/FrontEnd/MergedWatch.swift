@@ -8,6 +8,9 @@ internal import Raft
 ///
 /// The changes of each key stay in order. When slots arrive in a group, its stream waits until the source's stream has
 /// passed their release. A revision lists the position in every stream, as in `1:57,2:31.4-9c01f3`.
+///
+/// That rule orders only the arrivals that a stream sees. So an initial sync counts only if every group starts it with the
+/// slots that it has in one map. Otherwise a slot's old and new owner could both send its keys, in either order.
 final class MergedWatch {
     private final class Stream {
         let group: GroupNumber
@@ -37,6 +40,10 @@ final class MergedWatch {
     /// True until `ready`, if the watch starts without an initial sync.
     private var startsNow: Bool = false
     private var isReady: Bool = false
+    /// The owners that the groups must start the initial sync with; nil until it is requested.
+    private var syncOwners: SlotOwners?
+    /// True if the last event that the client was sent is `begin`.
+    private var hasJustBegun: Bool = false
     /// The number of the reply to `KV.WATCH`, until every group has confirmed.
     private var reply: UInt32?
 
@@ -143,6 +150,9 @@ final class MergedWatch {
         (stream.link, stream.request) = (link, number)
         (stream.events, stream.byteCount) = (Queue(), 0)
         stream.expectsBegin = stream.position == nil && !startsNow
+        if stream.expectsBegin, syncOwners == nil {
+            syncOwners = router.connection.context.view.routing?.map.owners
+        }
         router.send(
             Request(reply: number, version: .resp2, bytes: 0..<0, body: .other),
             .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start))), on: link
@@ -175,12 +185,22 @@ final class MergedWatch {
 
     /// Starts again with an initial sync of all groups.
     private func restart() {
-        (isReady, startsNow, ended) = (false, false, [:])
-        send(ChangeEvent(name: "begin"))
+        (isReady, startsNow, ended, syncOwners) = (false, false, [:], nil)
+        if !hasJustBegun { send(ChangeEvent(name: "begin")) }
         for stream in streams {
             stream.position = nil
             if let link = stream.link { request(stream, on: link) }
         }
+    }
+
+    /// Restarts when the map has changed, or after a delay.
+    private func restartLater() {
+        for stream in streams {
+            (stream.link, stream.request) = (nil, nil)
+            (stream.events, stream.byteCount) = (Queue(), 0)
+        }
+        restart()
+        router.scheduleRetry()
     }
 
     // MARK: Events
@@ -224,6 +244,7 @@ final class MergedWatch {
         guard let event = stream.events.first, !startsNow || stream.position == nil else {
             return false
         }
+        if !isReady, !stream.expectsBegin, streams.contains(where: mustBegin) { return false }
         guard let (group, index) = event.change?.arrival else { return true }
         guard let source = streams.first(where: { $0.group == group }) else {
             // Unless the source has been removed, this node has yet to learn of it.
@@ -239,10 +260,18 @@ final class MergedWatch {
         return passed.map { $0 >= ChangePosition(index: index) } ?? false
     }
 
+    /// True if the start of the stream's initial sync has yet to be checked.
+    private func mustBegin(_ stream: Stream) -> Bool {
+        stream.expectsBegin || stream.link == nil && stream.position == nil && !startsNow
+    }
+
     private func take(_ event: ChangeEvent, from stream: Stream) {
         let name: String = event.name.description
         if name == "begin" {
-            if stream.expectsBegin { stream.expectsBegin = false } else { restart() }
+            guard stream.expectsBegin else { return restart() }
+            stream.expectsBegin = false
+            let expected: String? = syncOwners.map { "\($0.digest(of: stream.group))" }
+            if event.revision != expected { restartLater() }
             return
         }
         if let (group, index) = event.change?.arrival,
@@ -270,6 +299,7 @@ final class MergedWatch {
     private func send(_ event: ChangeEvent) {
         let connection: Connection = router.connection
         guard connection.subscriptions.receivesChanges else { return }
+        hasJustBegun = event.name.description == "begin"
         connection.scheduleFlush()
         connection.replies.push { ReplyWriter(version: connection.version).append(event, to: &$0) }
     }
