@@ -76,10 +76,11 @@ def group_without_majority() -> None:
         lost = groups[0].key("lost")
         for member in cluster.alive:
             with cluster.proxy(member) as proxy:
+                # The read fails once the old leader has stepped down. A write before is in doubt.
+                expect_error(proxy, f"GET {lost}", "CLUSTERDOWN")
                 expect_error(proxy, f"SET {lost} 1", "CLUSTERDOWN")
                 expect_reply(proxy, ["GET", healthy[0].key("healthy")], b"served")
         with cluster.proxy() as proxy:
-            expect_error(proxy, f"GET {lost}", "CLUSTERDOWN")
             expect_error(proxy, "DBSIZE", "CLUSTERDOWN")
         with cluster.cluster_client() as client:
             for group in healthy:

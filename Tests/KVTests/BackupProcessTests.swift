@@ -136,7 +136,7 @@ import Testing
             #expect(run.error.contains("damaged"))
         }
         let missing = try await ProgramRun.of("kvcli", ["snapshot", "status", file + "x"])
-        #expect(missing.status == .exited(6) && missing.error.contains("no such file"))
+        #expect(missing.status == .exited(6) && missing.error.contains("No such file"))
     }
 
     @Test func `what a killed member has left begins a new cluster, if somebody says so`()

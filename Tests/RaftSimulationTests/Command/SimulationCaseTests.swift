@@ -73,6 +73,8 @@ import Testing
             if known.contains(path) { return found.append(path) }
             // It is stored as a part of options.clockJumpLimit.
             if path == "options.isClockJumpLimitExplicit" { return }
+            // Only a RaftHost sets it, and the simulator runs none.
+            if path == "options.core.alignsHeartbeats" { return }
             let children = Mirror(reflecting: value).children
             #expect(!children.isEmpty, "\(path) is not among the fields that cases store")
             for child in children {
