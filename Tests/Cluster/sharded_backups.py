@@ -127,7 +127,7 @@ def refusals(node):
 
 def export(cluster, folder):
     kvcli(cluster.members[0], "export", folder / "export.rdb", "--format", "redis")
-    with Server("system", folder, "--dir", folder, "--dbfilename", "export.rdb") as loaded:
+    with Server("redis", folder, "--dir", folder, "--dbfilename", "export.rdb") as loaded:
         say(f"Redis loaded {compare(cluster, loaded, databases=1)} exported keys")
 
 
