@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import RESP
+import Raft
+import Testing
+
+@testable import KVSimulation
+
+struct WatchScenarios {
+    @Test("an initial sync omits a key that moves and is deleted before the target starts its part")
+    func moveBetweenTheStartsOfASync() throws {
+        let script: MoveScript = try MoveScript()
+        script.call("SET gone{a} 1", "SET kept{a} 1")
+        let node: MemberID = try script.followers(of: script.source)[0]
+        let targets: [MemberID] = script.nodes(of: script.target)
+        script.cluster.network.drops = { link, message in
+            guard case .packet = message else { return false }
+            return link.from == node && targets.contains(link.to)
+        }
+        var (copy, isReady): ([String: String], Bool) = ([:], false)
+        let watcher: ClientConnection = script.connect(to: node)
+        watcher.onEvent = { event in
+            if event[position: 1].text == "begin" { copy = [:] }
+            if event[position: 1].text == "ready" { isReady = true }
+            if let key = event[position: 3].text { copy[key] = event[position: 4].text }
+        }
+        let reply = script.send("KV.WATCH", on: watcher)
+        script.run(milliseconds: 20)
+        try script.move()
+        script.call("DEL gone{a}", "SET kept{a} 2")
+        script.cluster.network.drops = nil
+        #expect(try reply() == "OK")
+        try script.run { isReady }
+        #expect(copy == ["kept{a}": "2"])
+    }
+}
