@@ -110,7 +110,9 @@ final class Probe: Sendable {
 func onThread<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value
 {
     try await withCheckedThrowingContinuation { continuation in
-        SwiftRaftPlatform.Thread.spawn(name: "test") { continuation.resume(with: Result { try body() }) }
+        SwiftRaftPlatform.Thread.spawn(name: "test") {
+            continuation.resume(with: Result { try body() })
+        }
     }
 }
 
