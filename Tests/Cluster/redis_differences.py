@@ -137,7 +137,9 @@ def timeless(reply, is_pending_list=False):
 def is_same(expected, actual):
     """kvd checks the arguments before it looks up the key, so it can report them first."""
     if expected != actual and str(actual).startswith("-ERR ") and "no such key" not in actual:
-        is_about_key = str(expected).startswith(("-WRONGTYPE", "-ERR no such key"))
+        is_about_key = str(expected).startswith(
+            ("-WRONGTYPE", "-ERR no such key", "-ERR The specified keys must contain string")
+        )
         return is_about_key or expected in (None, 0, -1, [])
     return expected == actual
 
@@ -182,6 +184,16 @@ def for_redis(command):
     return ["DELEX", command[1], "IFEQ", command[2]] if command[0] == "DELIFEQ" else command
 
 
+def with_consumers(cases):
+    """Creates the consumer before a blocking XREADGROUP. kvd may not, if the command times out."""
+    for template, command in cases:
+        if command[0] == "XREADGROUP" and "BLOCK" in command:
+            streams = command[command.index("STREAMS") + 1 :]
+            for key in streams[: len(streams) // 2]:
+                yield template, ["XGROUP", "CREATECONSUMER", key, *command[2:4]]
+        yield template, command
+
+
 def run_edge_cases(comparison):
     lines = Path(__file__).with_name("redis_edge_cases.txt").read_text().splitlines()
     for protocol in (2, 3):
@@ -203,7 +215,7 @@ def run_round(comparison, seed, count):
         drawn = generator.random.choices(templates, k=generator.random.randrange(1, 60))
         cases = [(it, generator.command(it)) for it in drawn if it not in comparison.differing]
         count -= len(drawn)
-        if comparison.first_difference(cases, uses_valkey):
+        if comparison.first_difference(list(with_consumers(cases)), uses_valkey):
             say(f"    in the round with seed {seed}")
             comparison.reset(protocol)
 
