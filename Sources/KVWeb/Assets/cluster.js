@@ -3,7 +3,7 @@
 // Speaks to the members: with all of them about how they are, with one of them about keys. Where one is gone, the
 // others go on, whose addresses the first has told.
 
-const PATIENCE = 1500
+const REQUEST_TIMEOUT_MS = 1500
 const ROUND = 500
 /** How often members are asked in the first seconds without a leader: an election is over in less than a round. */
 const HASTE = 100
@@ -64,7 +64,7 @@ export class Cluster extends EventTarget {
     const reports = [...this.members.values()].filter(m => m.isReached).map(m => m.report)
     const named = this.members.get(reports.sort((a, b) => b.term - a.term)[0]?.leader)
     // One that has answered until just now may have died, and the others have yet to notice.
-    return this.leader?.id ?? (named && !(performance.now() - named.reachedAt < PATIENCE) ? named.id : null)
+    return this.leader?.id ?? (named && !(performance.now() - named.reachedAt < REQUEST_TIMEOUT_MS) ? named.id : null)
   }
 
   /** Sends a request to the member with the ID `member`, or else to any member that answers. */
@@ -136,9 +136,9 @@ export class Cluster extends EventTarget {
 
   #isWorthAsking(member, now) { return member.isReached || now >= (member.retryAt ?? 0) }
 
-  async #report({base}, patience = PATIENCE, path = '/v1/cluster') {
+  async #report({base}, timeoutMs = REQUEST_TIMEOUT_MS, path = '/v1/cluster') {
     try {
-      const response = await this.#fetch(base + path, {signal: AbortSignal.timeout(patience)})
+      const response = await this.#fetch(base + path, {signal: AbortSignal.timeout(timeoutMs)})
       return response.ok ? await response.json() : response.status
     } catch {
       return null
@@ -169,7 +169,7 @@ export class Cluster extends EventTarget {
     for (const member of this.members.values()) {
       const seen = leader?.members.find(m => m.id === member.id)
       // A leader knows nothing of a member before that has answered it.
-      const isHeard = seen?.matchIndex > 0 && seen.silentMs < PATIENCE
+      const isHeard = seen?.matchIndex > 0 && seen.silentMs < REQUEST_TIMEOUT_MS
       // Only a leader can tell of those that the page has never reached.
       member.isUnknown = !leader && !member.report && member.id !== leaderId
       const isAway = !member.isReached && !isHeard && !member.isUnknown && member.id !== leaderId
