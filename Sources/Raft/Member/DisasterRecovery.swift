@@ -50,16 +50,37 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     public init(
         in fileSystem: any FileSystem, environment: Machine.Environment
     ) throws(RaftError) {
+        try self.init(in: fileSystem, environment: environment, memoryBudget: nil)
+    }
+
+    /// Does the same as ``init(in:environment:)`` for a state that may not fit in memory.
+    /// - Parameters:
+    ///   - fileSystem: The data directory of a stopped member.
+    ///   - environment: The value passed to the state machine's initializer.
+    ///   - memoryBudget: The memory for a ``TieredStateMachine``. Values that do not fit go to new
+    ///     files in the directory, which the member's next start deletes.
+    /// - Throws: As ``init(in:environment:)``, or `.noSpace`.
+    public init(
+        in fileSystem: any FileSystem, environment: Machine.Environment, memoryBudget: MemoryBudget?
+    ) throws(RaftError) {
         let source = try RecoverySource(fileSystem)
-        let restoration = Applier<Machine>.restoration(environment)
-        let (saved, base) = try source.newestState()
+        var options: ValueOptions? = memoryBudget.map(ValueOptions.init)
+        options?.writesManifests = false
+        let values: ValueDirectory = ValueDirectory(fileSystem, options: options)
+        try reporting { () throws(FileError) in try values.open() }
+        let restoration = Applier<Machine>.restoration(environment, values: values)
+        let (saved, base) = try source.newestState(values)
         var applier = try Self.applier(from: saved, at: base, restoration, environment)
         var members = base.step
         let log = try source.log(commands: restoration.migrateCommand)
         let last = try log.replay(after: base.last) { entry throws(RaftError) in
             // Nobody waits for the outputs.
             var applied = try applier.apply(entry, awaiting: StreamID(rawValue: 0))
-            while applied == nil { applied = try applier.proceed() }
+            while applied == nil {
+                try applier.settleValues()
+                applied = try applier.proceed()
+            }
+            try applier.settleValues()
             while applier.clearLeftovers() {}
             if entry.kind == .configuration, let configuration = try? entry.configuration() {
                 members = .init(index: entry.index, configuration: configuration)
@@ -85,7 +106,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         _ environment: Machine.Environment
     ) throws(RaftError) -> Applier<Machine> {
         guard let saved else {
-            var applier = Applier<Machine>(environment)
+            var applier = Applier<Machine>(environment, values: restoration.values)
             try applier.begin(at: base)
             return applier
         }

@@ -8,6 +8,8 @@ struct DiskRoom: Sendable {
         case log
         /// The segment that is made ahead: until there is room, what is left of the current one has to do.
         case spare
+        /// Values that leave memory: until there is room, they stay there.
+        case values
     }
 
     private enum Attempt: Sendable, Equatable {

@@ -172,6 +172,7 @@ extension Member {
             secret: secret, at: now)
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
         hasRoom(for: .spare)
+        hasRoom(for: .values)
         if let silence = disk.forget(at: now.monotonic) {
             actions.append(.tell(.diskAnswers(after: silence)))
         }

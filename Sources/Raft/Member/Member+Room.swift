@@ -13,6 +13,16 @@ extension Member {
     /// Something found room.
     mutating func hasRoom(for need: DiskRoom.Need) { changeRoom { $0.found(need) } }
 
+    /// A write of value files has ended.
+    mutating func valuesWritten(_ error: FileError?, at now: Moment) {
+        guard let error else { return hasRoom(for: .values) }
+        guard error.reason != .noSpace else { return lacksRoom(for: .values, at: now) }
+        fail(
+            RaftError(
+                .inputOutput,
+                "stopping after a disk error (\(error)). Check the disk, then restart the member"))
+    }
+
     private mutating func changeRoom(_ change: (inout DiskRoom) -> Void) {
         let wasFull = room.isFull
         change(&room)
@@ -34,6 +44,8 @@ extension Member {
         let due = room.takeDue(at: now.monotonic)
         for need in due {
             switch need {
+            // The value files try again by themselves.
+            case .values: break
             case .log: actions.append(.write(.tryAgain))
             // Recovery throws a spare away, and whoever takes part orders one. All of it: only that shows that there is room.
             case .spare: if takesPart { replica?.prepareSegment(0..<logOptions.segmentBytes) }

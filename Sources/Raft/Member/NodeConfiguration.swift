@@ -39,6 +39,10 @@ public struct NodeConfiguration: Sendable {
     /// By default, recording starts when you first ask for applied commands. To receive the replayed
     /// commands, call ``RaftNode/recordedCommands(timeout:)`` or ``RaftNode/appliedCommands(after:)``.
     public var recordsCommandsFromStart = false
+    /// The memory for the state of a ``TieredStateMachine``, or `nil` to keep all of it in memory.
+    ///
+    /// You can add, change or remove the budget at any restart. Other state machines ignore it.
+    public var memoryBudget: MemoryBudget?
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes
     /// What was wrong with the arguments of an initializer that cannot throw.

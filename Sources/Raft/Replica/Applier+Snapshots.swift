@@ -9,6 +9,8 @@ package struct CapturedPart: Sendable {
     package let progress: CaptureProgress
     /// How many bytes come before the machine's, if it will read these on disk.
     var preamble: Int?
+    /// If the snapshot is a manifest, the ``ManifestMark`` values of the bytes.
+    var marks: [UInt8]?
 }
 
 /// A capture under way.
@@ -24,6 +26,8 @@ struct Capturing {
     var preamble = 0
     /// Whether the machine could not keep what it would take.
     var isOverrun = false
+    /// True once the machine has written all of a manifest, whose values may not be durable yet.
+    var awaitsValues = false
 }
 
 extension Applier where Machine: ~Copyable {
@@ -42,20 +46,32 @@ extension Applier where Machine: ~Copyable {
             // What one that has failed leaves over is cleared in parts, too.
             if capturing != nil { endCapture() }
             guard !isHalfway, machine.canBeginCapture else { return nil }
+            guard values?.canBeginSnapshot ?? true else { return nil }
             beginCapture()
-        case .part: break
+        case .part:
+            guard let values, values.files.manifest != nil, values.holdsManifest,
+                capturing?.isOverrun == false
+            else { break }
+            guard values.files.isDiskFull else { return nil }
+            capturing?.isOverrun = true
         }
         guard var capturing = capturing.take() else { return nil }
         var progress = CaptureProgress.done
         if capturing.isOverrun {
             progress = .overrun
-        } else if capturing.rest == nil {
+        } else if capturing.rest == nil, !capturing.awaitsValues {
             capturing.written.bytes.reserveCapacity(capturing.lastPartBytes * 3 / 2)
             repeat {
                 progress = machine.writeCapture(steps, to: &capturing.written)
             } while progress == .more && !isEnough(capturing.written.bytes.count)
+                && values?.files.isBackedUp != true
             // What it could not read is not what it has written.
-            if stored?.failure != nil { progress = .overrun }
+            if stateFailure != nil { progress = .overrun }
+            if progress == .done, let values, values.files.manifest != nil {
+                machine.endCapture()
+                values.endManifest()
+                (progress, capturing.awaitsValues) = (.more, true)
+            }
         }
         var bytes: [UInt8] = []
         swap(&bytes, &capturing.written.bytes)
@@ -64,7 +80,8 @@ extension Applier where Machine: ~Copyable {
             bytes: { [bytes, rest = capturing.rest] in
                 guard let rest else { return bytes }
                 return bytes + rest()
-            }, progress: progress, preamble: disk == nil ? nil : capturing.preamble)
+            }, progress: progress, preamble: disk == nil ? nil : capturing.preamble,
+            marks: values?.files.manifest?.takeMarks())
         capturing.isFirst = false
         capturing.lastPartBytes = bytes.count
         self.capturing = capturing
@@ -76,7 +93,7 @@ extension Applier where Machine: ~Copyable {
     @inline(never)
     mutating func checkCapture() {
         guard var capturing = capturing.take() else { return }
-        if capturing.rest == nil, !capturing.isOverrun,
+        if capturing.rest == nil, !capturing.isOverrun, !capturing.awaitsValues,
             machine.writeCapture(0, to: &capturing.written) == .overrun
         {
             machine.endCapture()
@@ -89,7 +106,9 @@ extension Applier where Machine: ~Copyable {
         var capturing = Capturing()
         sessions.write(to: &capturing.written)
         capturing.preamble = capturing.written.bytes.count
-        if !machine.beginCapture() {
+        let isIncremental: Bool = machine.beginCapture()
+        values?.beginSnapshot(isIncremental: isIncremental)
+        if !isIncremental {
             let frozen = machine.capture()
             capturing.rest = {
                 var writer = ByteWriter()
@@ -101,7 +120,8 @@ extension Applier where Machine: ~Copyable {
     }
 
     private mutating func endCapture() {
-        if capturing?.rest == nil { machine.endCapture() }
+        if capturing?.rest == nil, capturing?.awaitsValues != true { machine.endCapture() }
+        values?.files.manifest = nil
         capturing = nil
     }
 }
@@ -132,16 +152,17 @@ extension Applier where Machine: ~Copyable {
     /// What builds a machine from a snapshot.
     package static func restoration(
         _ environment: Machine.Environment, sessions: SessionLimits = SessionLimits(),
-        abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256
+        abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256,
+        values: ValueDirectory? = nil
     ) -> Restoration {
         let migrate: CommandMigration = { bytes throws(DecodingFailure) in
             try Machine._migrateCommand(bytes)
         }
-        return Restoration(migrateCommand: migrate) { saved throws(RaftError) in
+        return Restoration(migrateCommand: migrate, values: values) { saved throws(RaftError) in
             Restored(
                 try restore(
                     saved, environment, sessions: sessions, abilities: abilities,
-                    steps: steps))
+                    steps: steps, values: values))
         }
     }
 
@@ -170,26 +191,33 @@ extension Applier where Machine: ~Copyable {
     ///   version that is in force there, `logDamaged` or `inputOutput` if the file has become unreadable.
     private static func restore(
         _ saved: SavedState, _ environment: Machine.Environment, sessions: SessionLimits,
-        abilities: Abilities, steps: Int
+        abilities: Abilities, steps: Int, values directory: ValueDirectory?
     ) throws(RaftError) -> Applier {
         let origin = saved.origin
         guard abilities.include(origin.versions) else {
             throw Self.unsupported(
                 "the snapshot at index \(origin.last.index) needs \(origin.versions)", abilities)
         }
+        var values: ValueService?
+        if Machine._tiering != nil, let directory, let options = directory.options {
+            values = ValueService(directory, options, restoring: saved.local?.files)
+        }
         var applier: Applier
         do throws(DecodingFailure) {
             applier = try load(
-                saved.body, environment, sessions: sessions, abilities: abilities, steps: steps)
+                (values == nil ? nil : saved.local?.body) ?? saved.body, environment,
+                sessions: sessions, abilities: abilities, steps: steps, values: values)
         } catch {
-            throw saved.body.failure
+            throw saved.failure ?? values?.files.failure
                 ?? RaftError(
                     .undecodableEntry,
                     "the snapshot at index \(origin.last.index) cannot be read: \(error); run "
                         + "the version of this program that wrote it, or a newer one")
         }
         // Not every read can throw, so the machine may have been built from bytes that could not be read.
-        if let failure = saved.body.failure { throw failure }
+        values?.endRestoring()
+        if let failure = saved.failure ?? values?.files.failure { throw failure }
+        applier.values = values
         applier.begin(restored: origin)
         return applier
     }
@@ -197,10 +225,16 @@ extension Applier where Machine: ~Copyable {
     /// Builds the sessions and the machine, without holding the snapshot in memory beside them.
     private static func load(
         _ state: StoredState, _ environment: Machine.Environment, sessions limits: SessionLimits,
-        abilities: Abilities, steps: Int
+        abilities: Abilities, steps: Int, values: ValueService?
     ) throws(DecodingFailure) -> Applier {
         func decode(_ reader: consuming ByteReader) throws(DecodingFailure) -> Applier {
             let table = try SessionTable(from: &reader, limits)
+            if let values, let tiering = Machine._tiering {
+                let machine = try tiering.restore(
+                    &reader, !values.needsManifest, values.files, environment)
+                try reader.finish()
+                return Applier(machine, table, abilities: abilities, steps: steps)
+            }
             guard let disk = Machine._disk else {
                 let machine = try Machine(restoring: &reader, environment)
                 try reader.finish()
@@ -229,5 +263,5 @@ extension Applier where Machine: ~Copyable {
     }
 
     /// Why some of the state could not be read where it lies.
-    package var stateFailure: RaftError? { stored?.failure }
+    package var stateFailure: RaftError? { stored?.failure ?? values?.files.failure }
 }

@@ -33,6 +33,11 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// Where it will when the entry is done that was begun.
     var awaited: StoredState?
 
+    /// What the machine can do if it has value files.
+    let tiering = Machine._tiering
+    /// nil unless the machine has value files.
+    var values: ValueService?
+
     /// Whether entries that begin from now on report their commands in ``Applied/recorded``.
     var recordsCommands = false
 
@@ -61,12 +66,21 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// - Parameters:
     ///   - abilities: What this program can run.
     ///   - steps: After how many of them applying an entry pauses, see ``ApplyContext/steps``.
+    ///   - directory: The member's value files, which the machine uses if it can and they have options.
     package init(
         _ environment: Machine.Environment, sessions: SessionLimits = SessionLimits(),
-        abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256
+        abilities: Abilities = Abilities(machine: Machine.machineVersions), steps: Int = 256,
+        values directory: ValueDirectory? = nil
     ) {
+        let table: SessionTable = SessionTable(sessions)
+        guard let tiering = Machine._tiering, let directory, let options = directory.options else {
+            self.init(Machine(environment), table, abilities: abilities, steps: steps)
+            return
+        }
+        let service: ValueService = ValueService(directory, options)
         self.init(
-            Machine(environment), SessionTable(sessions), abilities: abilities, steps: steps)
+            tiering.create(service.files, environment), table, abilities: abilities, steps: steps)
+        values = service
     }
 
     init(
@@ -127,7 +141,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// - Parameter mayTakeLong: Whether the machine may be frozen and written for it, if it has no hash at hand.
     package mutating func digest(mayTakeLong: Bool) -> StateDigest? {
         if let hash = stateHash { return .hash(hash) }
-        guard mayTakeLong, !isHalfway, disk == nil else { return nil }
+        guard mayTakeLong, !isHalfway, disk == nil, values == nil else { return nil }
         let frozen = machine.capture()
         let (sessions, versions) = (holder.hash(), versions)
         return .frozen {
@@ -215,6 +229,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         machine.applyBatch(&batch)
         swap(&batch.streams, &holder.table.streams)
         if let failure = batch.failure { throw Self.undecodable(entry, "\(failure)") }
+        // The commands behind one that waits for the disk are likely to wait too.
+        if values?.files.isSuspended == true { tiering?.preload(machine, batch.rest, entry.time) }
         if batch.isFinished, machine.wantsCachedOutputs {
             machine.take(CachedOutputs(holder.table))
         }
@@ -225,7 +241,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>], hasSessions: Bool,
         recorded: RecordedEntry? = nil
     ) throws(RaftError) -> Applied {
-        if let failure = stored?.failure { throw failure }
+        if let failure = stateFailure { throw failure }
         index = entry.index
         now = entry.time
         if capturing != nil { checkCapture() }

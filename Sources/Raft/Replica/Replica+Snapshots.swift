@@ -51,7 +51,7 @@ extension Replica {
     }
 
     /// Begins a snapshot of the state machine as it is.
-    private mutating func beginSnapshot(preamble: Int?) {
+    private mutating func beginSnapshot(with part: CapturedPart) {
         guard case .term(let term) = core.log.term(at: applied) else {
             preconditionFailure("entry \(applied) was applied and is not in the log")
         }
@@ -61,14 +61,18 @@ extension Replica {
         let origin = Origin(
             last: last, time: appliedTime, configuration: step.configuration,
             configuredAt: step.index, versions: versions)
-        output.readerJobs.append(.snapshot(.write(.begin(origin, preamble: preamble))))
+        let begin: LogReader.SnapshotStep =
+            part.marks == nil ? .begin(origin, preamble: part.preamble) : .beginManifest(origin)
+        output.readerJobs.append(.snapshot(.write(begin)))
     }
 
     /// Takes the next part of the state, in the turn in which it was captured.
     package mutating func addToSnapshot(_ part: CapturedPart) {
-        if part.isFirst { beginSnapshot(preamble: part.preamble) }
+        if part.isFirst { beginSnapshot(with: part) }
         snapshots.local.partQueued(isLast: part.progress == .done)
-        output.readerJobs.append(.snapshot(.write(.append(part.bytes))))
+        let append: LogReader.SnapshotStep =
+            part.marks.map { .appendToManifest(part.bytes, marks: $0) } ?? .append(part.bytes)
+        output.readerJobs.append(.snapshot(.write(append)))
         switch part.progress {
         case .more: break
         case .done: output.readerJobs.append(.snapshot(.write(.finish)))
@@ -88,8 +92,9 @@ extension Replica {
 
     mutating func snapshotFinished(_ snapshot: Snapshot, at now: Moment) {
         guard snapshots.local.finish(snapshot) else { return }
+        let timeout: Interval = max(Self.followerTimeout, snapshots.local.installTime)
         let catchingUp = core.leadership?.progress.filter {
-            $0.mode != .snapshot && now.monotonic - $0.lastContact < Self.followerTimeout
+            $0.mode != .snapshot && now.monotonic - $0.lastContact < timeout
         }
         let index = snapshots.local.compactionIndex(slowestFollower: catchingUp?.map(\.match).min())
         compactLog(through: index, at: now)

@@ -29,6 +29,11 @@ public struct DurationHistogram: Sendable, Hashable {
         nanoseconds += interval.nanoseconds * UInt64(count)
     }
 
+    mutating func add(_ other: DurationHistogram) {
+        for index in counts.indices { counts[index] += other.counts[index] }
+        nanoseconds += other.nanoseconds
+    }
+
     private func bucket(of nanoseconds: UInt64) -> Int {
         let bounds: [UInt64] = Self.bounds
         var index: Int = 0

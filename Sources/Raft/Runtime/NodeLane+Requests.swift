@@ -10,6 +10,7 @@ extension NodeLane where Machine: ~Copyable {
             case .log(let done):
                 precedence.answered()
                 member.take(done, at: now)
+            case .values(let done): applier.finish(done, at: now)
             case .reader(.snapshotLent(let bytes)): finishSnapshotRead(bytes)
             case .reader(let done):
                 member.take(done, at: now)

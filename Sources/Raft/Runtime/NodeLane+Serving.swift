@@ -24,7 +24,8 @@ extension NodeLane where Machine: ~Copyable {
         case .read(let job): submit(job)
         case .openReader(let identity):
             let reader = LogReader(
-                fileSystem: fileSystem, identity: identity, options: logOptions)
+                fileSystem: fileSystem, identity: identity, options: logOptions,
+                values: valueDirectory)
             readerLane = ReaderLane(reader, pools: diskPools) { done in self.report(.reader(done)) }
         case .begin(let origin, let state): begin(origin, state)
         case .discardState: discardState()
@@ -55,6 +56,7 @@ extension NodeLane where Machine: ~Copyable {
         discardedIndex = applier.index
         loadedIndex = nil
         applier = Applier(environment)
+        hasValueFiles = false
         // The log thread builds the next state, and the allocator would not give it this thread's free memory.
         ProcessMemory.giveBack()
     }
@@ -65,11 +67,15 @@ extension NodeLane where Machine: ~Copyable {
         if let state = state as? Restored<Machine> {
             applier = state.take()
         } else {
+            if valueDirectory.options != nil {
+                applier = Applier(environment, values: valueDirectory)
+            }
             do throws(RaftError) { try applier.begin(at: origin) } catch {
                 return member.fail(error)
             }
         }
         mayHaveLeftovers = true
+        hasValueFiles = applier.hasValueFiles
         loadedIndex = applier.index
         if recordsCommands { restartHistory() }
         for watcher in watchers { look(watcher.body) }
@@ -107,6 +113,7 @@ extension NodeLane where Machine: ~Copyable {
         for job in output.logJobs {
             submit(.perform(job))
             precedence.asked()
+            if hasValueFiles { applier.preload(job.entries) }
         }
         for job in output.readerJobs { submit(job) }
         for (sequences, reason) in output.rejected { pending.fail(sequences, .rejected(reason)) }
@@ -183,6 +190,7 @@ extension NodeLane where Machine: ~Copyable {
     /// Applies committed entries, for as long as one turn should.
     /// - Returns: Whether there were any.
     func applySlice(at now: Moment) -> Bool {
+        guard !waitsForValues else { return false }
         if applying.isEmpty {
             let (entries, reads) = member.takeCommitted()
             for read in reads { submit(read) }
@@ -205,11 +213,26 @@ extension NodeLane where Machine: ~Copyable {
             }
             time = SystemClock.monotonicNanoseconds()
         } while !applying.isEmpty && time < start + Self.applyingNanoseconds
-            && applyingWaits(at: now) == nil
+            && applyingWaits(at: now) == nil && !waitsForValues
         member.replica?.hasApplied(for: Interval(nanoseconds: time - start))
         mayHaveLeftovers = true
         if applier.isHalfway { member.replica?.holdReads() }
         return true
+    }
+
+    var waitsForValues: Bool { hasValueFiles && applier.waitsForValues }
+
+    /// Evicts and compacts values, and starts the disk work that they need.
+    func serveValues(at now: Moment) -> ValueWork {
+        let work: ValueWork = applier.serveValues(of: &member, isBeingRead: isBeingRead, at: now)
+        for job in work.jobs {
+            let lane: ValueLane =
+                valueLane ?? ValueLane(pools: diskPools) { self.report(.values($0)) }
+            valueLane = lane
+            lane.submit(job)
+        }
+        if member.hasActions { carryOut(at: now) }
+        return work
     }
 
     /// What applying may add to a turn; not much, for heartbeats and other clients wait for its end.
@@ -306,7 +329,11 @@ extension NodeLane where Machine: ~Copyable {
                 }
             }
         }
-        guard let readerLane else { return stopLog() }
-        readerLane.stop(onStopped: stopLog)
+        let stopReader: @Sendable () -> Void = { [readerLane] in
+            guard let readerLane else { return stopLog() }
+            readerLane.stop(onStopped: stopLog)
+        }
+        guard let valueLane else { return stopReader() }
+        valueLane.stop(onStopped: stopReader)
     }
 }

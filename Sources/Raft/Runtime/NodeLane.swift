@@ -6,6 +6,7 @@ internal import SwiftRaftPlatform
 enum LaneReport: Sendable {
     case log(LogWriter.Done)
     case reader(LogReader.Done)
+    case values(ValueJob.Done)
 }
 
 /// What runs on a node's loop: the shell of a ``Member``, its state machine, and whoever waits for them.
@@ -78,6 +79,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     var capturePace = CapturePace()
     /// Whether the state machine may have something left to do that no command waits for: see ``keepsRequests``.
     var mayHaveLeftovers = true
+    /// Whether the state machine has value files: see ``keepsRequests``.
+    var hasValueFiles = false
     var precedence = LogPrecedence()
     var pending = ProposalCallers<Machine.Output>()
     /// Entries handed out to be applied; of the first a part may be.
@@ -105,6 +108,9 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     var logLane: LogLane?
     var readerLane: ReaderLane?
+    /// nil until the value files have a job.
+    var valueLane: ValueLane?
+    let valueDirectory: ValueDirectory
     let logOptions: WriteAheadLog.Options
     /// The loop's turn in which the node was called last.
     private var lastTurn: UInt64 = 0
@@ -139,6 +145,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         self.loop = loop
         self.diskPools = diskPools
         self.observe = observe
+        valueDirectory = ValueDirectory(
+            fileSystem, options: configuration.memoryBudget.map(ValueOptions.init))
         applier = Applier(environment)
         self.environment = environment
         history = CommandHistory(byteLimit: configuration.commandHistoryBytes)
@@ -213,7 +221,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             announce: { [transport] in transport.announce($0) })
         logLane = LogLane(
             fileSystem: fileSystem, configuration: member.configuration,
-            restore: Applier<Machine>.restoration(environment), copyGuard: copyGuard,
+            restore: Applier<Machine>.restoration(environment, values: valueDirectory),
+            copyGuard: copyGuard,
             pools: diskPools
         ) { done in
             self.report(.log(done))
@@ -251,17 +260,19 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         let nextCapture = capture(at: now)
         // Deferred work may move memory that a paused read points into.
         if mayHaveLeftovers, !isBeingRead { mayHaveLeftovers = applier.clearLeftovers() }
+        let valueWork: ValueWork? = hasValueFiles ? serveValues(at: now) : nil
         turnTimes.add(monotonicTime - now.monotonic)
         var deadline = member.nextDeadline(at: now)
+        if let next = valueWork?.deadline { deadline = min(deadline ?? next, next) }
         if keepsRequests, let first = early.deadline { deadline = min(deadline ?? first, first) }
         if let nextCapture { deadline = min(deadline ?? nextCapture, nextCapture) }
         let wait = applyingWaits(at: now)
         if let wait { deadline = min(deadline ?? wait, wait) }
-        let mayApply = wait == nil && (!applying.isEmpty || member.hasBacklog())
+        let mayApply = wait == nil && (!applying.isEmpty || member.hasBacklog()) && !waitsForValues
         precedence.isApplyingBehind = mayApply
         return Turn(
             deadline: deadline?.nanoseconds,
-            again: mayHaveLeftovers || isBeingRead || mayApply)
+            again: mayHaveLeftovers || isBeingRead || mayApply || valueWork?.hasMore == true)
     }
 
     func ended(_ error: RaftError?) {

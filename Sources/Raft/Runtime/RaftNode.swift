@@ -264,7 +264,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         lane.readAtOnce(consistency, .init(body: body, failure: failure))
     }
 
-    /// Whether all disk reads by a ``DiskStateMachine`` have succeeded. Event loop only.
+    /// Whether all disk reads by the state machine have succeeded. Event loop only.
     ///
     /// Check this property after you read the state machine in a callback. If it is `false`,
     /// discard the result: the state machine may have treated unreadable data as absent.

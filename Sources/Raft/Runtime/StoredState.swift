@@ -51,6 +51,7 @@ final class StoredFile: Sendable {
     private enum Source {
         case memory([UInt8])
         case disk(any FileSystem, FileHandle, path: String, PageChecksums)
+        case manifest(Manifest, Manifest.View)
     }
 
     private let source: Source
@@ -58,6 +59,8 @@ final class StoredFile: Sendable {
     private let found = Locked<RaftError?>(nil)
 
     init(_ bytes: [UInt8]) { source = .memory(bytes) }
+
+    init(_ manifest: Manifest, _ view: Manifest.View) { source = .manifest(manifest, view) }
 
     /// Takes over an open file.
     init(_ file: FileHandle, at path: String, in fileSystem: any FileSystem, _ pages: PageChecksums)
@@ -75,6 +78,14 @@ final class StoredFile: Sendable {
     func read(_ wanted: Range<Int>) -> [UInt8]? {
         switch source {
         case .memory(let bytes): return Array(bytes[wanted])
+        case .manifest(let manifest, let view):
+            return found.withLock { failure in
+                guard failure == nil else { return nil }
+                do throws(RaftError) { return try manifest.read(wanted, of: view) } catch {
+                    failure = error
+                    return nil
+                }
+            }
         case .disk(let fileSystem, let file, let path, let pages):
             return found.withLock { failure in
                 guard failure == nil, !wanted.isEmpty else { return failure == nil ? [] : nil }

@@ -107,6 +107,9 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         return UpcomingCommands(records: reader, count: count)
     }
 
+    /// The commands that have not begun.
+    var rest: UpcomingCommands { UpcomingCommands(records: reader, count: remaining) }
+
     /// Returns the next command to apply, or `nil` at the end of the entry or the current slice.
     public mutating func next() -> CommandHead? {
         while remaining > 0, reader.position < sliceEnd, failure == nil {

@@ -163,6 +163,24 @@ public struct UpcomingCommands {
             if head.form == .plain { unsafe reader.withBytes(in: head.payload, body) }
         }
     }
+
+    /// Calls `body` with each command, including those that have a stamp or a token.
+    /// - Parameter body: Receives bytes that have not been decoded yet and may be invalid. It
+    ///   returns whether to continue.
+    public func visitAll(_ body: (ByteReader) -> Bool) {
+        var reader: ByteReader = records
+        for _ in 0..<count {
+            guard let head = try? CommandHead(from: &reader, awaiting: nil) else { return }
+            var payload: ByteReader = reader.sub(head.payload)
+            switch head.form {
+            case .plain: break
+            case .ofSession: _ = try? SessionStamp(from: &payload)
+            case .ofToken: _ = try? CommandToken(from: &payload)
+            case .operation: continue
+            }
+            guard body(payload) else { return }
+        }
+    }
 }
 
 /// Whether the bytes that are left are a command of a state machine's, and nothing else; one whose output may be kept

@@ -216,6 +216,9 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// Support for ``DiskStateMachine``, or `nil` for other types. Do not implement this property.
     static var _disk: _DiskSupport<Self>? { get }
 
+    /// Support for ``TieredStateMachine``, or `nil` for other types. Do not implement this property.
+    static var _tiering: _TieringSupport<Self>? { get }
+
     /// Rewrites a command when a log of segment format 1 is migrated. Do not implement this method.
     /// - Throws: If the command can no longer be represented. The data directory is then left
     ///   unchanged.
@@ -225,6 +228,9 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
 extension StateMachine where Self: ~Copyable {
     /// Returns `nil`, because the state is in memory.
     public static var _disk: _DiskSupport<Self>? { nil }
+
+    /// Returns `nil`, because the state has no value files.
+    public static var _tiering: _TieringSupport<Self>? { nil }
 
     /// Returns the bytes unchanged.
     public static func _migrateCommand(_ bytes: [UInt8]) throws(DecodingFailure) -> [UInt8] {

@@ -115,7 +115,9 @@ extension Backup {
         let original = try Backup(path, in: source)
         try Storage.lock(directory)
         defer { Storage.unlock(directory) }
-        let taken = [Founding.path, Storage.logDirectory, SnapshotStore.directory]
+        let taken = [
+            Founding.path, Storage.logDirectory, SnapshotStore.directory, ValueDirectory.name,
+        ]
         let names = try attempt { () throws(FileError) in try directory.list("") }
         if let name = names.first(where: taken.contains) {
             throw RaftError(

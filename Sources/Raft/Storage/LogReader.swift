@@ -40,8 +40,10 @@ package struct LogReader: Sendable {
     package enum SnapshotStep: Sendable {
         /// In place of one that was not finished.
         case begin(Origin, preamble: Int?)
+        case beginManifest(Origin)
         /// The next part, which is made only then.
         case append(@Sendable () -> [UInt8])
+        case appendToManifest(@Sendable () -> [UInt8], marks: [UInt8])
         case finish
         case abandon
     }
@@ -87,12 +89,13 @@ package struct LogReader: Sendable {
 
     /// Touches nothing yet.
     package init(
-        fileSystem: any FileSystem, identity: Identity, options: WriteAheadLog.Options
+        fileSystem: any FileSystem, identity: Identity, options: WriteAheadLog.Options,
+        values: ValueDirectory? = nil
     ) {
         self.fileSystem = fileSystem
         self.identity = identity
         self.options = options
-        snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity)
+        snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: values)
     }
 
     /// Does a job.
@@ -177,6 +180,10 @@ package struct LogReader: Sendable {
         case .begin(let origin, let preamble): try snapshots.begin(origin, preamble: preamble)
         case .append(let part):
             try snapshots.append(part())
+            return .snapshotAppended
+        case .beginManifest(let origin): try snapshots.beginManifest(origin)
+        case .appendToManifest(let part, let marks):
+            try snapshots.append(part(), marks: marks)
             return .snapshotAppended
         case .finish: return try snapshots.finish().map { .snapshotFinished($0, $1) }
         case .abandon: snapshots.abandon()

@@ -10,10 +10,14 @@ struct PageChecksums: Sendable {
     /// How many bytes there are.
     private(set) var count = 0
 
+    /// True if the bytes begin like a ``Manifest``.
+    private(set) var isManifest = false
+
     private static let pageLength = 4096
 
     /// Takes the next bytes in.
     mutating func add(_ bytes: [UInt8]) {
+        if count == 0 { isManifest = bytes.starts(with: ManifestEncoder.header) }
         whole = CRC32C.checksum(bytes, in: 0..<bytes.count, continuing: whole)
         var next = 0
         while next < bytes.count {

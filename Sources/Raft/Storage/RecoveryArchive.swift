@@ -36,7 +36,8 @@ package struct RecoveryArchive {
         let names = try fileSystem.list("")
         // Without its start record, the archived directory would pass for an old copy.
         let companions = [Founding.path, KnownMembers.path] + names.filter(StartRecord.owns)
-        let data = [SnapshotStore.directory, Storage.logDirectory].filter(names.contains)
+        let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
+            names.contains)
         // On its own, a companion was made by a later start.
         let isDone = data.isEmpty && !names.contains(Founding.path)
         let moving = isDone ? [] : companions.filter(names.contains) + data

@@ -45,10 +45,11 @@ final class RecoverySource {
     }
 
     /// The newest intact snapshot and its origin; without one, the origin before the first entry.
-    func newestState() throws(RaftError) -> (SavedState?, Origin) {
+    func newestState(_ values: ValueDirectory) throws(RaftError) -> (SavedState?, Origin) {
         for (_, path) in snapshots {
             do throws(RaftError) {
-                let saved = try SnapshotStore.open(path, in: fileSystem, identity: identity)
+                let saved = try SnapshotStore.open(
+                    path, in: fileSystem, identity: identity, values: values)
                 return (saved, saved.origin)
             } catch {
                 guard error.code == .logDamaged || error.code == .inputOutput else { throw error }

@@ -14,6 +14,8 @@
 /// | … | … | sessions and state machine |
 /// | end − 12 | 8 | how many bytes come before |
 /// | end − 4 | 4 | CRC32C of all before |
+///
+/// A member with value files stores a ``Manifest`` that stands for these bytes.
 package struct Snapshot: Hashable, Sendable {
     /// The last entry that it stands for.
     package let last: LogEnd
@@ -21,12 +23,20 @@ package struct Snapshot: Hashable, Sendable {
     package let byteCount: Int
     /// That at the end of the file.
     package let checksum: UInt32
+    /// The size of the manifest, if this member stores the snapshot as one. It is neither compared nor sent.
+    package var manifestBytes: Int?
 
     package init(last: LogEnd, byteCount: Int, checksum: UInt32) {
         self.last = last
         self.byteCount = byteCount
         self.checksum = checksum
     }
+
+    package static func == (a: Snapshot, b: Snapshot) -> Bool {
+        (a.last, a.byteCount, a.checksum) == (b.last, b.byteCount, b.checksum)
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(checksum) }
 
     static let magic: UInt64 = 0x7061_6E53_7466_6152
     static let version: UInt32 = 2
@@ -91,6 +101,12 @@ struct SnapshotHead {
     /// Tells what this program can't read.
     /// - Parameter path: For messages to people.
     func check(_ path: String) throws(RaftError) {
+        guard version != Manifest.version else {
+            throw RaftError(
+                .invalidConfiguration,
+                "\(path) is a manifest, which lacks the values in its member's other files. Take a "
+                    + "backup from a running member instead")
+        }
         guard version == Snapshot.version else {
             throw .unknownFormat(path, version, known: Snapshot.version)
         }
@@ -115,6 +131,12 @@ package struct SavedState: Sendable {
     /// The sessions and the state machine, still on disk.
     package let body: StoredState
 
+    /// If the file is a manifest, the local view of the same bytes, and the value files that it names.
+    private(set) var local: (body: StoredState, files: [Manifest.File])?
+
+    /// Why some of it could not be read.
+    var failure: RaftError? { body.failure ?? local?.body.failure }
+
     /// Decodes the header of a snapshot file whose checksum has been verified.
     /// - Parameter path: The name to use in error messages.
     /// - Throws: `.logDamaged` if the header is invalid, `.foreignCluster` if the file is another group's,
@@ -123,6 +145,29 @@ package struct SavedState: Sendable {
         _ file: StoredFile, _ pages: PageChecksums, at path: String, of identity: Identity
     ) throws(RaftError) {
         let end = pages.count + 4 - Snapshot.trailerLength
+        let start: Int
+        (origin, start) = try Self.head(of: file, end, at: path, of: identity)
+        body = StoredState(file, start..<end)
+        snapshot = Snapshot(last: origin.last, byteCount: pages.count + 4, checksum: pages.whole)
+    }
+
+    /// The same for a manifest, whose value files are checked too.
+    init(_ manifest: Manifest, at path: String, of identity: Identity) throws(RaftError) {
+        let localFile: StoredFile = StoredFile(manifest, .local)
+        let localEnd: Int = manifest.byteCount(of: .local) - Snapshot.trailerLength
+        let start: Int
+        (origin, start) = try Self.head(of: localFile, localEnd, at: path, of: identity)
+        let size: Int = manifest.byteCount(of: .content)
+        body = StoredState(StoredFile(manifest, .content), start..<size - Snapshot.trailerLength)
+        local = (StoredState(localFile, start..<localEnd), try manifest.checkFiles())
+        var snapshot = Snapshot(last: origin.last, byteCount: size, checksum: manifest.checksum)
+        snapshot.manifestBytes = manifest.fileBytes
+        self.snapshot = snapshot
+    }
+
+    private static func head(
+        of file: StoredFile, _ end: Int, at path: String, of identity: Identity
+    ) throws(RaftError) -> (origin: Origin, length: Int) {
         guard let beginning = file.read(0..<min(end, Self.mostHeadBytes)) else {
             throw file.failure ?? .damage(path, at: 0, "it cannot be read")
         }
@@ -132,9 +177,7 @@ package struct SavedState: Sendable {
             throw .damage(path, at: error.offset, "expected \(error.expected)")
         }
         try head.check(path, of: identity)
-        origin = head.origin
-        body = StoredState(file, reader.position..<end)
-        snapshot = Snapshot(last: origin.last, byteCount: pages.count + 4, checksum: pages.whole)
+        return (head.origin, reader.position)
     }
 
     private static let mostHeadBytes = 1 << 20
@@ -155,13 +198,16 @@ package struct Restoration: Sendable {
 
     /// Rewrites the machine's commands when a legacy log is migrated.
     let migrateCommand: CommandMigration
+    /// The member's value files; nil if the caller of the restoration has no other use for them.
+    let values: ValueDirectory?
     private let build: Build
 
     package init(
-        migrateCommand: @escaping CommandMigration = { $0 },
+        migrateCommand: @escaping CommandMigration = { $0 }, values: ValueDirectory? = nil,
         _ build: @escaping Build
     ) {
         self.migrateCommand = migrateCommand
+        self.values = values
         self.build = build
     }
 

@@ -21,7 +21,10 @@ struct SnapshotLoader {
         in fileSystem: any FileSystem, of identity: Identity, lastTrusted: LogIndex?,
         _ restore: Restoration
     ) throws(RaftError) {
+        let values: ValueDirectory = restore.values ?? ValueDirectory(fileSystem)
+        let collector: ValueCollector = ValueCollector(fileSystem: fileSystem, values: values)
         let indexes = try reporting { () throws(FileError) in
+            try values.open()
             if let last = lastTrusted {
                 for index in try SnapshotStore.indexes(in: fileSystem) where index > last {
                     try SnapshotStore.putAside(index, in: fileSystem)
@@ -29,13 +32,20 @@ struct SnapshotLoader {
             }
             return try SnapshotStore.indexes(in: fileSystem)
         }
+        collector.run()
         for index in indexes where newest == nil {
             do throws(RaftError) {
                 let saved = try SnapshotStore.open(
-                    SnapshotStore.path(index), in: fileSystem, identity: identity)
+                    SnapshotStore.path(index), in: fileSystem, identity: identity, values: values)
                 let restored = Result { () throws(RaftError) in try restore(saved) }
                 // Restoring reads the file a second time, which can fail too.
-                if let failure = saved.body.failure { throw failure }
+                if let failure = saved.failure { throw failure }
+                if case .failure(let error) = restored, error.code == .noSpace {
+                    // For the next attempt. This snapshot has just been verified.
+                    try? SnapshotStore.removeAll(before: index, in: fileSystem)
+                    throw error
+                }
+                values.clearSuspects()
                 newest = Loaded(snapshot: saved.snapshot, origin: saved.origin, restored: restored)
             } catch {
                 // Another program's, or another cluster's, is no reason to take the one before.

@@ -9,7 +9,7 @@
 /// snapshots/incoming                  one that is being received
 /// ```
 /// The newest two are kept: should one be damaged, the log has all that follows the other. Where there is no room for
-/// that, the newest alone, once it has been read back.
+/// that, the newest alone, once it has been read back. A `.state` file may be a ``Manifest``.
 struct SnapshotStore: Sendable {
     static let directory = "snapshots"
     private static let nextPath = "snapshots/next"
@@ -19,7 +19,9 @@ struct SnapshotStore: Sendable {
     let fileSystem: any FileSystem
     let identity: Identity
     private var writing: Writing?
-    private var lent: [Lent] = []
+    private let values: ValueDirectory
+    private var loans: SnapshotLoans
+    private var manifests: OpenManifests = OpenManifests()
 
     private struct Writing {
         let file: FileHandle
@@ -32,22 +34,17 @@ struct SnapshotStore: Sendable {
         var pages = PageChecksums()
     }
 
-    /// One that a client takes away, bit by bit.
-    private struct Lent {
-        let index: LogIndex
-        let file: FileHandle
-        /// Whether some was taken since the last snapshot was finished.
-        var isInUse = true
-        /// So many bytes from its beginning on were taken, and this is their checksum.
-        var checked = 0
-        var checksum: UInt32 = 0
-        var isDamaged = false
-    }
+    /// Set while the snapshot that is being written is a manifest.
+    private var encoder: ManifestEncoder?
 
-    init(fileSystem: any FileSystem, identity: Identity) {
+    init(fileSystem: any FileSystem, identity: Identity, values: ValueDirectory? = nil) {
         self.fileSystem = fileSystem
         self.identity = identity
+        self.values = values ?? ValueDirectory(fileSystem)
+        loans = SnapshotLoans(in: fileSystem)
     }
+
+    private var collector: ValueCollector { ValueCollector(fileSystem: fileSystem, values: values) }
 
     /// The file of a snapshot; names sort as indexes do.
     static func path(_ index: LogIndex) -> String {
@@ -84,7 +81,8 @@ struct SnapshotStore: Sendable {
     /// Opens a snapshot and verifies its checksum, holding only a small part of it in memory at a time.
     /// - Throws: `.logDamaged`, `.inputOutput`, and the errors of ``SavedState/init(_:_:at:of:)``.
     static func open(
-        _ path: String, in fileSystem: any FileSystem, identity: Identity
+        _ path: String, in fileSystem: any FileSystem, identity: Identity,
+        values: ValueDirectory? = nil
     ) throws(RaftError) -> SavedState {
         let (file, size) = try reporting { () throws(FileError) in
             let file = try fileSystem.open(path, .read)
@@ -108,8 +106,11 @@ struct SnapshotStore: Sendable {
             fileSystem.close(file)
             throw .damage(path, at: 0, "its checksum does not match")
         }
-        return try SavedState(
-            StoredFile(file, at: path, in: fileSystem, pages), pages, at: path, of: identity)
+        let stored: StoredFile = StoredFile(file, at: path, in: fileSystem, pages)
+        guard pages.isManifest,
+            let manifest = try Manifest(path, in: fileSystem, values ?? ValueDirectory(fileSystem))
+        else { return try SavedState(stored, pages, at: path, of: identity) }
+        return try SavedState(manifest, at: path, of: identity)
     }
 
     /// Reads a snapshot's file once, but for the checksum at its end.
@@ -143,6 +144,21 @@ extension SnapshotStore {
         try append(head)
     }
 
+    /// Begins a manifest, in place of a snapshot that was not finished.
+    mutating func beginManifest(_ origin: Origin) throws(FileError) {
+        abandon()
+        try fileSystem.createDirectory(Self.directory)
+        writing = Writing(file: try fileSystem.replace(Self.nextPath), last: origin.last)
+        encoder = ManifestEncoder()
+        try append(ManifestEncoder.header)
+        try append(Snapshot.head(origin, of: identity), marks: [])
+    }
+
+    /// Writes the next part of a manifest.
+    mutating func append(_ bytes: [UInt8], marks: [UInt8]) throws(FileError) {
+        if let block = encoder?.block(bytes, marks: marks) { try append(block) }
+    }
+
     /// Writes the next part of the state.
     mutating func append(_ bytes: [UInt8]) throws(FileError) {
         // In place: a copy of what is being written would have all checksums copied with each part.
@@ -162,6 +178,8 @@ extension SnapshotStore {
     /// Makes the snapshot durable, and only then one that counts.
     /// - Returns: Nil if none was begun; with the machine's state if that is to be read where it lies.
     mutating func finish() throws(FileError) -> (Snapshot, StoredState?)? {
+        let index: (bytes: [UInt8], checksum: UInt32)? = encoder?.finish()
+        if let index { try append(index.bytes) }
         guard let body = writing else { return nil }
         var trailer = ByteWriter()
         trailer.write(UInt64(body.length))
@@ -174,9 +192,17 @@ extension SnapshotStore {
         try keep(Self.nextPath, as: body.last.index)
         fileSystem.close(body.file)
         writing = nil
-        closeUnused()
-        let snapshot = Snapshot(
+        loans.closeUnused()
+        manifests.closeUnused()
+        var snapshot = Snapshot(
             last: body.last, byteCount: body.length + Snapshot.trailerLength, checksum: checksum)
+        if let index, let encoder = encoder.take() {
+            snapshot = Snapshot(
+                last: body.last, byteCount: encoder.contentBytes, checksum: index.checksum)
+            snapshot.manifestBytes = body.length + Snapshot.trailerLength
+            if (try? collector.isPreviousCostly()) == true { try? keepOnly(snapshot) }
+        }
+        collector.run()
         guard let start = body.stateStart else { return (snapshot, nil) }
         let path = Self.path(body.last.index)
         // Where it can't be opened, the machine goes on with what it has.
@@ -191,6 +217,7 @@ extension SnapshotStore {
 
     /// Gives up what was begun, and the room it takes.
     mutating func abandon() {
+        encoder = nil
         guard let writing else { return }
         fileSystem.close(writing.file)
         self.writing = nil
@@ -211,7 +238,8 @@ extension SnapshotStore {
     /// - Throws: `.logDamaged` if it is not, `.inputOutput`.
     func verify(_ snapshot: Snapshot) throws(RaftError) {
         let path = Self.path(snapshot.last.index)
-        guard try Self.open(path, in: fileSystem, identity: identity).snapshot == snapshot else {
+        let found = try Self.open(path, in: fileSystem, identity: identity, values: values)
+        guard found.snapshot == snapshot else {
             throw .damage(path, at: 0, "its checksum does not match")
         }
     }
@@ -219,6 +247,18 @@ extension SnapshotStore {
     /// Throws away what comes before the newest, once that is known to be whole.
     /// - Throws: `.logDamaged` if it is not, `.inputOutput`.
     func keepOnly(_ newest: Snapshot) throws(RaftError) {
+        if newest.manifestBytes == nil {
+            try verifyChecksum(of: newest)
+        } else {
+            try verify(newest)
+        }
+        try reporting { () throws(FileError) in
+            try Self.removeAll(before: newest.last.index, in: fileSystem)
+        }
+        collector.run()
+    }
+
+    private func verifyChecksum(of newest: Snapshot) throws(RaftError) {
         let path = Self.path(newest.last.index)
         let checksum = try reporting { () throws(FileError) in
             let file = try fileSystem.open(path, .read)
@@ -228,9 +268,6 @@ extension SnapshotStore {
         }
         guard checksum == newest.checksum else {
             throw .damage(path, at: 0, "its checksum does not match")
-        }
-        try reporting { () throws(FileError) in
-            try Self.removeAll(before: newest.last.index, in: fileSystem)
         }
     }
 
@@ -249,77 +286,30 @@ extension SnapshotStore {
     }
 }
 
-// On its way to a client.
+// On its way to a client or another member.
 extension SnapshotStore {
-    private static let mostLent = 4
-
-    /// Reads a part of a snapshot for somebody who may take long over it: until a snapshot is finished and no part was
-    /// read since the one before, the file stays, though it may have been thrown away.
-    /// - Throws: `.logDamaged` in place of the last part, if those before it were taken in order and are not what was
-    ///   written; `.inputOutput`.
+    /// Reads a part of a snapshot for a client: see ``SnapshotLoans/lend(_:from:count:)``.
     mutating func lend(
         _ index: LogIndex, from offset: Int, count: Int
     ) throws(RaftError) -> [UInt8] {
-        let (bytes, isDamaged) = try reporting { () throws(FileError) in
-            let place = try place(lending: index)
-            let bytes = try lend(at: place, from: offset, count: count)
-            return (bytes, lent[place].isDamaged)
+        if !loans.contains(index),
+            let bytes = try manifests.read(
+                index, from: offset, count: count, in: fileSystem, values)
+        {
+            return bytes
         }
-        guard isDamaged else { return bytes }
-        throw .damage(Self.path(index), at: 0, "its checksum does not match")
+        return try loans.lend(index, from: offset, count: count)
     }
 
-    private mutating func place(lending index: LogIndex) throws(FileError) -> Int {
-        if let place = lent.firstIndex(where: { $0.index == index }) { return place }
-        let file = try fileSystem.open(Self.path(index), .read)
-        if lent.count == Self.mostLent { fileSystem.close(lent.removeFirst().file) }
-        lent.append(Lent(index: index, file: file))
-        return lent.count - 1
-    }
-
-    private mutating func lend(
-        at place: Int, from offset: Int, count: Int
-    ) throws(FileError) -> [UInt8] {
-        lent[place].isInUse = true
-        let file = lent[place].file
-        let size = try fileSystem.size(of: file)
-        var bytes: [UInt8] = []
-        if 0..<size ~= offset, count > 0 {
-            _ = try fileSystem.read(
-                file, at: offset, count: min(count, size - offset), into: &bytes)
+    /// Reads a part of a snapshot for another member.
+    mutating func read(_ snapshot: Snapshot, from offset: Int, count: Int) throws -> [UInt8] {
+        // A manifest may have replaced the file of the same snapshot.
+        if values.options != nil || snapshot.manifestBytes != nil,
+            let bytes = try manifests.read(
+                snapshot.last.index, from: offset, count: count, in: fileSystem, values)
+        {
+            return bytes
         }
-        let body = max(0, size - 4)
-        if offset == 0, lent[place].checked >= body { lent[place].checked = 0 }
-        let checked = lent[place].checked
-        if checked > body { lent[place].isDamaged = true }
-        guard 0...checked ~= offset else { return bytes }
-        let end = min(offset + bytes.count, body)
-        guard checked < end || body == 0 else { return bytes }
-        let checksum = CRC32C.checksum(
-            bytes, in: checked - offset..<end - offset,
-            continuing: checked == 0 ? 0 : lent[place].checksum)
-        (lent[place].checked, lent[place].checksum) = (end, checksum)
-        guard end == body else { return bytes }
-        var (written, expected) = ([UInt8](), ByteWriter())
-        _ = try fileSystem.read(file, at: body, count: 4, into: &written)
-        expected.write(checksum)
-        lent[place].isDamaged = written != expected.bytes
-        return bytes
-    }
-
-    private mutating func closeUnused() {
-        // One that is damaged may just have been written anew.
-        for place in lent.indices where lent[place].isDamaged { lent[place].isInUse = false }
-        for unused in lent where !unused.isInUse { fileSystem.close(unused.file) }
-        lent.removeAll { !$0.isInUse }
-        for place in lent.indices { lent[place].isInUse = false }
-    }
-}
-
-// On its way to another member.
-extension SnapshotStore {
-    /// Reads a part of a snapshot.
-    func read(_ snapshot: Snapshot, from offset: Int, count: Int) throws(FileError) -> [UInt8] {
         let file = try fileSystem.open(Self.path(snapshot.last.index), .read)
         defer { fileSystem.close(file) }
         var bytes: [UInt8] = []
@@ -346,7 +336,7 @@ extension SnapshotStore {
     /// - Throws: `.logDamaged` if it is not what was sent.
     func adopt(_ snapshot: Snapshot) throws(RaftError) {
         let state = try Self.open(Self.incomingPath, in: fileSystem, identity: identity)
-        guard state.snapshot == snapshot else {
+        guard state.snapshot == snapshot, state.local == nil else {
             throw .damage(
                 Self.incomingPath, at: 0, "it is not the snapshot that the leader announced")
         }

@@ -8,6 +8,7 @@
 /// members                     whom to ask when the log is damaged, see ``KnownMembers``
 /// wal/0000000000000001.log    the log's segments, see ``WriteAheadLog``
 /// snapshots/…                 see ``SnapshotStore``
+/// values/…                    see ``ValueDirectory``
 /// backup                      what its group will be founded with, see ``Backup``
 /// ```
 package enum Storage {

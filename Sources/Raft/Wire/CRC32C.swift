@@ -37,24 +37,37 @@ public enum CRC32C {
     static func checksum(_ first: UInt32, followedBy second: UInt32, count: Int) -> UInt32 {
         precondition(count >= 0 && count < 1 << 28, "\(count) bytes")
         // As many zeros behind the first are a multiplication by x^(8 · count), modulo the polynomial.
-        var product = first
-        var bits = 8 * count
-        var power: UInt32 = 1 << 30
-        while bits > 0 {
-            if bits & 1 == 1 { product = multiply(product, power) }
-            power = multiply(power, power)
-            bits >>= 1
+        var product: UInt32 = first
+        var (rest, table): (Int, Int) = (count, 0)
+        while rest > 0 {
+            if rest & 255 != 0 { product = multiply(product, powers[table + rest & 255]) }
+            (rest, table) = (rest >> 8, table + 256)
         }
         return product ^ second
     }
+
+    /// For each of the four bytes of a count, and each value of that byte, the factor that stands for so many zeros.
+    private static let powers: [UInt32] = {
+        var powers: [UInt32] = []
+        var unit: UInt32 = 1 << 23
+        for _ in 0..<4 {
+            var power: UInt32 = 1 << 31
+            for _ in 0..<256 {
+                powers.append(power)
+                power = multiply(power, unit)
+            }
+            unit = power
+        }
+        return powers
+    }()
 
     /// Multiplies two polynomials whose highest bit belongs to x⁰.
     private static func multiply(_ a: UInt32, _ b: UInt32) -> UInt32 {
         var (a, b, product) = (a, b, UInt32(0))
         while a != 0 {
-            if a >> 31 == 1 { product ^= b }
+            product ^= b & (0 &- a >> 31)
             a <<= 1
-            b = b & 1 == 1 ? b >> 1 ^ 0x82F6_3B78 : b >> 1
+            b = b >> 1 ^ 0x82F6_3B78 & (0 &- b & 1)
         }
         return product
     }

@@ -85,7 +85,8 @@ extension LogReader.SnapshotJob {
     var words: String {
         switch self {
         case .write(.begin(let origin, _)): "begin a snapshot after \(origin.last.words)"
-        case .write(.append): "write a part of a snapshot"
+        case .write(.beginManifest(let origin)): "begin a manifest after \(origin.last.words)"
+        case .write(.append), .write(.appendToManifest): "write a part of a snapshot"
         case .write(.finish): "finish a snapshot"
         case .write(.abandon): "abandon a snapshot"
         case .read(let snapshot, let offset, _, let member):

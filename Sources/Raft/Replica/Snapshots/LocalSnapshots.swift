@@ -62,7 +62,16 @@ struct LocalSnapshots: Sendable {
     /// An upper bound for the size of the next snapshot: a state grows by no more than the log.
     var nextSizeBound: Int { newestBytes + logBytes }
 
-    private var newestBytes: Int { newest?.byteCount ?? 0 }
+    /// What it took to write the newest snapshot. A manifest counts twice, because its values were written too.
+    private var newestBytes: Int { newest?.manifestBytes.map { 2 * $0 } ?? newest?.byteCount ?? 0 }
+
+    /// The size of the newest snapshot with its values, if it is a manifest; otherwise 0.
+    ///
+    /// Manifests are frequent and cheap, but sending one is not. So the log is kept for a follower until it is this long.
+    private var contentBytes: Int { newest?.manifestBytes == nil ? 0 : newest?.byteCount ?? 0 }
+
+    /// How long a follower may need to load the content of the newest manifest, at 20 MB/s.
+    var installTime: Interval { Interval(nanoseconds: 50 * UInt64(contentBytes)) }
 }
 
 // Deciding when to take one.
@@ -111,7 +120,7 @@ extension LocalSnapshots {
 
     /// A follower that is being sent the newest snapshot needs it and the log after it, but it may not delay the next for ever.
     private func mayReplaceNewest(isSending: Bool, rank: Int) -> Bool {
-        !isSending || logBytes >= 4 * logThreshold(rank)
+        !isSending || logBytes >= 4 * max(logThreshold(rank), contentBytes)
     }
 
     /// At least the size of the newest snapshot, so that snapshots never write more than the log does.
@@ -182,6 +191,7 @@ extension LocalSnapshots {
     mutating func compactionIndex(slowestFollower: LogIndex?) -> LogIndex {
         guard let slowestFollower, slowestFollower < previous.index,
             deferredCompactions < Self.maximumDeferredCompactions
+                + contentBytes / max(1, logThreshold(0))
         else {
             deferredCompactions = 0
             return previous.index

@@ -15,8 +15,7 @@ final class HostThreads: Sendable {
 
     deinit {
         loops.stop()
-        disk.log.stop()
-        disk.background.stop()
+        disk.stop()
     }
 }
 
@@ -26,6 +25,22 @@ struct DiskPools: Sendable {
     let log = ThreadPool(name: "raft-log", threads: 8)
     /// Reads old entries, prepares segments, and writes and loads snapshots.
     let background = ThreadPool(name: "raft-reader", threads: 4)
+    private let valuePool: Locked<ThreadPool?> = Locked(nil)
+
+    /// Reads and writes value files, which must not wait behind snapshots. Its threads start at the first use.
+    var values: ThreadPool {
+        valuePool.withLock { pool in
+            let started: ThreadPool = pool ?? ThreadPool(name: "raft-values", threads: 16)
+            pool = started
+            return started
+        }
+    }
+
+    func stop() {
+        log.stop()
+        background.stop()
+        valuePool.withLock { $0?.stop() }
+    }
 
     /// Returns the background pool for a batch of log jobs that may load a snapshot.
     ///

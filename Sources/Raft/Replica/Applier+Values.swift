@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// What a driver calls for a machine with value files. Without them, each call does nothing.
+extension Applier where Machine: ~Copyable {
+    /// How far ahead of the applied index entries are preloaded. Values for later ones would be evicted before their use.
+    private static var preloadedEntries: UInt64 { 256 }
+
+    package var hasValueFiles: Bool { values != nil }
+
+    /// Starts to load the values for entries that are being appended to the log.
+    package func preload(_ entries: [LogEntry]) {
+        guard let values, let tiering else { return }
+        for entry in entries where entry.index.rawValue <= index.rawValue + Self.preloadedEntries {
+            let commands: UpcomingCommands = UpcomingCommands(
+                records: ByteReader(entry.bytes, in: LogEntry.headerLength..<entry.bytes.count),
+                count: entry.kind == .commands ? entry.commandCount : 0)
+            values.preload(entry.index) { tiering.preload(machine, commands, entry.time) }
+        }
+    }
+
+    /// Whether the next entry, or the rest of the current one, has to wait until a ``ValueJob`` finishes.
+    package var waitsForValues: Bool { values?.holds(index.next) ?? false }
+
+    /// Takes the outcome of a job, which may belong to an earlier state.
+    package func finish(_ done: ValueJob.Done, at now: Moment) {
+        values?.finish(done, at: now.monotonic)
+    }
+
+    /// Does the value files' share of an event-loop iteration. Call it last, and then take the member's actions.
+    /// - Parameter isBeingRead: Whether a read is paused, which may point into cached values.
+    package mutating func serveValues(
+        of member: inout Member, isBeingRead: Bool, at now: Moment
+    ) -> ValueWork {
+        guard let values, let tiering, member.takesPart else { return ValueWork() }
+        values.inform(&member, at: now)
+        let hasMore: Bool = !isHalfway && !isBeingRead && tiering.maintain(&machine, steps)
+        var work: ValueWork = values.takeWork(at: now.monotonic)
+        if hasMore { work.hasMore = true }
+        return work
+    }
+
+    /// Does all work for the value files on this thread, for a caller that has no event loop.
+    package mutating func settleValues() throws(RaftError) {
+        guard let values, let tiering else { return }
+        var hasMore: Bool = true
+        while hasMore {
+            hasMore = !isHalfway && tiering.maintain(&machine, steps)
+            for job in values.takeWork(at: .zero).jobs {
+                let done: ValueJob.Done = job.run()
+                if case .written(let error?) = done.outcome { throw RaftError(error) }
+                values.finish(done, at: .zero)
+                hasMore = true
+            }
+        }
+    }
+}

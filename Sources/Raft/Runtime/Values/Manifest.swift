@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// An open snapshot file that refers to value files. They are not deleted while it is open.
+///
+/// It stands for a snapshot of format 2, its *content*, which is what other members and backups get. The member itself reads
+/// the *local* bytes, which have addresses in place of values. Little endian:
+///
+/// | bytes | |
+/// | --- | --- |
+/// | 12 | `RaftSnap`, and the format version, 3 |
+/// | … | the blocks: each has its marks (``ManifestMark``), then its local bytes |
+/// | 4 | the index begins: the checksum at the end of the content |
+/// | 4 + 20 each | the number of blocks; for each the length of marks 4, local bytes 4, content 8, and its CRC32C |
+/// | 4 + 8 each | the number of value files; for each its number, and the end of the last value that is named |
+/// | 12 | the offset of the index in 8, and the CRC32C of the index up to here |
+/// | 12 | the length and the CRC32C of all before, as in every ``Snapshot`` |
+final class Manifest: Sendable {
+    struct Block: Sendable {
+        let markBytes: Int
+        let localBytes: Int
+        let contentBytes: Int
+        let checksum: UInt32
+
+        func write(to writer: inout ByteWriter) {
+            writer.write(UInt32(markBytes))
+            writer.write(UInt32(localBytes))
+            writer.write(UInt64(contentBytes))
+            writer.write(checksum)
+        }
+    }
+
+    struct File: Sendable {
+        let number: UInt32
+        let size: Int
+    }
+
+    /// The two ways to read a manifest.
+    enum View { case content, local }
+
+    private typealias Start = (file: Int, local: Int, content: Int)
+
+    /// The block and the value that were read last. Reads are mostly sequential.
+    private struct Cursor {
+        var block: Int = -1
+        var bytes: [UInt8] = []
+        var marks: [UInt8] = []
+        /// The content pieces with their offsets in the content; empty until they are needed.
+        var pieces: [(start: Int, piece: ManifestMark.Piece)] = []
+        var value: (address: ValueAddress, bytes: [UInt8])?
+    }
+
+    static let version: UInt32 = 3
+    static let headerLength: Int = 12
+
+    /// The value files, by number, each with the size that it must have at least.
+    let files: [File]
+    let fileBytes: Int
+    /// The checksum at the end of the content.
+    let checksum: UInt32
+    private let blocks: [Block]
+    /// Where each block starts, and where the last one ends.
+    private let starts: [Start]
+    private let file: FileHandle
+    private let path: String
+    private let fileSystem: any FileSystem
+    private let values: ValueDirectory
+    private let cursor: Locked<Cursor> = Locked(Cursor())
+
+    /// Opens a snapshot file and reads its index.
+    /// - Returns: nil if the file is not a manifest.
+    /// - Throws: `.logDamaged` or `.inputOutput`.
+    init?(_ path: String, in fileSystem: any FileSystem, _ values: ValueDirectory) throws(RaftError)
+    {
+        let file: FileHandle = try reporting { () throws(FileError) in
+            try fileSystem.open(path, .read)
+        }
+        var isKept: Bool = false
+        defer { if !isKept { fileSystem.close(file) } }
+        guard let (index, size) = try Self.readIndex(of: file, at: path, in: fileSystem) else {
+            return nil
+        }
+        var (blocks, files): ([Block], [File]) = ([], [])
+        var starts: [Start] = [(Self.headerLength, 0, 0)]
+        do throws(DecodingFailure) {
+            var reader: ByteReader = ByteReader(index)
+            checksum = try reader.read()
+            for _ in 0..<(try reader.read(UInt32.self)) {
+                let block: Block = Block(
+                    markBytes: Int(try reader.read(UInt32.self)),
+                    localBytes: Int(try reader.read(UInt32.self)),
+                    contentBytes: try Snapshot.length(from: &reader), checksum: try reader.read())
+                let last: Start = starts[blocks.count]
+                blocks.append(block)
+                starts.append(
+                    (
+                        last.file + block.markBytes + block.localBytes,
+                        last.local + block.localBytes, last.content + block.contentBytes
+                    ))
+            }
+            for _ in 0..<(try reader.read(UInt32.self)) {
+                files.append(
+                    File(number: try reader.read(), size: Int(try reader.read(UInt32.self))))
+            }
+        } catch {
+            throw .damage(path, at: size - index.count, "expected \(error.expected) in the index")
+        }
+        (self.blocks, self.starts, self.files, fileBytes) = (blocks, starts, files, size)
+        (self.file, self.path, self.fileSystem, self.values) = (file, path, fileSystem, values)
+        isKept = true
+        values.pin(files.map(\.number), by: 1)
+    }
+
+    deinit {
+        values.pin(files.map(\.number), by: -1)
+        fileSystem.close(file)
+    }
+
+    private static func readIndex(
+        of file: FileHandle, at path: String, in fileSystem: any FileSystem
+    ) throws(RaftError) -> (index: [UInt8], size: Int)? {
+        let size: Int = try reporting { () throws(FileError) in try fileSystem.size(of: file) }
+        guard try fileSystem.bytes(0..<headerLength, of: file) == ManifestEncoder.header else {
+            return nil
+        }
+        let end: Int = size - Snapshot.trailerLength - 4
+        let damage: RaftError = .damage(path, at: 0, "the checksum of its index does not match")
+        guard end >= headerLength + 8 else { throw damage }
+        var tail: ByteReader = ByteReader(try fileSystem.bytes(end - 8..<end + 4, of: file))
+        guard let start = try? Snapshot.length(from: &tail), start < end, end - start < 1 << 28
+        else { throw damage }
+        let index: [UInt8] = try fileSystem.bytes(start..<end, of: file)
+        guard (try? tail.read()) == CRC32C.checksum(index, in: index.indices) else { throw damage }
+        return (index, size)
+    }
+
+    func byteCount(of view: View) -> Int { start(of: blocks.count, in: view) }
+
+    private func start(of block: Int, in view: View) -> Int {
+        view == .content ? starts[block].content : starts[block].local
+    }
+
+    /// Reads and verifies a range that lies within a view.
+    /// - Throws: `.logDamaged` or `.inputOutput`.
+    func read(_ range: Range<Int>, of view: View) throws(RaftError) -> [UInt8] {
+        try withCursor { cursor throws(RaftError) in
+            var bytes: [UInt8] = []
+            bytes.reserveCapacity(range.count)
+            while bytes.count < range.count {
+                let next: Int = range.lowerBound + bytes.count
+                let block: Int = Self.last(below: blocks.count) { start(of: $0, in: view) <= next }
+                try move(&cursor, to: block)
+                let base: Int = start(of: block, in: view)
+                let end: Int = min(range.upperBound, start(of: block + 1, in: view))
+                switch view {
+                case .local: bytes += cursor.bytes[next - base..<end - base]
+                case .content: try appendContent(next..<end, &cursor, to: &bytes)
+                }
+            }
+            return bytes
+        }
+    }
+
+    private func appendContent(
+        _ range: Range<Int>, _ cursor: inout Cursor, to bytes: inout [UInt8]
+    ) throws(RaftError) {
+        if cursor.pieces.isEmpty { try findPieces(&cursor) }
+        let pieces: [(start: Int, piece: ManifestMark.Piece)] = cursor.pieces
+        let first: Int = Self.last(below: pieces.count) { pieces[$0].start <= range.lowerBound }
+        for (start, piece) in pieces[first...].lazy.prefix(while: { $0.start < range.upperBound }) {
+            let source: ArraySlice<UInt8>
+            switch piece {
+            case .literal(let literal): source = cursor.bytes[literal]
+            case .value(let address, _):
+                if cursor.value?.address != address {
+                    cursor.value = (address, try values.read(address))
+                }
+                source = cursor.value?.bytes[...] ?? []
+            }
+            bytes += source.prefix(range.upperBound - start).dropFirst(
+                max(0, range.lowerBound - start))
+        }
+    }
+
+    private func findPieces(_ cursor: inout Cursor) throws(RaftError) {
+        var pieces: [(start: Int, piece: ManifestMark.Piece)] = []
+        var next: Int = starts[cursor.block].content
+        try visit(cursor) { piece in
+            if case .value(_, isContent: false) = piece { return }
+            pieces.append((next, piece))
+            switch piece {
+            case .literal(let range): next += range.count
+            case .value(let address, _): next += Int(address.length)
+            }
+        }
+        guard next == starts[cursor.block + 1].content else {
+            throw .damage(path, at: starts[cursor.block].file, "a block has the wrong length")
+        }
+        cursor.pieces = pieces
+    }
+
+    private func visit(_ cursor: Cursor, _ body: (ManifestMark.Piece) -> Void) throws(RaftError) {
+        do throws(DecodingFailure) {
+            try ManifestMark.visit(cursor.marks, of: cursor.bytes, body)
+        } catch {
+            throw .damage(path, at: starts[cursor.block].file, "expected \(error.expected)")
+        }
+    }
+
+    private func move(_ cursor: inout Cursor, to block: Int) throws(RaftError) {
+        guard cursor.block != block else { return }
+        let range: Range<Int> = starts[block].file..<starts[block + 1].file
+        let bytes: [UInt8] = try fileSystem.bytes(range, of: file)
+        guard bytes.count == range.count,
+            CRC32C.checksum(bytes, in: bytes.indices) == blocks[block].checksum
+        else { throw .damage(path, at: range.lowerBound, "the checksum of a block does not match") }
+        let split: Int = blocks[block].markBytes
+        cursor = Cursor(block: block, bytes: Array(bytes[split...]), marks: Array(bytes[..<split]))
+    }
+
+    /// Checks that the value files exist and are long enough, and reads the values that are in suspect files.
+    /// - Returns: The files with their real sizes.
+    /// - Throws: `.logDamaged` or `.inputOutput`.
+    func checkFiles() throws(RaftError) -> [File] {
+        var found: [File] = []
+        for file in files {
+            let size: Int = try values.size(of: file.number)
+            guard size >= file.size else {
+                throw .damage(ValueDirectory.path(file.number), at: size, "it is too short")
+            }
+            found.append(File(number: file.number, size: size))
+        }
+        let suspects: [UInt32] = values.suspects
+        guard files.contains(where: { suspects.contains($0.number) }) else { return found }
+        try withCursor { cursor throws(RaftError) in
+            for block in blocks.indices {
+                try move(&cursor, to: block)
+                var addresses: [ValueAddress] = []
+                try visit(cursor) { piece in
+                    guard case .value(let address, _) = piece else { return }
+                    if suspects.contains(address.file) { addresses.append(address) }
+                }
+                for address in addresses { _ = try values.read(address) }
+            }
+        }
+        return found
+    }
+
+    private func withCursor<Value: Sendable>(
+        _ body: (inout Cursor) throws(RaftError) -> Value
+    ) throws(RaftError) -> Value {
+        try cursor.withLock { cursor throws(RaftError) in try body(&cursor) }
+    }
+
+    /// The last index below `count` that satisfies a condition which holds for a prefix that is not empty.
+    private static func last(below count: Int, _ isSatisfied: (Int) -> Bool) -> Int {
+        var (low, high): (Int, Int) = (0, count - 1)
+        while low < high {
+            let middle: Int = (low + high + 1) / 2
+            if isSatisfied(middle) { low = middle } else { high = middle - 1 }
+        }
+        return low
+    }
+}
+
+extension FileSystem {
+    /// Reads a range, or what the file has of it.
+    fileprivate func bytes(_ range: Range<Int>, of file: FileHandle) throws(RaftError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        do throws(FileError) {
+            _ = try read(file, at: range.lowerBound, count: range.count, into: &bytes)
+        } catch {
+            throw RaftError(.inputOutput, error.description)
+        }
+        return bytes
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// The memory that the ``TieredStateMachine`` values of one or more nodes may take together.
+///
+/// ```swift
+/// configuration.memoryBudget = MemoryBudget(bytes: 512 << 20)
+/// ```
+/// What is left after the state machines' fixed memory is divided evenly among those that have
+/// more values than fit. The budget does not cover the log window or network buffers. This class
+/// is thread-safe.
+public final class MemoryBudget: Sendable {
+    private struct State {
+        var bytes: Int
+        var accounts: [(owner: ValueJob.Owner, statistics: ValueStatistics)] = []
+    }
+
+    /// The most memory for cached values, however much of ``bytes`` is free.
+    public let cacheBytes: Int
+    private let state: Locked<State>
+
+    /// The fraction of the budget that remains for values when the fixed memory alone exceeds it.
+    private static var reserveDivisor: Int { 32 }
+
+    /// Creates a budget. Negative sizes count as zero.
+    /// - Parameters:
+    ///   - bytes: The memory for fixed data and cached values together.
+    ///   - cacheBytes: The most memory for cached values. With 0, values are loaded for each use.
+    public init(bytes: Int, cacheBytes: Int = .max) {
+        state = Locked(State(bytes: max(0, bytes)))
+        self.cacheBytes = max(0, cacheBytes)
+    }
+
+    /// The memory for fixed data and cached values together. You can change it while nodes run.
+    public var bytes: Int {
+        get { state.withLock { $0.bytes } }
+        set { state.withLock { $0.bytes = max(0, newValue) } }
+    }
+
+    /// The sums over all nodes that use the budget.
+    public var statistics: ValueStatistics {
+        state.withLock { state in
+            state.accounts.reduce(into: ValueStatistics()) { $0.add($1.statistics) }
+        }
+    }
+
+    /// Records a state machine's figures.
+    /// - Returns: The memory that its cached values may take.
+    func report(_ statistics: ValueStatistics, of owner: ValueJob.Owner) -> Int {
+        state.withLock { state in
+            if let index = state.accounts.firstIndex(where: { $0.owner === owner }) {
+                state.accounts[index].statistics = statistics
+            } else {
+                state.accounts.append((owner, statistics))
+            }
+            let fixed: Int = state.accounts.reduce(0) { $0 + $1.statistics.usage.fixedBytes }
+            let pool: Int = min(
+                cacheBytes, max(state.bytes - fixed, state.bytes / Self.reserveDivisor))
+            let share: Int = pool / state.accounts.count
+            guard statistics.usage.demand > share else { return share }
+            var (spare, contenders): (Int, Int) = (0, 0)
+            for account in state.accounts {
+                let demand: Int = account.statistics.usage.demand
+                if demand > share { contenders += 1 } else { spare += share - demand }
+            }
+            return share + spare / contenders
+        }
+    }
+
+    func close(_ owner: ValueJob.Owner) {
+        state.withLock { $0.accounts.removeAll { $0.owner === owner } }
+    }
+}
+
+extension ValueUsage {
+    /// The memory that the state machine could use, with space to grow until it next reports.
+    fileprivate var demand: Int { (cachedBytes + coldBytes) / 4 * 5 }
+}

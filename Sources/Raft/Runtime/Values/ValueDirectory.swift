@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// The value files in a member's data directory, and who still needs which. All of the member's threads share it.
+///
+/// ```
+/// values/0000000000000007.values    values, one after the other, without any framing
+/// values/0000000000000007.suspect   an empty marker: a read of that file has failed
+/// ```
+/// Only a ``ValueAddress`` tells where a value starts and what its checksum is.
+package final class ValueDirectory: Sendable {
+    private struct State {
+        var exists: Bool = false
+        var nextNumber: UInt32 = 1
+        /// The files of the current state.
+        var inUse: Set<UInt32> = []
+        /// For each file, the number of open manifests that name it.
+        var pins: [UInt32: Int] = [:]
+        var suspects: [UInt32] = []
+        /// Open files that no thread is reading.
+        var idle: [(number: UInt32, handle: FileHandle)] = []
+    }
+
+    package static let name: String = "values"
+    private static let maximumIdleHandles: Int = 128
+
+    /// nil if the member keeps its whole state in memory. It can then still read the files of an earlier run.
+    package let options: ValueOptions?
+    private let fileSystem: any FileSystem
+    private let state: Locked<State> = Locked(State())
+
+    package init(_ fileSystem: any FileSystem, options: ValueOptions? = nil) {
+        self.fileSystem = fileSystem
+        self.options = options
+    }
+
+    deinit { closeIdleHandles() }
+
+    package static func path(_ number: UInt32, ending: String = ".values") -> String {
+        Storage.path(UInt64(number), in: name, ending: ending)
+    }
+
+    /// False if there has never been a value file.
+    var exists: Bool { state.withLock { $0.exists } }
+
+    /// The files of which a read has failed.
+    var suspects: [UInt32] { state.withLock { $0.suspects } }
+
+    /// Finds the existing files before a state is loaded. No earlier state is in use from here on.
+    package func open() throws(FileError) {
+        let found: [(number: UInt32, isMarker: Bool)]? = try list()
+        closeIdleHandles()
+        state.withLock { state in
+            state.inUse = []
+            if found != nil { state.exists = true }
+            for (number, isMarker) in found ?? [] {
+                state.nextNumber = max(state.nextNumber, number + 1)
+                if isMarker, !state.suspects.contains(number) { state.suspects.append(number) }
+            }
+        }
+    }
+
+    private func list() throws(FileError) -> [(number: UInt32, isMarker: Bool)]? {
+        let names: [String]
+        do throws(FileError) { names = try fileSystem.list(Self.name) } catch {
+            guard error.reason == .notFound else { throw error }
+            return nil
+        }
+        return names.compactMap { name in
+            let isMarker: Bool = name.hasSuffix(".suspect")
+            guard let number = UInt32(name.prefix(16)), number < .max,
+                isMarker || name.hasSuffix(".values")
+            else { return nil }
+            return (number, isMarker)
+        }
+    }
+
+    // MARK: Who needs a file
+
+    /// Returns the number of a new file of the current state.
+    func takeNumber() -> UInt32 {
+        state.withLock { state in
+            defer { state.nextNumber += 1 }
+            state.exists = true
+            state.inUse.insert(state.nextNumber)
+            return state.nextNumber
+        }
+    }
+
+    func use(_ numbers: [UInt32]) { state.withLock { $0.inUse.formUnion(numbers) } }
+
+    func stopUsing(_ numbers: [UInt32]) { state.withLock { $0.inUse.subtract(numbers) } }
+
+    /// Counts a manifest that is opened (1) or closed (-1).
+    func pin(_ numbers: [UInt32], by change: Int) {
+        state.withLock { state in
+            for number in numbers {
+                let count: Int = state.pins[number, default: 0] + change
+                state.pins[number] = count == 0 ? nil : count
+                // The file may be missing. Its number must not be given to another.
+                state.nextNumber = max(state.nextNumber, number &+ 1)
+            }
+        }
+    }
+
+    /// Removes the files that are neither named, nor used by the current state, nor by an open manifest.
+    func removeAll(except named: Set<UInt32>) throws(FileError) {
+        let garbage: [(number: UInt32, isMarker: Bool)] = (try list() ?? []).filter { number, _ in
+            !named.contains(number)
+                && state.withLock { !$0.inUse.contains(number) && $0.pins[number] == nil }
+        }
+        guard !garbage.isEmpty else { return }
+        // A removed manifest must not come back after a power failure without its files.
+        try fileSystem.createDirectory(SnapshotStore.directory)
+        try fileSystem.syncDirectory(SnapshotStore.directory)
+        closeIdleHandles()
+        for (number, isMarker) in garbage {
+            try fileSystem.remove(Self.path(number, ending: isMarker ? ".suspect" : ".values"))
+            state.withLock { $0.suspects.removeAll { $0 == number } }
+        }
+    }
+
+    // MARK: Reading
+
+    /// The size of a file in bytes.
+    /// - Throws: `.logDamaged` if it is missing, or `.inputOutput`.
+    func size(of number: UInt32) throws(RaftError) -> Int {
+        try withHandle(number) { handle throws(FileError) in try fileSystem.size(of: handle) }
+    }
+
+    /// Reads a value and verifies it. If that fails twice, the file becomes a suspect.
+    /// - Throws: `.logDamaged` or `.inputOutput`.
+    func read(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
+        if let bytes = try? readOnce(address) { return bytes }
+        do throws(RaftError) { return try readOnce(address) } catch {
+            suspect(address.file)
+            throw error
+        }
+    }
+
+    private func readOnce(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        let count: Int = try withHandle(address.file) { handle throws(FileError) in
+            try fileSystem.read(
+                handle, at: Int(address.offset), count: Int(address.length), into: &bytes)
+        }
+        guard count == address.length, CRC32C.checksum(bytes, in: 0..<count) == address.checksum
+        else {
+            throw .damage(
+                Self.path(address.file), at: Int(address.offset),
+                "the checksum of a value does not match")
+        }
+        return bytes
+    }
+
+    private func withHandle<Result>(
+        _ number: UInt32, _ body: (FileHandle) throws(FileError) -> Result
+    ) throws(RaftError) -> Result {
+        let idle: FileHandle? = state.withLock { state in
+            guard let index = state.idle.lastIndex(where: { $0.number == number }) else {
+                return nil
+            }
+            return state.idle.remove(at: index).handle
+        }
+        var handle: FileHandle?
+        do throws(FileError) {
+            let open: FileHandle =
+                if let idle { idle } else { try fileSystem.open(Self.path(number), .read) }
+            handle = open
+            let result: Result = try body(open)
+            keep(open, of: number)
+            return result
+        } catch {
+            if let handle { fileSystem.close(handle) }
+            guard error.reason == .notFound else {
+                throw RaftError(.inputOutput, error.description)
+            }
+            throw .damage(Self.path(number), at: 0, "it is missing")
+        }
+    }
+
+    private func keep(_ handle: FileHandle, of number: UInt32) {
+        let oldest: FileHandle? = state.withLock { state in
+            state.idle.append((number, handle))
+            return state.idle.count > Self.maximumIdleHandles
+                ? state.idle.removeFirst().handle : nil
+        }
+        if let oldest { fileSystem.close(oldest) }
+    }
+
+    private func closeIdleHandles() {
+        for (_, handle) in state.withLock({ exchange(&$0.idle, with: []) }) {
+            fileSystem.close(handle)
+        }
+    }
+
+    /// The marker makes the next start verify the file, even if this process ends first.
+    private func suspect(_ number: UInt32) {
+        let isNew: Bool = state.withLock { state in
+            guard !state.suspects.contains(number) else { return false }
+            state.suspects.append(number)
+            return true
+        }
+        guard isNew,
+            let marker = try? fileSystem.open(Self.path(number, ending: ".suspect"), .create)
+        else { return }
+        fileSystem.close(marker)
+    }
+
+    /// Records that all values that the loaded snapshot has in suspect files could be read.
+    func clearSuspects() {
+        for number in state.withLock({ exchange(&$0.suspects, with: []) }) {
+            try? fileSystem.remove(Self.path(number, ending: ".suspect"))
+        }
+    }
+
+    // MARK: Writing
+
+    /// Writes chunks and makes them durable. After an error, the same chunks can be written again.
+    func write(_ chunks: [ValueChunk]) throws(FileError) {
+        let createsFile: Bool = chunks.contains { $0.offset == 0 }
+        if createsFile { try fileSystem.createDirectory(Self.name) }
+        var rest: ArraySlice<ValueChunk> = chunks[...]
+        while let first = rest.first {
+            let path: String = Self.path(first.file)
+            let file: FileHandle =
+                first.offset == 0
+                ? try fileSystem.replace(path) : try fileSystem.open(path, .update)
+            defer { fileSystem.close(file) }
+            while let chunk = rest.first, chunk.file == first.file {
+                try fileSystem.write(file, at: chunk.offset, chunk.bytes)
+                rest.removeFirst()
+            }
+            try fileSystem.sync(file)
+        }
+        guard createsFile else { return }
+        try fileSystem.syncDirectory(Self.name)
+        try fileSystem.syncDirectory("")
+    }
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A state machine that keeps an index in memory, and moves the values that do not fit to ``ValueFiles``.
+///
+/// If the node has a ``NodeConfiguration/memoryBudget``, the member creates the state machine with
+/// the initializers of this protocol. Its snapshots are then *manifests*, which refer to the value
+/// files instead of copying them. Other members and backups get the snapshot with the values filled
+/// in, so members with different budgets, or without one, can form a group.
+///
+/// Where a value is must never affect an output or the state hash. Implement
+/// ``StateMachine/beginCapture()`` and ``StateMachine/stateHash`` too. See <doc:LargeStates>.
+public protocol TieredStateMachine: StateMachine, ~Copyable {
+    /// Creates the state machine in its initial state.
+    /// - Parameters:
+    ///   - files: The member's value files, which you keep.
+    ///   - environment: The external values that the state machine needs.
+    init(files: ValueFiles, _ environment: Environment)
+
+    /// Restores the state machine from a snapshot.
+    /// - Parameters:
+    ///   - reader: The bytes to read. On return, it is positioned after the capture.
+    ///   - isManifest: If `true`, the bytes include the addresses and notes of ``ManifestWriter``.
+    ///     Otherwise they include the values, which you append to `files` as memory runs out.
+    ///   - files: The member's value files, which you keep.
+    ///   - environment: The external values that the state machine needs.
+    /// - Throws: If the bytes are not a valid capture.
+    init(
+        restoring reader: inout ByteReader, isManifest: Bool, files: ValueFiles,
+        _ environment: Environment
+    ) throws(DecodingFailure)
+
+    /// Starts to load the values that an entry will need, usually before it is committed.
+    /// - Parameters:
+    ///   - commands: The entry's commands. They may never be applied, so the state must not depend
+    ///     on them.
+    ///   - now: The entry's cluster time.
+    func preload(_ commands: UpcomingCommands, at now: ClusterTime)
+
+    /// Reports memory use, evicts values beyond ``ValueFiles/allowance`` and continues compaction.
+    ///
+    /// The member calls this method in every event-loop iteration, unless a command or a read is
+    /// paused.
+    /// - Parameter steps: The approximate step budget. See ``ApplyContext/steps``.
+    /// - Returns: Whether more work can be done at once, without waiting for the disk.
+    mutating func maintain(_ steps: Int) -> Bool
+}
+
+extension TieredStateMachine where Self: ~Copyable {
+    /// The hooks through which the library calls a tiered state machine.
+    public static var _tiering: _TieringSupport<Self>? {
+        _TieringSupport(
+            create: { files, environment in Self(files: files, environment) },
+            restore: { reader, isManifest, files, environment throws(DecodingFailure) in
+                try Self(restoring: &reader, isManifest: isManifest, files: files, environment)
+            },
+            preload: { machine, commands, now in machine.preload(commands, at: now) },
+            maintain: { machine, steps in machine.maintain(steps) })
+    }
+}
+
+/// The hooks through which generic state machine code calls a ``TieredStateMachine``.
+public struct _TieringSupport<Machine: StateMachine & ~Copyable>: Sendable {
+    package typealias Restore =
+        @Sendable (inout ByteReader, Bool, ValueFiles, Machine.Environment) throws(DecodingFailure)
+        -> Machine
+
+    package let create: @Sendable (ValueFiles, Machine.Environment) -> Machine
+    package let restore: Restore
+    package let preload: @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void
+    package let maintain: @Sendable (inout Machine, Int) -> Bool
+
+    package init(
+        create: @escaping @Sendable (ValueFiles, Machine.Environment) -> Machine,
+        restore: @escaping Restore,
+        preload: @escaping @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void,
+        maintain: @escaping @Sendable (inout Machine, Int) -> Bool
+    ) {
+        self.create = create
+        self.restore = restore
+        self.preload = preload
+        self.maintain = maintain
+    }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Produces the bytes of a ``Manifest`` file, and the length and checksum of the snapshot that it stands for.
+///
+/// It reads no value: the snapshot's checksum follows from the checksums in the addresses.
+struct ManifestEncoder: Sendable {
+    private var blocks: [Manifest.Block] = []
+    /// For each value file, where the last value that is named ends.
+    private var fileEnds: [UInt32: Int] = [:]
+    private var fileBytes: Int = Manifest.headerLength
+    private(set) var contentBytes: Int = 0
+    private(set) var contentChecksum: UInt32 = 0
+
+    /// The first bytes of the file.
+    static var header: [UInt8] {
+        var writer: ByteWriter = ByteWriter()
+        writer.write(Snapshot.magic)
+        writer.write(Manifest.version)
+        return writer.bytes
+    }
+
+    /// Returns the next bytes of the file.
+    mutating func block(_ bytes: [UInt8], marks: [UInt8] = []) -> [UInt8] {
+        var (count, checksum): (Int, UInt32) = (0, contentChecksum)
+        do throws(DecodingFailure) {
+            try ManifestMark.visit(marks, of: bytes) { piece in
+                switch piece {
+                case .literal(let range):
+                    checksum = CRC32C.checksum(bytes, in: range, continuing: checksum)
+                    count += range.count
+                case .value(let address, let isContent):
+                    let end: Int = address.range.upperBound
+                    if end > fileEnds[address.file] ?? 0 { fileEnds[address.file] = end }
+                    guard isContent else { break }
+                    checksum = CRC32C.checksum(
+                        checksum, followedBy: address.checksum, count: Int(address.length))
+                    count += Int(address.length)
+                }
+            }
+        } catch {
+            preconditionFailure(
+                "the state machine has used another writer for a manifest: \(error)")
+        }
+        let encoded: [UInt8] = marks + bytes
+        blocks.append(
+            Manifest.Block(
+                markBytes: marks.count, localBytes: bytes.count, contentBytes: count,
+                checksum: CRC32C.checksum(encoded, in: encoded.indices)))
+        fileBytes += encoded.count
+        contentBytes += count
+        contentChecksum = checksum
+        return encoded
+    }
+
+    /// Returns the rest of the file, except for the trailer that every snapshot file has.
+    /// - Returns: Also the checksum at the end of the content.
+    mutating func finish() -> (bytes: [UInt8], checksum: UInt32) {
+        var trailer: ByteWriter = ByteWriter()
+        trailer.write(UInt64(contentBytes))
+        let checksum: UInt32 = CRC32C.checksum(
+            trailer.bytes, in: 0..<8, continuing: contentChecksum)
+        trailer.write(checksum)
+        var writer: ByteWriter = ByteWriter(block(trailer.bytes))
+        let start: Int = writer.bytes.count
+        writer.write(checksum)
+        writer.write(UInt32(blocks.count))
+        for block in blocks { block.write(to: &writer) }
+        writer.write(UInt32(fileEnds.count))
+        for (number, end) in fileEnds.sorted(by: { $0.key < $1.key }) {
+            writer.write(number)
+            writer.write(UInt32(end))
+        }
+        writer.write(UInt64(fileBytes))
+        writer.write(CRC32C.checksum(writer.bytes, in: start..<writer.bytes.count))
+        return (writer.bytes, checksum)
+    }
+}

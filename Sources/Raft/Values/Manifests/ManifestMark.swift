@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Says that some bytes of a manifest's block are not snapshot content as they stand.
+///
+/// A mark is the number of unmarked bytes before it, times four, plus its kind. A note's length follows. Numbers have seven
+/// bits per byte, the lowest first.
+struct ManifestMark {
+    enum Kind: Int {
+        /// An address whose value is content.
+        case reference
+        /// An address whose value is not content.
+        case keptValue
+        case note
+    }
+
+    let kind: Kind
+    let range: Range<Int>
+
+    /// - Parameter end: Where the previous mark ends.
+    func write(after end: Int, to bytes: inout [UInt8]) {
+        Self.write((range.lowerBound - end) << 2 | kind.rawValue, to: &bytes)
+        if kind == .note { Self.write(range.count, to: &bytes) }
+    }
+
+    private static func write(_ number: Int, to bytes: inout [UInt8]) {
+        var rest: Int = number
+        while rest >= 0x80 {
+            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
+            rest >>= 7
+        }
+        bytes.append(UInt8(rest))
+    }
+
+    private static func number(from reader: inout ByteReader) throws(DecodingFailure) -> Int {
+        var number: Int = 0
+        for shift in stride(from: 0, to: 49, by: 7) {
+            let byte: UInt8 = try reader.read()
+            number |= Int(byte & 0x7F) << shift
+            if byte < 0x80 { return number }
+        }
+        throw DecodingFailure("a shorter number", at: reader.position)
+    }
+
+    /// A piece of a block.
+    enum Piece {
+        /// Bytes of the block that are content.
+        case literal(Range<Int>)
+        case value(ValueAddress, isContent: Bool)
+    }
+
+    /// Calls `body` with the pieces of a block in order, except for its notes.
+    static func visit(
+        _ marks: [UInt8], of bytes: [UInt8], _ body: (Piece) -> Void
+    ) throws(DecodingFailure) {
+        var (markReader, reader): (ByteReader, ByteReader) = (ByteReader(marks), ByteReader(bytes))
+        while markReader.remaining > 0 {
+            let first: Int = try number(from: &markReader)
+            guard let kind = Kind(rawValue: first & 3) else {
+                throw DecodingFailure("a kind of mark", at: markReader.position)
+            }
+            let literal: Range<Int> = try reader.skip(first >> 2)
+            if !literal.isEmpty { body(.literal(literal)) }
+            switch kind {
+            case .note: _ = try reader.skip(try number(from: &markReader))
+            case .reference, .keptValue:
+                body(.value(try ValueAddress(from: &reader), isContent: kind == .reference))
+            }
+        }
+        if reader.remaining > 0 { body(.literal(reader.position..<reader.end)) }
+    }
+}

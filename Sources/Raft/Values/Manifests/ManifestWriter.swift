@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Puts references to values, and data for this member alone, into a snapshot.
+///
+/// Call its methods from ``StateMachine/writeCapture(_:to:)``, with the writer that you were given.
+/// This member reads back everything. Other members and backups get what you wrote directly, with
+/// each reference replaced by its value. Those bytes must be the same on all members.
+public final class ManifestWriter {
+    /// The marks of the part that is being written: see ``ManifestMark``.
+    private var marks: [UInt8] = []
+    /// Where in that part the last mark ends.
+    private var end: Int = 0
+
+    /// Writes the address of a value. Other members get the value instead.
+    /// - Parameters:
+    ///   - address: An address that is retained.
+    ///   - writer: The snapshot's writer.
+    public func reference(_ address: ValueAddress, in writer: inout ByteWriter) {
+        mark(.reference, in: &writer) { address.write(to: &$0) }
+    }
+
+    /// Writes the address of derived data, such as an index. Other members get nothing.
+    /// - Parameters:
+    ///   - address: An address that is retained.
+    ///   - writer: The snapshot's writer.
+    public func keep(_ address: ValueAddress, in writer: inout ByteWriter) {
+        mark(.keptValue, in: &writer) { address.write(to: &$0) }
+    }
+
+    /// Writes bytes that only this member reads back, such as a summary of a value.
+    /// - Parameters:
+    ///   - writer: The snapshot's writer.
+    ///   - body: Writes the bytes. It must not call this object.
+    public func note(in writer: inout ByteWriter, _ body: (inout ByteWriter) -> Void) {
+        mark(.note, in: &writer, body)
+    }
+
+    private func mark(
+        _ kind: ManifestMark.Kind, in writer: inout ByteWriter, _ body: (inout ByteWriter) -> Void
+    ) {
+        let start: Int = writer.bytes.count
+        body(&writer)
+        ManifestMark(kind: kind, range: start..<writer.bytes.count).write(after: end, to: &marks)
+        end = writer.bytes.count
+    }
+
+    /// Ends a part, and returns its marks.
+    func takeMarks() -> [UInt8] {
+        end = 0
+        return exchange(&marks, with: [])
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The manifests whose content is being sent to members or clients. An open manifest outlives its file's name.
+struct OpenManifests: Sendable {
+    private struct Open {
+        let index: LogIndex
+        let manifest: Manifest
+        /// Whether it has been read since the last snapshot was finished.
+        var isInUse: Bool
+    }
+
+    private var open: [Open] = []
+
+    private static let maximumCount: Int = 4
+
+    /// Reads content; less at its end.
+    /// - Returns: nil if the snapshot is not a manifest.
+    /// - Throws: `.logDamaged` or `.inputOutput`.
+    mutating func read(
+        _ index: LogIndex, from offset: Int, count: Int, in fileSystem: any FileSystem,
+        _ values: ValueDirectory
+    ) throws(RaftError) -> [UInt8]? {
+        let manifest: Manifest
+        if let position = open.firstIndex(where: { $0.index == index }) {
+            manifest = open.remove(at: position).manifest
+        } else if let opened = try Manifest(SnapshotStore.path(index), in: fileSystem, values) {
+            manifest = opened
+        } else {
+            return nil
+        }
+        let size: Int = manifest.byteCount(of: .content)
+        let range: Range<Int> =
+            0..<size ~= offset && count > 0 ? offset..<offset + min(count, size - offset) : 0..<0
+        let bytes: [UInt8] = try manifest.read(range, of: .content)
+        if open.count == Self.maximumCount { open.removeFirst() }
+        open.append(Open(index: index, manifest: manifest, isInUse: range.upperBound < size))
+        return bytes
+    }
+
+    /// Closes those that have not been read since the last call, or have been read to their end.
+    mutating func closeUnused() {
+        open.removeAll { !$0.isInUse }
+        for position in open.indices { open[position].isInUse = false }
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Deletes the value files that no snapshot on disk names and that nothing else needs.
+struct ValueCollector {
+    let fileSystem: any FileSystem
+    let values: ValueDirectory
+
+    /// Deletes nothing if a snapshot cannot be read, because it may name any file. The next call tries again.
+    func run() {
+        guard values.exists, let named = try? namedFiles() else { return }
+        try? values.removeAll(except: named)
+    }
+
+    private func namedFiles() throws -> Set<UInt32> {
+        var paths: [String] = try SnapshotStore.indexes(in: fileSystem).map(SnapshotStore.path)
+        if paths.isEmpty {
+            // Until a peer has repaired the member, its damaged snapshot may be all that is left of the data.
+            paths = ((try? fileSystem.list(SnapshotStore.directory)) ?? [])
+                .filter { $0.hasSuffix(".damaged") }.map { "\(SnapshotStore.directory)/\($0)" }
+        }
+        var named: Set<UInt32> = []
+        for path in paths {
+            named.formUnion(try Manifest(path, in: fileSystem, values)?.files.map(\.number) ?? [])
+        }
+        return named
+    }
+
+    /// Whether the snapshot before the newest manifest keeps more than a tenth as many bytes on disk as the newest does.
+    ///
+    /// It then costs more than it is worth: both share most files, so it only protects against damage to the rest.
+    func isPreviousCostly() throws -> Bool {
+        let paths: [String] = try SnapshotStore.indexes(in: fileSystem).map(SnapshotStore.path)
+        guard paths.count > 1, let newest = try Manifest(paths[0], in: fileSystem, values) else {
+            return false
+        }
+        let shared: Set<UInt32> = Set(newest.files.map(\.number))
+        var bytes: Int = 0
+        if let previous = try Manifest(paths[1], in: fileSystem, values) {
+            for file in previous.files where !shared.contains(file.number) { bytes += file.size }
+        } else {
+            let file: FileHandle = try fileSystem.open(paths[1], .read)
+            defer { fileSystem.close(file) }
+            bytes = try fileSystem.size(of: file)
+        }
+        let tolerated: Int = 2 * (values.options?.fileBytes.lowerBound ?? 0)
+        return bytes > max(tolerated, newest.files.reduce(0) { $0 + $1.size } / 10)
+    }
+}

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The checksummed, immutable files in which a ``TieredStateMachine`` keeps the values that do not fit in memory.
+///
+/// You append a value, keep its address, and release the address when you no longer need the value.
+/// The member writes and reads the files on other threads, and deletes a file when neither the
+/// state nor a kept snapshot refers to it. See <doc:LargeStates>.
+///
+/// Use this class only on the thread that runs the state machine.
+public final class ValueFiles {
+    /// Writes references to values into a snapshot; nil unless a manifest is being written.
+    public internal(set) var manifest: ManifestWriter?
+    /// The memory that the state machine's cached values may take, as of the last ``report(_:)``.
+    public private(set) var allowance: Int
+    /// Whether the state is being restored. Appends then write to disk at once, and are never refused.
+    public internal(set) var isRestoring: Bool = false
+
+    let owner: ValueJob.Owner
+    let options: ValueOptions
+    var buffer: ValueBuffer = ValueBuffer()
+    var ledger: ValueLedger = ValueLedger()
+    var loads: ValueLoads = ValueLoads()
+    var pace: CompactionPace
+    var statistics: ValueStatistics = ValueStatistics()
+    /// Why the state cannot be trusted any more.
+    var failure: RaftError?
+    /// True from a write that found no space until one succeeds.
+    var isDiskFull: Bool = false
+    /// True from ``suspendApplying()`` until a job finishes.
+    var isSuspended: Bool = false
+
+    init(_ directory: ValueDirectory, _ options: ValueOptions) {
+        owner = ValueJob.Owner(directory)
+        self.options = options
+        pace = CompactionPace(bytesPerSecond: options.compactionBytesPerSecond)
+        allowance = min(options.budget.cacheBytes, options.budget.bytes)
+    }
+
+    // MARK: Memory
+
+    /// The budget that the node was configured with.
+    public var budget: MemoryBudget { options.budget }
+
+    /// Reports the state machine's figures to the budget, and updates ``allowance``.
+    public func report(_ usage: ValueUsage) {
+        statistics.usage = usage
+        statistics.usage.fixedBytes += buffer.unwrittenBytes
+        (statistics.fileBytes, statistics.liveBytes) = (ledger.fileBytes, ledger.liveBytes)
+        statistics.writtenBytes = UInt64(buffer.appendedBytes)
+        allowance = options.budget.report(statistics, of: owner)
+    }
+
+    // MARK: Writing
+
+    /// Stores a value, which you can read again and drop from memory at once.
+    /// - Parameter fill: Appends the value: at least one byte, and less than 256 MiB. It must not
+    ///   call this object.
+    /// - Returns: The value's address, which is retained once.
+    public func append(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
+        let address: ValueAddress = store(fill)
+        pace.earn(2 * Int(address.length))
+        return address
+    }
+
+    private func store(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
+        let address: ValueAddress = buffer.append(
+            chunkBytes: options.chunkBytes, newFile: owner.directory.takeNumber, fill)
+        ledger.grow(address.file, by: Int(address.length))
+        ledger.count(address, 1)
+        let limit: Int = min(
+            max(ledger.liveBytes / 32, options.fileBytes.lowerBound), options.fileBytes.upperBound)
+        if buffer.activeBytes >= limit { buffer.seal() }
+        if isRestoring, buffer.unwrittenBytes >= options.bufferBytes { writeNow() }
+        return address
+    }
+
+    /// Makes all appended values durable on this thread.
+    func writeNow() {
+        buffer.closeChunk()
+        guard let chunks = buffer.beginWrite() else { return }
+        do throws(FileError) { if failure == nil { try owner.directory.write(chunks) } } catch {
+            failure = RaftError(error)
+        }
+        // After a failure the state is discarded, and must not grow in memory until then.
+        buffer.endWrite(isDurable: true)
+    }
+
+    /// Whether the disk is behind. Stop appending, except during a snapshot, until this is `false`.
+    public var isBackedUp: Bool { buffer.unwrittenBytes >= options.bufferBytes }
+
+    /// Adds a reference to a value, for example because a key was copied.
+    public func retain(_ address: ValueAddress) { ledger.count(address, 1) }
+
+    /// Drops a reference to a value. Release each address as often as it was retained.
+    public func release(_ address: ValueAddress) { ledger.count(address, -1) }
+
+    /// Reads an address that ``ManifestWriter`` has written, and retains it.
+    /// - Throws: If the bytes are not the address of a value in this member's files.
+    public func readAddress(from reader: inout ByteReader) throws(DecodingFailure) -> ValueAddress {
+        let address: ValueAddress = try ValueAddress(from: &reader)
+        guard address.length > 0, ledger.contains(address) else {
+            throw DecodingFailure(
+                "the address of a value", at: reader.position - ValueAddress.encodedBytes)
+        }
+        retain(address)
+        return address
+    }
+
+    // MARK: Reading
+
+    /// Reads a value in the background.
+    /// - Parameters:
+    ///   - address: The address of a value that is retained.
+    ///   - completion: Called later on the state machine's thread, between calls of the state
+    ///     machine, also while a command is paused. It gets `nil` if the value could not be read.
+    public func load(_ address: ValueAddress, _ completion: @escaping ([UInt8]?) -> Void) {
+        loads.add(ValueLoads.Load(address: address, completion: completion))
+    }
+
+    /// The size of the values that are being loaded, in bytes.
+    public var loadingBytes: Int { loads.byteCount }
+
+    /// Reads a value at once. The event loop waits for the disk, so prefer ``load(_:_:)``.
+    /// - Returns: The value, or `nil` if it could not be read: see ``hasFailed``.
+    public func read(_ address: ValueAddress) -> [UInt8]? {
+        if !isRestoring { statistics.blockingLoads += 1 }
+        guard failure == nil else { return nil }
+        if let bytes = buffer.bytes(at: address) { return bytes }
+        do throws(RaftError) { return try owner.directory.read(address) } catch {
+            failure = error
+            return nil
+        }
+    }
+
+    /// Whether a value could not be read.
+    ///
+    /// The member then discards the outputs of the current entry, and rebuilds its state from an
+    /// intact snapshot or from the leader. Finish the current command in any way, and do not answer
+    /// reads.
+    public var hasFailed: Bool { failure != nil }
+
+    /// Asks the member not to continue the paused command until a load or a write has finished.
+    ///
+    /// Call this method before ``StateMachine/begin(_:_:)`` or ``StateMachine/proceed(_:)`` returns
+    /// `nil` because it waits for the disk.
+    /// - Returns: `false` if there is nothing to wait for. The disk may be full, so do not pause.
+    @discardableResult
+    public func suspendApplying() -> Bool {
+        isSuspended = !loads.isEmpty || isBackedUp && !isDiskFull
+        if isBackedUp { buffer.closeChunk() }
+        return isSuspended
+    }
+
+    // MARK: Compaction
+
+    /// Whether the member wants the live values of some files to be moved.
+    ///
+    /// Visit all of your addresses, over any number of calls of
+    /// ``TieredStateMachine/maintain(_:)``. Replace each one for which ``needsMove(_:)`` is `true`,
+    /// and then call ``endCompaction()``.
+    public var isCompacting: Bool { pace.isActive }
+
+    /// Whether a value is in a file that is being compacted.
+    public func needsMove(_ address: ValueAddress) -> Bool {
+        pace.isActive && ledger.isBeingCompacted(address.file)
+    }
+
+    /// Whether compaction may start to move another value now. This bounds its rate and memory.
+    public var mayMove: Bool {
+        pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < options.bufferBytes / 4 * 3
+    }
+
+    /// Stores another copy of a value for compaction, and releases the old one.
+    /// - Parameters:
+    ///   - address: The old address.
+    ///   - bytes: The value.
+    /// - Returns: The new address, which is retained once.
+    public func move(_ address: ValueAddress, _ bytes: [UInt8]) -> ValueAddress {
+        pace.spend(bytes.count)
+        statistics.compactedBytes += UInt64(bytes.count)
+        release(address)
+        return store { $0.bytes.append(contentsOf: bytes) }
+    }
+
+    /// Tells the member that all addresses have been visited and all moves have finished.
+    public func endCompaction() {
+        ledger.endCompaction()
+        pace.end()
+    }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Disk work for a member's value files. Jobs may run on any threads and finish in any order.
+package struct ValueJob: Sendable {
+    /// A value to read, with the number under which its completion waits.
+    typealias Load = (number: UInt64, address: ValueAddress)
+
+    enum Work: Sendable {
+        case load([Load])
+        case write([ValueChunk])
+    }
+
+    /// The outcome of a job.
+    package struct Done: Sendable {
+        enum Outcome: Sendable {
+            case loaded([(number: UInt64, bytes: Result<[UInt8], RaftError>)])
+            case written(FileError?)
+        }
+
+        let owner: Owner
+        let outcome: Outcome
+    }
+
+    /// Identifies the state that a job belongs to, which may have been replaced when the job finishes.
+    final class Owner: Sendable {
+        let directory: ValueDirectory
+
+        init(_ directory: ValueDirectory) { self.directory = directory }
+    }
+
+    let owner: Owner
+    let work: Work
+
+    /// The number of values that the job reads; 0 if it writes.
+    package var loadCount: Int { if case .load(let loads) = work { loads.count } else { 0 } }
+
+    /// Divides a job that reads into jobs of at most `count` values.
+    package func split(into count: Int) -> [ValueJob] {
+        guard case .load(let loads) = work, loads.count > count else { return [self] }
+        return stride(from: 0, to: loads.count, by: count).map {
+            ValueJob(owner: owner, work: .load(Array(loads[$0..<min($0 + count, loads.count)])))
+        }
+    }
+
+    package func run() -> Done {
+        let directory: ValueDirectory = owner.directory
+        switch work {
+        case .load(let loads):
+            let results: [(number: UInt64, bytes: Result<[UInt8], RaftError>)] = loads.map { load in
+                (load.number, Result { () throws(RaftError) in try directory.read(load.address) })
+            }
+            return Done(owner: owner, outcome: .loaded(results))
+        case .write(let chunks):
+            do throws(FileError) { try directory.write(chunks) } catch {
+                return Done(owner: owner, outcome: .written(error))
+            }
+            return Done(owner: owner, outcome: .written(nil))
+        }
+    }
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Counts the live bytes in each value file of the current state, and chooses the files to compact.
+struct ValueLedger {
+    private struct File {
+        let number: UInt32
+        var size: Int
+        /// A value that is retained twice counts twice.
+        var liveBytes: Int = 0
+        var isBeingCompacted: Bool = false
+    }
+
+    /// Sorted by number.
+    private var files: [File] = []
+    private(set) var fileBytes: Int = 0
+    private(set) var liveBytes: Int = 0
+    /// The size of the files without a live value. Only a snapshot frees them.
+    private(set) var emptyFileBytes: Int = 0
+
+    /// More undersized files than this are merged.
+    private static var maximumSmallFiles: Int { 64 }
+
+    private func index(of number: UInt32) -> Int? {
+        var (low, high): (Int, Int) = (0, files.count)
+        while low < high {
+            let middle: Int = (low + high) / 2
+            if files[middle].number < number { low = middle + 1 } else { high = middle }
+        }
+        return low < files.count && files[low].number == number ? low : nil
+    }
+
+    func hasLiveValues(in number: UInt32) -> Bool {
+        index(of: number).map { files[$0].liveBytes > 0 } ?? false
+    }
+
+    func contains(_ address: ValueAddress) -> Bool {
+        index(of: address.file).map { address.range.upperBound <= files[$0].size } ?? false
+    }
+
+    func isBeingCompacted(_ number: UInt32) -> Bool {
+        index(of: number).map { files[$0].isBeingCompacted } ?? false
+    }
+
+    /// Adds bytes that are not live yet to the newest file, or to a file with a higher number.
+    mutating func grow(_ number: UInt32, by count: Int) {
+        if files.last?.number != number { files.append(File(number: number, size: 0)) }
+        files[files.count - 1].size += count
+        fileBytes += count
+        if files[files.count - 1].liveBytes == 0 { emptyFileBytes += count }
+    }
+
+    /// Counts a reference that begins (1) or ends (-1).
+    mutating func count(_ address: ValueAddress, _ sign: Int) {
+        guard let index = index(of: address.file) else {
+            preconditionFailure("a value in file \(address.file), which is not in use")
+        }
+        let before: Int = files[index].liveBytes
+        let after: Int = before + sign * Int(address.length)
+        precondition(after >= 0, "a value in file \(address.file) was released twice")
+        files[index].liveBytes = after
+        liveBytes += after - before
+        if before == 0 { emptyFileBytes -= files[index].size }
+        if after == 0 { emptyFileBytes += files[index].size }
+    }
+
+    /// Forgets the files without a live value, and returns their numbers.
+    mutating func removeEmptyFiles(except isUnfinished: (UInt32) -> Bool) -> [UInt32] {
+        var removed: [UInt32] = []
+        var bytes: Int = 0
+        files.removeAll { file in
+            guard file.liveBytes == 0, !isUnfinished(file.number) else { return false }
+            removed.append(file.number)
+            bytes += file.size
+            return true
+        }
+        fileBytes -= bytes
+        emptyFileBytes -= bytes
+        return removed
+    }
+
+    /// Chooses the files whose live values are to be copied, emptiest first.
+    ///
+    /// Compaction starts when dead bytes exceed half of the live ones, and brings them down to 35 %.
+    /// - Parameters:
+    ///   - required: Files that are chosen in any case.
+    ///   - smallestFile: The usual size of a file in a small data set.
+    ///   - isShortOfSpace: If true, one file is chosen as soon as a quarter of it is dead.
+    ///   - isUnfinished: Tells which files cannot be chosen yet.
+    /// - Returns: Whether any file was chosen.
+    mutating func chooseFiles(
+        required: [UInt32], smallestFile: Int, isShortOfSpace: Bool,
+        except isUnfinished: (UInt32) -> Bool
+    ) -> Bool {
+        var candidates: [Int] = files.indices.filter {
+            files[$0].liveBytes > 0 && !isUnfinished(files[$0].number)
+        }
+        var chosen: [Int] = candidates.filter { required.contains(files[$0].number) }
+        let small: [Int] = candidates.filter { files[$0].size < smallestFile / 4 }
+        if small.count > Self.maximumSmallFiles { chosen += small }
+        candidates.sort {
+            files[$0].liveBytes * files[$1].size < files[$1].liveBytes * files[$0].size
+        }
+        var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].liveBytes }
+        if isShortOfSpace {
+            if emptyFileBytes == 0 {
+                chosen += candidates.prefix(1).filter {
+                    files[$0].liveBytes <= files[$0].size / 4 * 3
+                }
+            }
+        } else if deadBytes > max(liveBytes / 2, smallestFile) {
+            for index in candidates where deadBytes > liveBytes / 20 * 7 {
+                chosen.append(index)
+                deadBytes -= files[index].size - files[index].liveBytes
+            }
+        }
+        for index in chosen { files[index].isBeingCompacted = true }
+        return !chosen.isEmpty
+    }
+
+    mutating func endCompaction() {
+        for index in files.indices { files[index].isBeingCompacted = false }
+    }
+}

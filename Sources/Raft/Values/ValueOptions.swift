@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The sizes that govern a member's value files. The simulator draws small ones.
+package struct ValueOptions: Sendable {
+    package var budget: MemoryBudget
+    /// A file is sealed at a 32nd of the live data, within these bounds.
+    package var fileBytes: ClosedRange<Int> = 4 << 20...64 << 20
+    /// The appended bytes after which a write begins.
+    package var chunkBytes: Int = 512 << 10
+    /// The unwritten bytes at which the state machine has to stop appending.
+    package var bufferBytes: Int
+    /// What compaction may copy per second, besides twice what the state machine appends.
+    package var compactionBytesPerSecond: Int = 16 << 20
+    /// False if snapshots must hold their values themselves, as a backup does.
+    var writesManifests: Bool = true
+
+    package init(_ budget: MemoryBudget) {
+        self.budget = budget
+        bufferBytes = min(8 << 20, max(1 << 20, budget.bytes / 64))
+    }
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a driver has to do for a member's value files after an event-loop iteration.
+package struct ValueWork {
+    package var jobs: [ValueJob] = []
+    /// When the next iteration is due at the latest.
+    package var deadline: MonotonicTime?
+    /// True if the next iteration must follow at once.
+    package var hasMore: Bool = false
+}
+
+/// The member's side of a state's ``ValueFiles``: it turns their requests into jobs, and ties them to snapshots.
+///
+/// Only the ``Applier`` refers to it, so it ends with the state, whoever else still holds the files.
+final class ValueService {
+    let files: ValueFiles
+    /// True until the first snapshot begins, if the state came from a snapshot that holds its values itself.
+    private(set) var needsManifest: Bool = false
+    /// For each preloaded entry that has not begun, the number below which its loads are.
+    private var preloads: Queue<(index: LogIndex, end: UInt64)> = Queue()
+    /// The number of appended bytes that the manifest in progress waits for; nil while parts are being written.
+    private var manifestEnd: Int?
+    private var retryAt: MonotonicTime = .zero
+    /// The outcome of the last write, until the member has been told.
+    private var writeOutcome: FileError??
+
+    init(_ directory: ValueDirectory, _ options: ValueOptions) {
+        files = ValueFiles(directory, options)
+    }
+
+    deinit {
+        files.options.budget.close(files.owner)
+        files.failure = RaftError(.inputOutput, "the state has been discarded")
+        for load in files.loads.finishAll() { load.completion(nil) }
+    }
+
+    /// Creates the service for a state that is about to be restored.
+    /// - Parameter named: The value files of the snapshot; nil if it is not a manifest.
+    convenience init(
+        _ directory: ValueDirectory, _ options: ValueOptions, restoring named: [Manifest.File]?
+    ) {
+        self.init(directory, options)
+        files.isRestoring = true
+        needsManifest = named == nil
+        for file in named ?? [] { files.ledger.grow(file.number, by: file.size) }
+        directory.use(named?.map(\.number) ?? [])
+    }
+
+    func endRestoring() {
+        files.writeNow()
+        files.isRestoring = false
+    }
+
+    // MARK: Applying
+
+    /// Remembers the loads that `body` starts for an entry.
+    func preload(_ index: LogIndex, _ body: () -> Void) {
+        let start: UInt64 = files.loads.nextNumber
+        body()
+        if files.loads.nextNumber > start { preloads.append((index, files.loads.nextNumber)) }
+    }
+
+    /// Whether an entry should not begin or continue yet. Until it has begun, reads can be answered.
+    func holds(_ index: LogIndex) -> Bool {
+        if files.isSuspended { return true }
+        while let first = preloads.first, files.loads.hasFinished(before: first.end) {
+            preloads.removeFirst(1)
+        }
+        return preloads.first.map { $0.index <= index } ?? false
+    }
+
+    // MARK: Jobs
+
+    /// Returns the new jobs. Loads of values that are still in the write buffer finish here, which counts as more work.
+    func takeWork(at now: MonotonicTime) -> ValueWork {
+        var jobs: [ValueJob] = []
+        var hasFinishedLoads: Bool = false
+        while files.loads.hasUnsent {
+            let fromDisk: [ValueJob.Load] = files.loads.takeUnsent(at: now).filter { load in
+                guard let bytes = files.buffer.bytes(at: load.address) else { return true }
+                finish(load.number, .success(bytes), at: now)
+                hasFinishedLoads = true
+                return false
+            }
+            if !fromDisk.isEmpty {
+                jobs.append(ValueJob(owner: files.owner, work: .load(fromDisk)))
+            }
+        }
+        if now >= retryAt, let chunks = files.buffer.beginWrite() {
+            jobs.append(ValueJob(owner: files.owner, work: .write(chunks)))
+        }
+        return ValueWork(jobs: jobs, deadline: deadline, hasMore: hasFinishedLoads)
+    }
+
+    func finish(_ done: ValueJob.Done, at now: MonotonicTime) {
+        guard done.owner === files.owner else { return }
+        switch done.outcome {
+        case .loaded(let results): for (number, bytes) in results { finish(number, bytes, at: now) }
+        case .written(let error):
+            files.isSuspended = false
+            files.buffer.endWrite(isDurable: error == nil)
+            files.isDiskFull = error != nil
+            if error != nil { retryAt = now + .seconds(1) }
+            writeOutcome = .some(error)
+        }
+    }
+
+    private func finish(
+        _ number: UInt64, _ bytes: Result<[UInt8], RaftError>, at now: MonotonicTime
+    ) {
+        guard let load = files.loads.finish(number) else { return }
+        files.isSuspended = false
+        files.statistics.loadTimes.add(now - load.start)
+        // A file that has no live value any more may have been deleted meanwhile.
+        if case .failure(let error) = bytes, files.ledger.hasLiveValues(in: load.address.file) {
+            files.failure = files.failure ?? error
+        }
+        load.completion(try? bytes.get())
+    }
+
+    /// Tells the member what it has to know, and starts a compaction if one is due.
+    func inform(_ member: inout Member, at now: Moment) {
+        if let error = writeOutcome.take() { member.valuesWritten(error, at: now) }
+        files.pace.advance(to: now.monotonic)
+        guard files.pace.isTimeToCheck() else { return }
+        let smallest: Int = files.options.fileBytes.lowerBound
+        let isShort: Bool = member.isShortOfRoom
+        let unfinished: Int = files.buffer.activeBytes + files.buffer.unwrittenBytes
+        let tolerated: Int = isShort ? 0 : max(files.ledger.liveBytes / 8, 2 * smallest)
+        if needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated {
+            member.replica?.machineWantsSnapshot()
+        }
+        let suspects: [UInt32] = files.owner.directory.suspects
+        if suspects.contains(where: { $0 == files.buffer.activeFile }) { files.buffer.seal() }
+        let isDue: Bool = files.ledger.chooseFiles(
+            required: suspects, smallestFile: smallest, isShortOfSpace: isShort,
+            except: files.buffer.isUnfinished)
+        if isDue { files.pace.begin() }
+    }
+
+    private var deadline: MonotonicTime? {
+        files.isDiskFull && !files.buffer.isWriting ? retryAt : files.pace.deadline
+    }
+
+    // MARK: Snapshots
+
+    /// False until compaction has emptied the suspect files: a new snapshot would be as damaged as the last.
+    var canBeginSnapshot: Bool {
+        !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
+    }
+
+    /// Lets go of the files that neither the state nor this snapshot can refer to.
+    /// - Parameter isIncremental: Whether the state machine writes the snapshot in parts, as a manifest needs.
+    func beginSnapshot(isIncremental: Bool) {
+        files.owner.directory.stopUsing(
+            files.ledger.removeEmptyFiles(except: files.buffer.isUnfinished))
+        needsManifest = false
+        manifestEnd = nil
+        if isIncremental, files.options.writesManifests { files.manifest = ManifestWriter() }
+    }
+
+    /// Seals the last file that the manifest can name.
+    func endManifest() {
+        files.buffer.seal()
+        manifestEnd = files.buffer.appendedBytes
+    }
+
+    /// Whether the manifest has to wait for the disk: to go on, or to count as complete.
+    var holdsManifest: Bool {
+        guard let manifestEnd else { return files.isBackedUp }
+        return files.buffer.durableBytes < manifestEnd
+    }
+}
