@@ -68,12 +68,12 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from cluster time"
           description: Keys may expire early or late. Synchronize the machine's clock with NTP.
       - alert: KvdIsNearlyFull
-        expr: kv_dataset_bytes > 0.9 * (kv_dataset_limit_bytes > 0) unless increase(kv_evicted_keys_total[1h]) > 0
+        expr: kv_dataset_bytes > 0.9 * (kv_dataset_limit_bytes > 0) unless increase(kv_evicted_keys_total[1h]) > 0 or kv_resident_key_bytes > 0.9 * (kv_resident_key_limit_bytes > 0)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} holds {{ $value | humanize1024 }}B of data, over 90% of its limit"
-          description: At the limit, writes that add data fail with -OOM. Delete keys, or raise `--max-memory` on all members.
+          description: At the limit, writes that add data fail with -OOM. Delete keys, or raise `--max-memory` or `--resident-memory` on all members.
       - alert: KvdRefusesClients
         expr: increase(kv_client_rejections_total[5m]) > 0
         labels: {severity: warning}

@@ -76,6 +76,16 @@ package struct GatewayOptions: Sendable {
 
     package init() {}
 
+    /// Reduces the buffers to the share of one of a node's replicas of data groups.
+    mutating func divideBuffers(among replicaCount: Int) {
+        // The front ends' own memory is counted by the directory's back end.
+        guard process.residentMemory != nil else { return clientMemory /= 4 }
+        let count: Int = max(2, replicaCount)
+        clientMemory = max(2 << 20, clientMemory / max(4, count))
+        maximumInFlightBytes = max(512 << 10, maximumInFlightBytes / count)
+        historyBytes = max(256 << 10, historyBytes / count)
+    }
+
     /// The effective limit for ``FrontEndUsage/collectedBytes`` of all front ends.
     var collectedLimit: Int { min(maximumCollectedBytes, clientMemory / 4) }
 
@@ -89,6 +99,21 @@ package struct DatasetOptions: Equatable, Sendable {
     /// applies to the whole cluster.
     package var maximumBytes: Int?
     package var evictionPolicy = EvictionPolicy.noEviction
+    /// The limit on ``KVStore/keyBytes``; nil for none. The smallest limit of all members applies to the whole cluster.
+    package var maximumKeyBytes: Int?
+}
+
+/// The `--resident-memory` of a process.
+package struct ResidentMemory: Sendable {
+    /// The limit on the whole process, in bytes.
+    package let limit: Int
+    /// The part of it that the stores of all groups share.
+    package let budget: MemoryBudget
+
+    package init(limit: Int, budget: MemoryBudget) {
+        self.limit = limit
+        self.budget = budget
+    }
 }
 
 /// What a gateway tells clients about its process, and the services that it needs from it.
@@ -107,6 +132,8 @@ package struct ProcessDescription: Sendable {
     package var runID = String(repeating: "0", count: 40)
     /// Measures the resident memory of the process.
     package var residentBytes: (@Sendable () -> Int)?
+    /// nil if all data is kept in memory.
+    package var residentMemory: ResidentMemory?
     /// Returns `byteCount` cryptographically secure random bytes as hexadecimal digits.
     package var randomHexadecimal: (@Sendable (_ byteCount: Int) -> String)?
     package var services = ProcessServices()

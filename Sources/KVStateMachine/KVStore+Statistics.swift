@@ -17,6 +17,8 @@ extension KVStore {
         public var datasetBytes: Int { payloadBytes + 64 * keys + 16 * keysWithDeadline }
         /// Bytes of memory that the store uses: entries, collections, tables, and what is not freed yet.
         public var allocatedBytes = 0
+        /// See ``KVStore/keyBytes``.
+        package var keyBytes = 0
         /// Keys that expired since this process created the store; not part of the state.
         public var expired = 0
         /// Keys that were evicted since this process created the store; not part of the state.
@@ -89,6 +91,7 @@ extension KVStore {
         var sum = ownStatistics
         sum.allocatedBytes = allocator.usedBytes + shards.indexBytes
         sum.evicted = lookups.evictedCount
+        sum.keyBytes = keyBytes
         for other in databases {
             guard let its = other?.store.ownStatistics else { continue }
             sum.keys += its.keys

@@ -38,6 +38,25 @@ import Testing
         #expect(web.ask("GET /livez") == "200 ok\n")
     }
 
+    @Test func `includes resident and cold values`() throws {
+        var report: MemberReport = try report()
+        #expect(!web.ask("GET /v1/cluster", answeredBy: report).contains("residentMemory"))
+        report.residentMemory.limit = 1000
+        report.residentMemory.values.usage.cachedBytes = 300
+        report.residentMemory.values.usage.coldBytes = 7000
+        report.residentMemory.values.usage.misses = 2
+        report.residentMemory.values.loadTimes.add(.milliseconds(1), count: 2)
+        let lines = web.ask("GET /metrics", answeredBy: report).split(separator: "\n")
+        for line: Substring in [
+            "kv_resident_memory_limit_bytes 1000", "kv_resident_value_bytes 300",
+            "kv_cold_value_bytes 7000", "kv_value_misses_total 2",
+            "kv_value_load_duration_seconds_sum 0.002",
+        ] {
+            #expect(lines.contains(line))
+        }
+        #expect(web.ask("GET /v1/cluster", answeredBy: report).contains(#""coldBytes":7000"#))
+    }
+
     @Test func `are its figures, as Prometheus reads them`() throws {
         let lines = web.ask("GET /metrics", answeredBy: try report()).split(separator: "\n")
         for line in [

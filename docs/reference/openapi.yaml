@@ -991,6 +991,20 @@ components:
         datasetBytes: {type: integer, description: "The data size, as --max-memory counts it."}
         datasetLimit: {type: [integer, "null"]}
         memoryBytes: {type: integer, description: The resident memory of the process.}
+        residentMemory:
+          type: object
+          description: Present only with --resident-memory. Sizes are in bytes.
+          properties:
+            limit: {type: integer}
+            keyBytes: {type: integer}
+            keyLimit: {type: [integer, "null"]}
+            valueBytes: {type: integer, description: The memory of the values that can move to disk.}
+            coldBytes: {type: integer, description: The size of the values that are only on disk.}
+            fileBytes: {type: integer}
+            hits: {type: integer}
+            misses: {type: integer}
+            loads: {type: integer}
+            loadNs: {type: integer, description: "The total time of those loads, in nanoseconds."}
         clients: {type: integer}
         activity:
           type: object

@@ -159,7 +159,7 @@ package final class BackEnd {
     /// So a client that gets a message can read what was written before it from this member.
     package func applied(_ store: borrowing KVStore, at index: LogIndex) {
         member.learn(store.users)
-        dataLimit.learn(store.memberLimits)
+        dataLimit.learn(from: store)
         if dataLimit.policy.usesRecency { store.recordReads(true) }
         for (user, refusal) in store.news.takeRefusals() {
             admin.logRefusal(refusal, .script, user: user, client: "")
@@ -221,6 +221,8 @@ package final class BackEnd {
     package var heldBytes: Int { memory.heldBytes }
     /// The cluster's limit on data in bytes; nil if there is none.
     package var datasetLimit: Int? { dataLimit.effective }
+    /// The cluster's limit on the memory of keys in bytes; nil if there is none.
+    package var keyLimit: Int? { dataLimit.keys.effective }
     /// True if no request is waiting or in flight.
     package var isIdle: Bool { clients.all.allSatisfy(\.isIdle) && blocked.count == 0 }
     /// True from the arrival of a client's blocking command until its outcome.

@@ -198,7 +198,7 @@ enum ConfigChange {
     case resetStatistics
 }
 
-/// The parameters that `CONFIG GET` shows, under the names of Redis.
+/// The parameters that `CONFIG GET` shows, under the names of Redis if it has them.
 enum ConfigParameter: String, CaseIterable {
     case aclLogLength = "acllog-max-len"
     case appendOnly = "appendonly"
@@ -208,6 +208,8 @@ enum ConfigParameter: String, CaseIterable {
     case maximumMemory = "maxmemory"
     case clientMemory = "maxmemory-clients"
     case evictionPolicy = "maxmemory-policy"
+    case residentMemory = "resident-memory"
+    case valueCache = "value-cache"
     case keyEvents = "notify-keyspace-events"
     case port
     case maximumValue = "proto-max-bulk-len"

@@ -18,6 +18,8 @@ enum ErrorText {
     static let tokenShare =
         "BUSY this connection has used 50000 idempotency tokens within 10 s, which is the limit: slow down, or use KV.ONCE; not executed"
     static let outOfMemory = KVError.outOfMemory.message + "; not executed"
+    static let keysDoNotFit =
+        "OOM the keys have reached their limit, which is half of the smallest --resident-memory: delete keys or raise that option; not executed"
     static let diskFull =
         "NOSPACE the cluster's disks are full: free disk space or delete keys; not executed"
     static let diskStalled =

@@ -157,7 +157,7 @@ extension CommandSpec {
         + streamReads + streamGroups + streamClaims + blocking + multiplePops + sorting + messages
         + streamDeletion + streamReleases + idempotentProducers
         + scripts + functions + users + dataLimits + eviction + transactions + gateway + operations
-        + sharding
+        + sharding + keyLimits
 
     /// An entry for a command that leaves everything as it is.
     /// - Parameters:

@@ -21,8 +21,8 @@ extension CommandSpec {
             guard let member = MemberID(UInt64(clamping: try call.integer())), call.isEmpty else {
                 throw .syntax
             }
-            store.memberLimits[member] = bytes
-            store.dataLimit = store.memberLimits.smallest() ?? 0
+            store.memberLimits.data[member] = bytes
+            store.dataLimit = store.memberLimits.data.smallest() ?? 0
             return .ok
         }.spanning.ofMembers.withOptions(from: KVStore.memberLimitsVersion)
     ]

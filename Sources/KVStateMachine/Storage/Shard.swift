@@ -10,6 +10,8 @@ struct Shard: ~Copyable {
     private(set) var digest: UInt64 = 0
     /// Bytes of keys and values.
     private(set) var payloadBytes = 0
+    /// The sum of the ``KeyCost`` of names, short values and large collections.
+    private(set) var keyBytes = 0
     /// Bytes of memory of the entries.
     private(set) var entryBytes = 0
 
@@ -269,6 +271,7 @@ struct Shard: ~Copyable {
         lastAdded = entry
         digest &+= entry.stateDigest(hash)
         payloadBytes += entry.payloadBytes
+        keyBytes += KeyCost.bytes(of: entry)
         entryBytes += entry.allocatedBytes
         if entry.isTree { countNodes(of: entry, 1) }
     }
@@ -277,6 +280,7 @@ struct Shard: ~Copyable {
         lastAdded = nil
         digest &-= entry.stateDigest(hash)
         payloadBytes -= entry.payloadBytes
+        keyBytes -= KeyCost.bytes(of: entry)
         entryBytes -= entry.allocatedBytes
         if entry.isTree { countNodes(of: entry, -1) }
     }
@@ -285,6 +289,7 @@ struct Shard: ~Copyable {
     private mutating func countNodes(of entry: Entry, _ sign: Int) {
         let bytes = sign * (entry.tree?.countedBytes ?? 0)
         payloadBytes += bytes
+        keyBytes += sign * KeyCost.bytes(ofCollection: sign * bytes)
         entryBytes += bytes
         guard entry.hasExpiringFields else { return }
         if sign > 0 { expiringHashes.add(entry) } else { expiringHashes.remove(entry) }

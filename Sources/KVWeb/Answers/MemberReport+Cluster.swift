@@ -35,6 +35,9 @@ extension MemberReport {
             ("memoryBytes", .integer(process.residentBytes)), ("clients", .integer(clients)),
             ("activity", activity), ("members", .array(members.map(member))),
         ]
+        if let figures = residentMemory.json(keyBytes: store.keyBytes) {
+            fields.append(("residentMemory", figures))
+        }
         if let sharding { fields.append(("replicas", sharding.replicasJSON)) }
         return .object(fields)
     }

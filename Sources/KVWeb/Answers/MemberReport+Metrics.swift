@@ -186,6 +186,7 @@ extension MemberReport {
         out.add(
             .gauge, "kv_store_memory_bytes", "Memory allocated for the data, in bytes.",
             store.allocatedBytes)
+        residentMemory.writeMetrics(keyBytes: store.keyBytes, to: &out)
     }
 
     private func writeTransport(to out: inout MetricsWriter) {

@@ -30,6 +30,7 @@ package struct MemberReport: Sendable {
     package var clientMemory = (held: 0, limit: 0)
     /// The most bytes of data; nil for any number.
     package var datasetLimit: Int?
+    package var residentMemory = ResidentMemoryReport()
     /// What passed between the members.
     package var transport = TransportMetrics()
     /// How much room there is where the data is, as far as that is known.
@@ -81,6 +82,7 @@ package struct MemberReport: Sendable {
             sum.keys += report.statistics.keys
             sum.keysWithDeadline += report.statistics.keysWithDeadline
             sum.payloadBytes += report.statistics.payloadBytes
+            sum.keyBytes += report.statistics.keyBytes
             sum.allocatedBytes += report.statistics.allocatedBytes
         }
         sum.expired += groupCounters.expiredKeys

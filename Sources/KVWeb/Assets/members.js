@@ -2,6 +2,7 @@
 
 // Figures of the members, and what can be done with them: nothing before it was said what follows.
 
+import {showTable} from './table.js'
 import {duration, list, number, size, write} from './words.js'
 
 const $ = id => document.getElementById(id)
@@ -10,6 +11,8 @@ export class Members {
   #cluster
   /** Those that were there when somebody wanted to add one. */
   #known = null
+  /** By member: its counters of the last ten seconds, oldest first. */
+  #samples = new Map()
 
   constructor(cluster) {
     this.#cluster = cluster
@@ -38,6 +41,26 @@ export class Members {
       this.#offer(cells[cells.length - 1], member)
     })
     this.#greet(members)
+    this.#showResidentMemory(members.filter(m => m.isReached && m.report.residentMemory))
+  }
+
+  #showResidentMemory(members) {
+    $('resident').hidden = !members.length
+    const columns = ['Member', 'Memory limit', 'Keys', 'Resident values', 'Cold values', 'Value files', 'Hit rate', 'Mean load latency']
+    showTable($('resident-table'), columns, members.map(({id, report: {residentMemory: now}}) => {
+      // The counters start again when a member restarts or replaces its state.
+      const samples = (this.#samples.get(id) ?? [])
+        .filter(s => s.time > Date.now() - 10000 && s.hits <= now.hits && s.misses <= now.misses && s.loads <= now.loads)
+      samples.push({...now, time: Date.now()})
+      this.#samples.set(id, samples)
+      const [hits, misses, loads, loadNs] = ['hits', 'misses', 'loads', 'loadNs'].map(name => now[name] - samples[0][name])
+      return [
+        `Member ${id}`, size(now.limit), `${size(now.keyBytes)} of ${size(now.keyLimit)}`,
+        size(now.valueBytes), size(now.coldBytes), size(now.fileBytes),
+        hits + misses ? `${(100 * hits / (hits + misses)).toFixed(1)} %` : '–',
+        loads ? `${(loadNs / loads / 1e6).toFixed(2)} ms` : '–',
+      ]
+    }))
   }
 
   #describe({id, role, client, peer, report, isReached}) {

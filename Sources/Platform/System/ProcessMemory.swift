@@ -25,6 +25,18 @@ public enum ProcessMemory {
         _ = mallopt(M_TRIM_THRESHOLD, 64 << 20)
     }
 
+    /// Bounds the free memory that ``giveBack()`` cannot reach, which is at the end of each thread's arena.
+    ///
+    /// Call it before there are threads, and after ``giveBackLargePieces()``.
+    /// - Parameters:
+    ///   - bytes: The free memory at the end of an arena above which the arena shrinks.
+    ///   - arenas: The number of arenas that the threads share.
+    public static func limitIdleMemory(to bytes: Int, arenas: Int) {
+        _ = mallopt(M_ARENA_MAX, Int32(clamping: arenas))
+        _ = mallopt(M_TRIM_THRESHOLD, Int32(clamping: bytes))
+        _ = mallopt(M_MMAP_THRESHOLD, Int32(min(4 << 20, bytes / 2)))
+    }
+
     /// Gives back what is free, wherever it lies: the allocator by itself gives back only what is at the end.
     ///
     /// Takes some milliseconds, and as many as 60 among a million small pieces; to be called when much is free. May be called

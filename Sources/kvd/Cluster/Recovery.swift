@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVServer
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform
@@ -9,14 +10,20 @@ enum Recovery {
     /// Asks for confirmation, recovers, and ends the process.
     static func run(_ options: RecoveryOptions) -> Never {
         let files = POSIXFileSystem(directory: options.dataDirectory)
+        let watch: MemoryWatch?
+        do throws(SystemError) { watch = try options.residentMemory.map(MemoryWatch.init) } catch {
+            KVD.fail(.failure, "\(error)")
+        }
+        let budget: MemoryBudget? = watch?.memory.budget
         do throws(RaftError) {
-            let groups = try ShardedRecovery(in: options.dataDirectory)
+            let groups = try ShardedRecovery(in: options.dataDirectory, budget: budget)
             let archive: String
             if let finished = try DisasterRecovery<KVStore>.resume(in: files) {
                 say("An earlier run has already recovered this data directory.\n")
                 archive = finished
             } else {
-                var recovery = try DisasterRecovery<KVStore>(in: files)
+                var recovery = try DisasterRecovery<KVStore>(
+                    in: files, environment: (), memoryBudget: budget)
                 say(summary(recovery, options.dataDirectory) + (try groups.summary()))
                 say(damage(recovery.loss, after: recovery.index) + (groups.warning ?? warning))
                 guard options.isConfirmed || isConfirmed() else {
@@ -30,6 +37,7 @@ enum Recovery {
         } catch {
             KVD.fail(KVD.ExitCode(error), error.message)
         }
+        withExtendedLifetime(watch) {}
         Process.exit(KVD.ExitCode.success.rawValue)
     }
 

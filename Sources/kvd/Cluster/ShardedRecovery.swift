@@ -9,10 +9,11 @@ import SwiftRaftPlatform
 /// The part of `kvd recover` for a node of a sharded cluster: it recovers the replicas, and writes one backup file.
 struct ShardedRecovery {
     private let dataDirectory: String
+    private let budget: MemoryBudget?
     /// The data directories of the node's replicas.
     private let replicas: [(group: GroupNumber, path: String)]
 
-    init(in dataDirectory: String) throws(RaftError) {
+    init(in dataDirectory: String, budget: MemoryBudget?) throws(RaftError) {
         guard !["groups", "identity"].allSatisfy({ Files.exists("\(dataDirectory)/../../\($0)") })
         else {
             throw RaftError(
@@ -22,6 +23,7 @@ struct ShardedRecovery {
         }
         let directories: ReplicaDirectories = ReplicaDirectories(in: dataDirectory)
         self.dataDirectory = dataDirectory
+        self.budget = budget
         do throws(SystemError) {
             replicas = try directories.list().sorted().map { ($0.group, directories.path(of: $0)) }
         } catch {
@@ -42,7 +44,7 @@ struct ShardedRecovery {
             """
     }
 
-    /// One line for each replica. It changes no file.
+    /// One line for each replica. It changes no existing file.
     func summary() throws(RaftError) -> String {
         var text: String = ""
         for (group, path) in replicas {
@@ -103,7 +105,10 @@ struct ShardedRecovery {
         let files: POSIXFileSystem = POSIXFileSystem(directory: path)
         if try DisasterRecovery<KVStore>.resume(in: files) != nil { return "already recovered" }
         var recovery: DisasterRecovery<KVStore>
-        do throws(RaftError) { recovery = try DisasterRecovery<KVStore>(in: files) } catch {
+        do throws(RaftError) {
+            recovery = try DisasterRecovery<KVStore>(
+                in: files, environment: (), memoryBudget: budget)
+        } catch {
             guard error.code == .logDamaged || error.code == .directoryUnusable else { throw error }
             return "NOT RECOVERABLE: \(error.message)"
         }

@@ -11,6 +11,7 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
     let host: RaftHost
     let storedReplicas: [ReplicaName]
     private let options: ServerOptions
+    private let budget: MemoryBudget?
     private let directories: ReplicaDirectories
     private let restored: RestoredSnapshots
     private let loop: EventLoop
@@ -26,10 +27,14 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
         for job in jobs { job() }
     }
 
-    init(_ options: ServerOptions, transport: any Transport, loop: EventLoop, log: Log)
+    init(
+        _ options: ServerOptions, budget: MemoryBudget?, transport: any Transport, loop: EventLoop,
+        log: Log
+    )
         throws(RaftError)
     {
         self.options = options
+        self.budget = budget
         self.loop = loop
         logger = log
         directories = ReplicaDirectories(in: options.dataDirectory)
@@ -112,9 +117,12 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
     }
 
     func startReplica(_ launch: GroupLaunch) {
-        var configuration: NodeConfiguration = options.nodeConfiguration(member: launch.name.member)
+        var configuration: NodeConfiguration = options.nodeConfiguration(
+            member: launch.name.member, budget: budget)
         // A node has many of them.
-        configuration.options.windowBytes /= 4
+        configuration.options.windowBytes = ServerOptions.windowBytes / 4
+        let count: Int = max(2, storedReplicas.count, nodes.count + 1, options.sharding.groupCount)
+        options.residentMemory?.fit(&configuration.options, among: count)
         // Without its backup, a directory that has lost its files would bootstrap an empty group.
         if !launch.restoredMembers.isEmpty, directories.hasBackup(launch.name) {
             configuration.initialMembers = launch.restoredMembers
@@ -163,15 +171,19 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
 }
 
 extension ServerOptions {
+    fileprivate static let windowBytes: Int = 32 << 20
+
     /// The settings that the directory and the data groups have in common.
-    func nodeConfiguration(member: MemberID) -> NodeConfiguration {
+    func nodeConfiguration(member: MemberID, budget: MemoryBudget?) -> NodeConfiguration {
         var configuration: NodeConfiguration = NodeConfiguration(member: member)
         // Members join with KV.MEMBER ADD, which is subject to ACL rules and the audit log.
         configuration.acceptsJoinRequests = false
         if let limit = clockJumpLimit { configuration.options.clockJumpLimit = limit }
         configuration.options.core.setElectionTimeout(electionTimeout)
         configuration.options.core.usesLeases = usesLeases
-        configuration.options.windowBytes = 32 << 20
+        configuration.options.windowBytes = Self.windowBytes
+        configuration.memoryBudget = budget
+        residentMemory?.fit(&configuration.options, among: 1)
         configuration.options.snapshotLogBytes = snapshotLogBytes
         configuration.segmentBytes = min(configuration.segmentBytes, snapshotLogBytes)
         return configuration

@@ -8,6 +8,8 @@ enum LimitWarning: Equatable {
     case memoryLimitTooLow(limit: Int, minimum: Int)
     /// The data may grow until the kernel kills the process. `maximum` is nil if it is not set.
     case dataMayExceedLimit(limit: Int, maximum: Int?, suggested: Int)
+    /// The process may use more memory than the kernel allows.
+    case residentMemoryExceedsLimit(limit: Int, resident: Int, suggested: Int)
     /// A single busy thread uses up the CPU quota.
     case lessThanOneCore(millicores: Int)
     /// A throttled leader may be paused for so long that the others start an election.
@@ -27,6 +29,15 @@ enum LimitWarning: Equatable {
     }
 
     private static func memory(_ options: ServerOptions, limit: Int) -> [LimitWarning] {
+        // The size of the data then says nothing about memory.
+        if let resident = options.residentMemory?.limit {
+            // A burst can take the process a tenth beyond its setting.
+            let fitting = limit / 11 * 10
+            guard resident > fitting else { return [] }
+            return [
+                .residentMemoryExceedsLimit(limit: limit, resident: resident, suggested: fitting)
+            ]
+        }
         let fixed = baseBytes + options.clientMemory
         let fitting = (limit - fixed) / dataFactor
         if let maximum = options.maximumMemory, maximum <= fitting { return [] }
@@ -64,6 +75,8 @@ enum LimitWarning: Equatable {
             "cgroup memory limit is too low; raise it, or lower --client-memory"
         case .dataMayExceedLimit:
             "data may outgrow the cgroup memory limit; set --max-memory as suggested, or raise the limit"
+        case .residentMemoryExceedsLimit:
+            "the process may outgrow the cgroup memory limit; set --resident-memory as suggested, or raise the limit"
         case .lessThanOneCore:
             "cgroup CPU limit is below one core; raise it, or requests will stall under load"
         case .electionTimeoutTooShort:
@@ -79,6 +92,11 @@ enum LimitWarning: Equatable {
         case .dataMayExceedLimit(let limit, let maximum, let suggested):
             [
                 ("limit", Self.size(limit)), ("max_memory", maximum.map(Self.size) ?? "unset"),
+                ("suggested", Self.size(suggested)),
+            ]
+        case .residentMemoryExceedsLimit(let limit, let resident, let suggested):
+            [
+                ("limit", Self.size(limit)), ("resident_memory", Self.size(resident)),
                 ("suggested", Self.size(suggested)),
             ]
         case .lessThanOneCore(let millicores):

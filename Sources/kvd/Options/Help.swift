@@ -18,7 +18,7 @@ enum Help {
               Run a cluster on this machine to try kvd. Node i uses port + i - 1.
               Ctrl-C stops the cluster and keeps its data. Takes only these flags,
               and ignores KVD_ variables and config files.
-          kvd recover --data-dir DIR [--yes]
+          kvd recover --data-dir DIR [--yes] [--resident-memory BYTES]
               Start a new cluster from one member's data after a majority is lost for
               good. Shows what may be lost and asks first, unless you pass --yes.
 
@@ -110,12 +110,18 @@ enum Help {
           --max-memory-policy POLICY  Keys to evict at that limit: noeviction,
                                       volatile-ttl, volatile-lru or allkeys-lru. Use the
                                       same value on all members (default: noeviction).
+          --resident-memory BYTES     Keep the process below this size, at least 64mb,
+                                      by moving cold values to disk. Keys may take half
+                                      of it (default: all data stays in memory).
+          --value-cache BYTES         With --resident-memory, the most memory for
+                                      values (default: all that is free).
           --max-clients N             Maximum number of clients (default: 10000).
           --io-threads N|auto         Threads for client connections, 0 to 64; 0 serves
                                       them on the thread that applies the log. auto is
                                       the usable cores minus 2, at most 6 (default).
           --client-memory BYTES       Memory for pending commands and replies of all
-                                      clients (default: 256mb).
+                                      clients (default: 256mb, or an eighth of
+                                      --resident-memory if that is less).
           --snapshot-log BYTES        Take a snapshot when the log exceeds both this
                                       size and the last snapshot (default: 32mb).
 

@@ -7,11 +7,13 @@ struct RecoveryOptions: Equatable {
     var dataDirectory: String
     /// Whether nobody is to be asked.
     var isConfirmed: Bool
+    /// nil to keep all data in memory.
+    var residentMemory: ResidentMemoryOptions?
     /// Settings that work but should be corrected.
     var warnings: [LogRecord]
 
     /// What can be set.
-    static let names = ["data-dir", "yes"]
+    static let names = ["data-dir", "yes", "resident-memory"]
 
     /// Reads and checks everything that was given; only flags count.
     init(_ arguments: [String]) throws(OptionsError) {
@@ -22,5 +24,6 @@ struct RecoveryOptions: Equatable {
         )
         .text()
         isConfirmed = try settings["yes"]?.truth() ?? false
+        residentMemory = try ResidentMemoryOptions(settings)
     }
 }

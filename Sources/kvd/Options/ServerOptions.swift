@@ -44,6 +44,8 @@ struct ServerOptions: Equatable {
     /// The most bytes of data that writes may add to; nil for any number.
     var maximumMemory: Int?
     var evictionPolicy: EvictionPolicy
+    /// nil to keep all data in memory.
+    var residentMemory: ResidentMemoryOptions?
     /// After how many bytes of log a snapshot is taken.
     var snapshotLogBytes: Int
     /// nil unless it was given: the library treats a limit that is set as a hard one.
@@ -59,7 +61,7 @@ struct ServerOptions: Equatable {
 
     /// What can be set.
     static let names =
-        SentinelOptions.names + ShardingOptions.names + [
+        SentinelOptions.names + ShardingOptions.names + ResidentMemoryOptions.names + [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
             "http-address", "advertise-peer-address", "advertise-client-address",
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
@@ -155,7 +157,8 @@ struct ServerOptions: Equatable {
         if maximumMemory == 0 { maximumMemory = nil }
         evictionPolicy =
             try settings["max-memory-policy"]?.choice(EvictionPolicy.self) ?? .noEviction
-        clientMemory = try settings["client-memory"]?.bytes(in: 16 << 20...1 << 40) ?? 256 << 20
+        residentMemory = try ResidentMemoryOptions(settings)
+        clientMemory = try Self.clientMemory(settings["client-memory"], under: residentMemory)
         snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40) ?? 32 << 20
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")
         electionTimeout =
@@ -180,6 +183,22 @@ struct ServerOptions: Equatable {
             return address.description
         }
         return "\(own[..<colon]):\(address.port)"
+    }
+
+    private static func clientMemory(_ setting: Setting?, under resident: ResidentMemoryOptions?)
+        throws(OptionsError) -> Int
+    {
+        let (least, standard): (Int, Int) = (16 << 20, 256 << 20)
+        guard let setting else {
+            return resident.map { max(least, min(standard, $0.limit / 8)) } ?? standard
+        }
+        let bytes: Int = try setting.bytes(in: least...1 << 40)
+        if let limit = resident?.limit, bytes > limit / 4 {
+            throw setting.error(
+                "\(setting.value) is more than a quarter of --resident-memory; lower it to"
+                    + " \(limit >> 22)mi, or leave it unset")
+        }
+        return bytes
     }
 
     private static func member(_ setting: Setting) throws(OptionsError) -> MemberID {

@@ -41,6 +41,8 @@ struct SettingsChange {
         wait("http-names", \.httpNames)
         wait("cluster-secret-file", \.clusterSecret)
         wait("tls", \.tls)
+        wait("resident-memory", \.residentMemory?.limit)
+        wait("value-cache", \.residentMemory?.cacheBytes)
         wait("client-memory", \.clientMemory)
         wait("io-threads", \.ioThreads)
         wait("snapshot-log", \.snapshotLogBytes)

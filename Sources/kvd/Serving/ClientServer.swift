@@ -16,6 +16,7 @@ final class ClientServer: @unchecked Sendable {
     private let node: RaftNode<KVStore>
     private let group: TimedNode
     private let clientMemory: Int
+    private let residentMemory: ResidentMemory?
     private var spareMemory = SpareMemory()
     private var shutdown: Shutdown?
     private var onServing: (() -> Void)?
@@ -53,6 +54,7 @@ final class ClientServer: @unchecked Sendable {
         self.loop = loop
         self.node = node
         clientMemory = options.clientMemory
+        residentMemory = options.process.residentMemory
         group = TimedNode(node)
         gateway = Gateway(
             options, node: group, queues: queues, now: MonotonicTime(nanoseconds: loop.now))
@@ -101,6 +103,11 @@ final class ClientServer: @unchecked Sendable {
         report.clients = backEnd.connectionCount
         report.clientMemory = (backEnd.heldBytes, clientMemory)
         report.datasetLimit = backEnd.datasetLimit
+        report.residentMemory.keyLimit = backEnd.keyLimit
+        if let residentMemory {
+            report.residentMemory.limit = residentMemory.limit
+            report.residentMemory.values = residentMemory.budget.statistics
+        }
         report.writeTimes = group.writeTimes
         report.readTimes = group.readTimes
         report.sharding = gateway.routing.map { ShardingReport($0, gateway.groupReports) }

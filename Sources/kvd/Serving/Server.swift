@@ -16,6 +16,8 @@ final class Server: @unchecked Sendable {
     private let id: MemberID
     private let log: Log
     private let loop: EventLoop
+    /// nil without `--resident-memory`.
+    private let memoryWatch: MemoryWatch?
     private let threads: ClientThreads
     private let transport: TCPTransport
     private let ports: ClientPorts
@@ -56,10 +58,11 @@ final class Server: @unchecked Sendable {
             let signals = try Signals.signalFD(
                 for: [.interrupt, .terminate, .hangup])
             Signals.ignoreBrokenPipe()
+            let memoryWatch = try options.residentMemory.map(MemoryWatch.init)
             try watchParent()
             let credentials = TLSSettings.credentials(options.tls)
             server = try Server(
-                options, identify(options, credentials, signals), credentials, signals)
+                options, identify(options, credentials, signals), credentials, signals, memoryWatch)
         } catch {
             KVD.fail(.failure, "\(error)")
         }
@@ -94,8 +97,9 @@ final class Server: @unchecked Sendable {
 
     private init(
         _ options: ServerOptions, _ id: MemberID, _ credentials: TLSCredentials?,
-        _ signals: FileDescriptor
+        _ signals: FileDescriptor, _ memoryWatch: MemoryWatch?
     ) throws(SystemError) {
+        self.memoryWatch = memoryWatch
         self.options = options
         self.id = id
         self.signals = signals
@@ -127,10 +131,12 @@ final class Server: @unchecked Sendable {
         let replicas: ReplicaHost
         let files = POSIXFileSystem(directory: options.dataDirectory)
         do throws(RaftError) {
-            var configuration = options.nodeConfiguration(member: id)
+            let budget = memoryWatch?.memory.budget
+            var configuration = options.nodeConfiguration(member: id, budget: budget)
             configuration.initialMembers = options.initialMembers
             configuration.inquiryAddresses = options.inquiryAddresses
-            replicas = try ReplicaHost(options, transport: transport, loop: loop, log: log)
+            replicas = try ReplicaHost(
+                options, budget: budget, transport: transport, loop: loop, log: log)
             node = try RaftNode(
                 configuration, environment: (), transport: replicas.host.primaryTransport,
                 fileSystem: files, loop: loop,
@@ -211,6 +217,8 @@ final class Server: @unchecked Sendable {
         gateway.clientMemory = options.clientMemory
         gateway.dataset.maximumBytes = options.maximumMemory
         gateway.dataset.evictionPolicy = options.evictionPolicy
+        options.residentMemory?.fit(&gateway)
+        gateway.process.residentMemory = memoryWatch?.memory
         gateway.password = options.password.map { PasswordHash(of: $0.literal) }
         gateway.passwordAlias = options.password?.spellings.dropFirst().first.map {
             PasswordHash(of: $0)

@@ -33,6 +33,9 @@ image:
 settings:
   # Must fit resources.limits.memory. kvd logs a warning if it does not.
   max-memory: 768mi
+  # For data larger than memory, set this below the memory limit, and raise
+  # max-memory, which also counts the values on disk.
+  # resident-memory: 1800mi
 
 # There is no CPU limit, because throttling adds to the latency of every request.
 resources:

@@ -178,6 +178,11 @@ final class AdminRequests {
         case .maximumMemory: String(dataLimit.effective ?? 0)
         case .clientMemory: String(member.options.clientMemory)
         case .evictionPolicy: dataLimit.policy.rawValue
+        case .residentMemory: String(member.options.process.residentMemory?.limit ?? 0)
+        case .valueCache:
+            member.options.process.residentMemory.flatMap {
+                $0.budget.cacheBytes == .max ? nil : String($0.budget.cacheBytes)
+            } ?? "-1"
         case .keyEvents: pubSub.keyEvents?.text ?? ""
         case .port: String(member.options.process.port)
         case .maximumValue: String(KVStore.maximumValueBytes)

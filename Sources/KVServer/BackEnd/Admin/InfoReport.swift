@@ -123,6 +123,26 @@ struct InfoReport {
             ("mem_tracking_table", String(member.tracking.tableBytes)),
             ("gateway_in_flight_bytes", String(inFlight.bytes)),
             ("gateway_collected_bytes", String(memory.collectedBytes)),
+        ] + residentLines(keyBytes: store.keyBytes)
+    }
+
+    private func residentLines(keyBytes: Int) -> [(name: String, value: String)] {
+        let resident: ResidentMemory? = member.options.process.residentMemory
+        let values: ValueStatistics = resident?.budget.statistics ?? ValueStatistics()
+        return [
+            ("resident_memory_limit", String(resident?.limit ?? 0)),
+            ("resident_key_bytes", String(keyBytes)),
+            ("resident_key_limit", String(dataLimit.keys.effective ?? 0)),
+            ("resident_value_bytes", String(values.usage.cachedBytes)),
+            ("cold_value_bytes", String(values.usage.coldBytes)),
+            ("value_file_bytes", String(values.fileBytes)),
+            ("value_file_live_bytes", String(values.liveBytes)),
+            ("value_hits", String(values.usage.hits)),
+            ("value_misses", String(values.usage.misses)),
+            ("value_loads", String(values.loadTimes.count)),
+            ("value_blocking_loads", String(values.blockingLoads)),
+            ("value_written_bytes", String(values.writtenBytes)),
+            ("value_compacted_bytes", String(values.compactedBytes)),
         ]
     }
 

@@ -3,7 +3,7 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Owns this member's `--max-memory`, keeps it recorded in the log, and tracks the limits of the other members.
+/// Owns this member's `--max-memory` and its limit on keys, keeps them recorded in the log, and tracks the limits of the other members.
 ///
 /// The smallest limit applies to the whole cluster, because every member holds all data.
 final class DataLimit {
@@ -14,6 +14,8 @@ final class DataLimit {
         didSet { member.node.withStore { $0.recordReads(policy.usesRecency) } }
     }
 
+    var keys: KeyLimit
+
     private let member: MemberState
     private let writes: WriteBatcher
     /// The smallest limit of the other members.
@@ -22,8 +24,8 @@ final class DataLimit {
     private var source = (limits: MemberLimits(), member: MemberID?.none)
     /// The limit that was last added to a batch, and the number of batches before that one.
     private var lastProposal: (limit: Int, batch: UInt64)?
-    /// The limit of the latest background proposal, and its time in milliseconds.
-    private var lastAttempt: (limit: Int, at: UInt64)?
+    /// The limits of the latest background proposal, and its time in milliseconds.
+    private var lastAttempt: (limit: Int, keyLimit: Int, at: UInt64)?
 
     /// A proposal has usually been applied, or has failed, within this time.
     private static var retryMilliseconds: UInt64 { 1000 }
@@ -32,6 +34,7 @@ final class DataLimit {
         self.member = member
         self.writes = writes
         own = member.options.dataset.maximumBytes
+        keys = KeyLimit(own: member.options.dataset.maximumKeyBytes)
         policy = member.options.dataset.evictionPolicy
     }
 
@@ -49,12 +52,26 @@ final class DataLimit {
 
     /// Takes the limits from the replicated state.
     @inline(__always)
-    func learn(_ limits: MemberLimits) {
+    func learn(from store: borrowing KVStore) {
+        learn(store.memberLimits)
+        if keys.effective != nil { keys.usedBytes = store.keyBytes }
+    }
+
+    /// Takes this replica's share of its node's limits.
+    func take(_ share: DatasetOptions) {
+        (own, policy) = (share.maximumBytes, share.evictionPolicy)
+        keys.own = share.maximumKeyBytes
+        keys.usedBytes = member.node.inspect { $0.keyBytes }
+    }
+
+    @inline(__always)
+    private func learn(_ limits: MemberLimits) {
         if limits.isEmpty, source.limits.isEmpty { return }
         let id = member.status?.member
         guard limits != source.limits || id != source.member else { return }
         source = (limits, id)
-        others = limits.smallest(excluding: id)
+        others = limits.data.smallest(excluding: id)
+        keys.others = limits.keys.smallest(excluding: id)
     }
 
     /// Proposes this member's limit unless the store has it. Call it before a command whose growth only the store can check.
@@ -64,32 +81,42 @@ final class DataLimit {
         guard inBatch != limit, member.view.supports(KVStore.dataLimitVersion),
             inBatch != nil || !isRecorded(limit)
         else { return }
-        propose(limit, of: recordingMember)
+        propose("kv.datalimit", limit, of: recordingMember)
         lastProposal = (limit, writes.submittedCount)
     }
 
     /// Keeps the limits in the log current, also while no client writes.
     func reconcile(_ status: NodeStatus) {
-        let limits = member.node.inspect { $0.memberLimits }
-        learn(limits)
+        member.node.withStore { learn(from: $0) }
         guard member.view.isServing, !member.view.isRetiring, status.leader != nil,
-            recordingMember != nil
+            let id = recordingMember
         else { return }
-        // A member that was removed cannot withdraw its limit, so the leader does.
-        var removed: [MemberID] = []
-        if status.role == .leader, let members = status.configuration?.members {
-            removed = limits.members.filter { id in !members.contains { $0.id == id } }
+        let limits: MemberLimits = source.limits
+        let (limit, keyLimit): (Int, Int) = (own ?? 0, keys.own ?? 0)
+        let removed: [MemberID] = Self.removedMembers(in: limits.data, status)
+        var keyChanges: [(member: MemberID, bytes: Int)] = []
+        if member.view.supports(KVStore.keyLimitVersion) {
+            keyChanges = Self.removedMembers(in: limits.keys, status).map { ($0, 0) }
+            if limits.keys[id] != keyLimit { keyChanges.append((id, keyLimit)) }
         }
-        let limit = own ?? 0
-        guard !removed.isEmpty || !isRecorded(limit) else { return }
-        if let lastAttempt, lastAttempt.limit == limit,
+        guard !removed.isEmpty || !keyChanges.isEmpty || !isRecorded(limit) else { return }
+        if let lastAttempt, lastAttempt.limit == limit, lastAttempt.keyLimit == keyLimit,
             member.now < lastAttempt.at + Self.retryMilliseconds
         {
             return
         }
-        lastAttempt = (limit, member.now)
-        for id in removed { propose(0, of: id) }
+        lastAttempt = (limit, keyLimit, member.now)
+        for id in removed { propose("kv.datalimit", 0, of: id) }
+        for change in keyChanges { propose("kv.keylimit", change.bytes, of: change.member) }
         proposeOwnLimit()
+    }
+
+    /// A member that was removed cannot withdraw its limit, so the leader does.
+    private static func removedMembers(in limits: MemberLimits.Table, _ status: NodeStatus)
+        -> [MemberID]
+    {
+        guard status.role == .leader, let members = status.configuration?.members else { return [] }
+        return limits.members.filter { id in !members.contains { $0.id == id } }
     }
 
     /// The member under which this limit is recorded; nil while the machine version has a single limit for all members.
@@ -102,15 +129,15 @@ final class DataLimit {
         return member.node.inspect { store in
             guard let id else { return store.dataLimit == limit }
             // A limit from an earlier machine version belongs to no member, and is replaced.
-            let isDerived = store.dataLimit == store.memberLimits.smallest() ?? 0
-            return isDerived && store.memberLimits[id] == limit
+            let isDerived = store.dataLimit == store.memberLimits.data.smallest() ?? 0
+            return isDerived && store.memberLimits.data[id] == limit
         }
     }
 
-    private func propose(_ limit: Int, of id: MemberID?) {
-        let words = ["kv.datalimit", String(limit)] + (id.map { ["\($0.rawValue)"] } ?? [])
+    private func propose(_ name: String, _ limit: Int, of id: MemberID?) {
+        let words = [name, String(limit)] + (id.map { ["\($0.rawValue)"] } ?? [])
         guard let command = try? KVCommand(words.map { Array($0.utf8) }) else {
-            preconditionFailure("there is no 'kv.datalimit'")
+            preconditionFailure("there is no '\(name)'")
         }
         writes.append(own: command)
     }

@@ -60,6 +60,12 @@ final class WriteAdmission {
         {
             return step
         }
+        if command.makesDataGrow, header == nil, dataLimit.keys.effective != nil,
+            let step = unsafe checkKeyLimit(
+                command, hasIdentity: details != nil, bytes, ticket, header: &header)
+        {
+            return step
+        }
         if reservation.answerBytes > 0, !memory.reserve(reservation.answerBytes, for: client) {
             return .wait
         }
@@ -157,6 +163,39 @@ final class WriteAdmission {
             }
             text = ErrorText.outOfMemory
         }
+        return refuseGrowth(text, command, hasIdentity: hasIdentity, ticket, header: &header)
+    }
+
+    /// - Parameter header: Set if the command is proposed with another id.
+    /// - Returns: nil if the command may be proposed.
+    @inline(never)
+    private func checkKeyLimit(
+        _ command: LogCommand, hasIdentity: Bool, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
+        header: inout CommandID?
+    ) -> Step? {
+        switch dataLimit.keys.verdict(inFlightBytes: inFlight.bytes) {
+        case .admit: return nil
+        case .wait:
+            inFlight.awaitRelease(ticket.client)
+            return .wait
+        case .refuseNewKeys:
+            let arguments = unsafe UnsafeRawBufferPointer(
+                rebasing: bytes[LogCommand.headerBytes...])
+            guard member.node.inspect({ unsafe $0.mayAddKeys(command.id, arguments) }) else {
+                return nil
+            }
+        case .refuseGrowth: break
+        }
+        return refuseGrowth(
+            ErrorText.keysDoNotFit, command, hasIdentity: hasIdentity, ticket, header: &header)
+    }
+
+    /// Refuses a command that makes the data grow.
+    /// - Returns: nil for a script, which is proposed with `header` instead.
+    private func refuseGrowth(
+        _ text: String, _ command: LogCommand, hasIdentity: Bool, _ ticket: Ticket,
+        header: inout CommandID?
+    ) -> Step? {
         // A script may be about to free memory, and the store keeps it from adding any. With an identity it is refused all
         // the same, because its retry would be a different command.
         if command.id.isWritingScript, !hasIdentity {

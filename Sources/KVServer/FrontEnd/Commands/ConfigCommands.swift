@@ -95,7 +95,7 @@ enum ConfigCommands {
         case .appendOnly, .appendSync, .save, .databases, .maximumClients, .clientMemory, .port,
             .maximumValue, .clusterEnabled, .ioThreads, .replicaReadOnly, .slaveReadOnly,
             .largeRequestBytes, .largeReplyBytes, .hashEntries, .hashValueBytes, .sortedSetEntries,
-            .sortedSetValueBytes, .integerSetEntries:
+            .sortedSetValueBytes, .integerSetEntries, .residentMemory, .valueCache:
             return .keep(parameter, value: text.lowercased())
         }
     }

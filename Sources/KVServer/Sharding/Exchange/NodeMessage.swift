@@ -51,7 +51,7 @@ enum GroupMessage: @unchecked Sendable {
     case result(GroupCallID, KVReply?)
     case nodeLost(MemberID)
     case table(RoutingTable)
-    /// This replica's share of the node's `--max-memory`.
+    /// This replica's share of the node's limits on data and on keys.
     case limit(DatasetOptions)
     /// The process is shutting down.
     case retire

@@ -116,9 +116,7 @@ final class GroupService {
             let state = table.map.group(group)?.replica(on: table.node)?.state
             backEnd.blocked.isLeaving = isRetiring || state == .leaving
             if backEnd.member.view.isLeader { nextCheck = 0 }
-        case .limit(let options):
-            backEnd.dataLimit.own = options.maximumBytes
-            backEnd.dataLimit.policy = options.evictionPolicy
+        case .limit(let share): backEnd.dataLimit.take(share)
         case .retire:
             isRetiring = true
             if backEnd.member.view.isLeader {

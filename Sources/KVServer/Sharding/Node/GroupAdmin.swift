@@ -254,6 +254,7 @@ final class GroupAdmin {
             sum.keys += report.statistics.keys
             sum.keysWithDeadline += report.statistics.keysWithDeadline
             sum.payloadBytes += report.statistics.payloadBytes
+            sum.keyBytes += report.statistics.keyBytes
             sum.allocatedBytes += report.statistics.allocatedBytes
             sum.expired += report.statistics.expired
             sum.evicted += report.statistics.evicted

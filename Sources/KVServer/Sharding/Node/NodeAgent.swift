@@ -208,11 +208,13 @@ final class NodeAgent {
     func shareSettings() {
         guard let map else { return }
         switchboard.wantsKeyEvents.store(backEnd.pubSub.wantsKeyEvents, ordering: .relaxed)
-        guard backEnd.dataLimit.own != nil || datasetShare?.maximumBytes != nil else { return }
+        let limits: DataLimit = backEnd.dataLimit
+        guard limits.own != nil || limits.keys.own != nil || datasetShare?.maximumBytes != nil
+        else { return }
         let count: Int = max(1, map.groups.count { $0.placement.nodes.contains(options.node) })
         let share: DatasetOptions = DatasetOptions(
-            maximumBytes: backEnd.dataLimit.own.map { max(1, $0 / count) },
-            evictionPolicy: backEnd.dataLimit.policy)
+            maximumBytes: limits.own.map { max(1, $0 / count) }, evictionPolicy: limits.policy,
+            maximumKeyBytes: limits.keys.own.map { max(1, $0 / count) })
         guard share != datasetShare else { return }
         datasetShare = share
         for report in switchboard.reports.dropFirst() {

@@ -35,6 +35,8 @@ package struct DurationTotals: Sendable {
     package private(set) var counts: [UInt64] = DurationHistogram().counts
     package private(set) var nanoseconds: UInt64 = 0
 
+    package init() {}
+
     package func adding(_ histogram: DurationHistogram) -> DurationTotals {
         var sum: DurationTotals = self
         for (bucket, count) in histogram.counts.enumerated() { sum.counts[bucket] += count }

@@ -152,8 +152,7 @@ final class ReplicaManager {
         states[name] = .running
         var options: GatewayOptions = member.options
         options.machineVersion = KVStore.shardingVersion
-        // The front ends' own memory is counted by the directory's back end.
-        options.clientMemory /= 4
+        options.divideBuffers(among: states.count)
         options.dataset = DatasetOptions()
         services.startReplica(
             GroupLaunch(

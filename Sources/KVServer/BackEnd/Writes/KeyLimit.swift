@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Owns the limit on the memory of keys, which follows from `--resident-memory`, and decides which writes it allows.
+///
+/// The smallest limit of all members applies, because every member holds all keys in memory.
+struct KeyLimit {
+    enum Verdict {
+        case admit
+        /// The commands in flight may take the keys well beyond the limit.
+        case wait
+        case refuseNewKeys
+        /// Existing keys can take more memory too, so far beyond the limit nothing may grow.
+        case refuseGrowth
+    }
+
+    /// This member's limit in bytes; nil for none.
+    var own: Int?
+    /// The smallest limit of the other members.
+    var others: Int?
+    /// The store's `keyBytes` after the latest entry. It is current only while there is a limit.
+    var usedBytes: Int = 0
+
+    /// About how many bytes short keys take for each byte of the commands that create them.
+    private static var bytesPerCommandByte: Int { 4 }
+
+    /// The cluster's limit in bytes; nil if there is none.
+    @inline(__always)
+    var effective: Int? {
+        guard let others else { return own }
+        return min(others, own ?? others)
+    }
+
+    /// What happens to a command that makes the data grow.
+    @inline(__always)
+    func verdict(inFlightBytes: Int) -> Verdict {
+        guard let limit = effective else { return .admit }
+        let excess: Int = usedBytes - limit
+        guard excess <= 0 else { return excess > limit / 8 ? .refuseGrowth : .refuseNewKeys }
+        return excess + Self.bytesPerCommandByte * inFlightBytes > limit / 32 ? .wait : .admit
+    }
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+// The store only records the members' limits on keys. The gateways enforce them, before they propose a command.
+extension CommandSpec {
+    static let keyLimits: [CommandSpec] = [
+        .write(
+            570, "kv.keylimit", 3, [.admin, .noscript], .server, since: "1.0.0",
+            "Record a member's limit on keys in bytes, or 0 for none: bytes member", syntax: "",
+            keys: .none, from: KVStore.keyLimitVersion
+        ) { store, call throws(KVError) in
+            let bytes: Int = Int(max(0, try call.integer()))
+            guard let member = MemberID(UInt64(clamping: try call.integer())) else { throw .syntax }
+            store.memberLimits.keys[member] = bytes
+            return .ok
+        }.spanning.ofMembers
+    ]
+}
+
+/// The terms of ``KVStore/keyBytes``. They depend only on the contents of a key, and never on where its value is.
+enum KeyCost {
+    /// The entry's header, the address of its value and its slot in the table.
+    static var perKey: Int { 88 }
+    static var perDeadline: Int { 32 }
+
+    /// The name, and a value that is too short to be moved to disk.
+    @inline(__always)
+    static func bytes(of entry: Entry) -> Int {
+        let (name, both): (Int, Int) = (entry.key.count, entry.payloadBytes)
+        return both &- name <= 32 ? both : name
+    }
+
+    /// The index over the pages of a large collection.
+    static func bytes(ofCollection byteCount: Int) -> Int { 400 + byteCount / 64 }
+}
+
+extension KVStore {
+    /// The machine version that records a limit on ``keyBytes`` for each member.
+    package static let keyLimitVersion: MachineVersion = 13
+
+    /// An estimate of the memory that the keys take when all values are on disk. It is the same on all members.
+    /// - Complexity: O(1).
+    package var keyBytes: Int {
+        var sum: Int = shards.keyBytes
+        for other in databases { sum += other?.store.shards.keyBytes ?? 0 }
+        return sum
+    }
+
+    /// Whether a command or a transaction may create a key. It reads no value.
+    /// - Parameter arguments: In their log format.
+    package func mayAddKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool {
+        mayAddKeys(CommandCall(command, unsafe ByteView(arguments), now: now))
+    }
+
+    private func mayAddKeys(_ call: CommandCall) -> Bool {
+        var rest: CommandCall = call
+        let command: CommandID = call.command
+        guard command.kind != .transaction else {
+            while !rest.isEmpty {
+                if case .command(let item) = rest.item(), mayAddKeys(item) { return true }
+            }
+            return false
+        }
+        guard command.makesDataGrow else { return false }
+        // A script can write keys that it does not declare.
+        guard !command.isScript else { return true }
+        var arguments: [ByteView] = []
+        while !rest.isEmpty { arguments.append(rest.next()) }
+        if command.name == "copy", arguments.dropFirst(2).contains(where: { $0.matches("DB") }) {
+            return true
+        }
+        return withDatabase(command.database) { store in
+            for use in KeyUse.all(of: command, arguments) where use.access.contains(.write) {
+                let key: Key = Key(arguments[use.place - 1])
+                if store.shards[key.hash].table.find(key) == nil { return true }
+            }
+            return false
+        }
+    }
+}
+
+extension Shards {
+    fileprivate var keyBytes: Int {
+        var sum: Int = 0
+        for shard in indices {
+            sum += self[shard].keyBytes + KeyCost.perKey * self[shard].table.count
+            sum += KeyCost.perDeadline * self[shard].deadlines.count
+        }
+        return sum
+    }
+}

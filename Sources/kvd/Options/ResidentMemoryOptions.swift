@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import Raft
+
+/// `--resident-memory` and `--value-cache`, and the sizes of the buffers that follow from them.
+///
+/// The transport's queues need no size of their own, because the append messages and forwarded commands in flight bound them.
+struct ResidentMemoryOptions: Equatable {
+    /// The limit on the resident memory of the process, in bytes.
+    let limit: Int
+    /// The most memory for cached values; nil for all that is free.
+    let cacheBytes: Int?
+
+    static let names: [String] = ["resident-memory", "value-cache"]
+    private static let smallestLimit: Int = 64 << 20
+
+    /// - Returns: nil if there is no limit.
+    init?(_ settings: Settings) throws(OptionsError) {
+        let setting: Setting? = settings["resident-memory"]
+        // As for --max-memory, 0 means no limit.
+        guard let setting, case let limit = try setting.bytes(in: 0...(1 << 50)), limit > 0 else {
+            guard let cache = settings["value-cache"] else { return nil }
+            throw cache.error("needs --resident-memory; without it, all values stay in memory")
+        }
+        guard limit >= Self.smallestLimit else {
+            throw setting.error("\(setting.value) is too small: expected at least 64mi")
+        }
+        self.limit = limit
+        cacheBytes = try settings["value-cache"]?.bytes(in: 0...limit)
+    }
+
+    /// Reduces a gateway's buffers, and sets its limit on keys.
+    func fit(_ gateway: inout GatewayOptions) {
+        gateway.maximumInFlightBytes = min(gateway.maximumInFlightBytes, limit / 32)
+        gateway.historyBytes = min(gateway.historyBytes, limit / 64)
+        gateway.dataset.maximumKeyBytes = limit / 2
+    }
+
+    /// Reduces the log buffers of a member.
+    /// - Parameter count: The number of members that share the memory.
+    func fit(_ options: inout ReplicaOptions, among count: Int) {
+        func reduce(_ bytes: inout Int, toPart divisor: Int) {
+            bytes = min(bytes, max(512 << 10, limit / divisor / count))
+        }
+        reduce(&options.windowBytes, toPart: 32)
+        reduce(&options.unappliedBytes, toPart: 16)
+        reduce(&options.core.unwrittenBytes, toPart: 32)
+        reduce(&options.core.inflightBytes, toPart: 64)
+        reduce(&options.forwardBytes, toPart: 64)
+    }
+}
