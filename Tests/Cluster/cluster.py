@@ -18,6 +18,10 @@ environment.require_tools("setpriv")
 
 #: Set this variable to run a script with that many I/O threads in every member.
 IO_THREADS = "KVD_IO_THREADS"
+#: Set these to run a script with values on disk.
+RESIDENT_MEMORY = "KVD_RESIDENT_MEMORY"
+VALUE_CACHE = "KVD_VALUE_CACHE"
+PASSED_ON = (IO_THREADS, RESIDENT_MEMORY, VALUE_CACHE)
 
 
 class Failure(Exception):
@@ -92,8 +96,8 @@ def resident_megabytes(server):
 
 
 def clean_environment(**more):
-    """This environment without KVD_…, each of which would be an option to kvd. KVD_IO_THREADS is passed on."""
-    kept = {key: value for key, value in os.environ.items() if key == IO_THREADS or not key.startswith("KVD")}
+    """This environment without KVD_…, each of which would be an option to kvd. Those of PASSED_ON stay."""
+    kept = {key: value for key, value in os.environ.items() if key in PASSED_ON or not key.startswith("KVD")}
     return kept | more
 
 
@@ -176,7 +180,7 @@ class Member:
         variables = clean_environment()
         if binary("kvd") not in self.command:
             # Older releases refuse to start with a variable that they do not know.
-            variables.pop(IO_THREADS, None)
+            variables = {key: value for key, value in variables.items() if key not in PASSED_ON}
         with open(self.output, "wb") as out, open(self.log, "wb") as err:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=out, stderr=err,

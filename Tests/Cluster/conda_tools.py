@@ -15,6 +15,7 @@ _PACKAGES = {
     "kube-apiserver": "kubernetes-server",
     "kube-controller-manager": "kubernetes-server",
     "kubectl": "kubernetes-client",
+    "kvrocks": "kvrocks=2.14",
     "redis-server": "redis-server=8.8",
     "shellcheck": "shellcheck",
     "valkey-benchmark": "valkey-server=9.1",

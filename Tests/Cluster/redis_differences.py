@@ -4,9 +4,12 @@
 A reply must equal that of Redis, in RESP2 and RESP3. If only Valkey has the command, the reply must
 equal that of Valkey. The commands are the lines of redis_edge_cases.txt, and random ones from
 command_templates.py. Replies whose order Redis does not define are sorted first.
+
+With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read from disk.
 """
 
 import contextlib
+import os
 import re
 import shlex
 import subprocess
@@ -15,7 +18,7 @@ from pathlib import Path
 
 import conda_tools
 import wire
-from cluster import Cluster, clean_environment, expect, free_ports, wait_until
+from cluster import VALUE_CACHE, Cluster, Member, clean_environment, expect, free_ports, wait_until
 from command_templates import COMMON, REDIS_ONLY, VALKEY_ONLY, Generator
 from script import run, say
 
@@ -245,14 +248,22 @@ def reference(program):
             server.wait()
 
 
+def expect_cold_values(member: Member, replies: int) -> None:
+    """Many commands find no key or need no value, but a tenth of them must have loaded one."""
+    fields = member.info("memory")
+    loads, blocking = int(fields["value_loads"]), int(fields["value_blocking_loads"])
+    say(f"{loads:,} values were loaded in the background, and {blocking:,} by blocking reads")
+    expect(loads >= replies / 10, f"only {loads:,} values were loaded for {replies:,} commands")
+
+
 def body(options):
     with contextlib.ExitStack() as stack:
         ports = [stack.enter_context(reference(it)) for it in ("redis-server", "valkey-server")]
         if options.test == "kvd":
             cluster = stack.enter_context(Cluster())
             cluster.start()
-            leader = cluster.leader()
-            ports.append(next(it for it in cluster.members if it is not leader).client_port)
+            follower = cluster.followers()[0]
+            ports.append(follower.client_port)
         else:
             ports.append(stack.enter_context(reference(f"{options.test}-server")))
         comparison = Comparison(ports, {word.upper() for word in options.without})
@@ -260,6 +271,9 @@ def body(options):
         for seed in range(options.seed, options.seed + options.rounds):
             run_round(comparison, seed, options.commands)
         expect(not comparison.differing, f"{len(comparison.differing)} kinds of commands differ")
+        if options.test == "kvd" and os.environ.get(VALUE_CACHE) == "0":
+            expect_cold_values(follower, comparison.count)
+            cluster.wait_equal()
         say(f"{comparison.count:,} replies equal those of Redis and Valkey")
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts the systems that the benchmarks compare: kvd, Valkey, Redis and etcd."""
+"""Starts the systems that the benchmarks compare: kvd, Valkey, Redis, Kvrocks and etcd."""
 
 import json
 import re
@@ -75,6 +75,26 @@ def redis(name: str, *options: str, replicas: int = 0) -> Iterator[System]:
         if replicas:
             syncs = re.search(r"sync_full:(\d+)", _info(ports[0], "stats"))[1]
             expect(is_replicating() and int(syncs) == replicas, f"a replica of {name} fell behind")
+
+
+@contextmanager
+def kvrocks(folder: Path, memory_mib: int) -> Iterator[System]:
+    """Kvrocks with synced writes. Half of the memory is block cache, and half write buffers."""
+    program, port = tool("kvrocks"), free_ports(1)[0]
+    settings = {
+        "bind": "127.0.0.1",
+        "port": port,
+        "dir": folder,
+        "log-dir": "stdout",
+        "rocksdb.write_options.sync": "yes",
+        "rocksdb.block_cache_size": memory_mib // 2,
+        "rocksdb.write_buffer_size": max(1, memory_mib // 8),
+        "rocksdb.max_write_buffer_number": 4,
+    }
+    words = [word for name, value in settings.items() for word in (f"--{name}", str(value))]
+    with _process([program, *words]) as pid:
+        wait_until("Kvrocks starts", lambda: _info(port, "server"), 30)
+        yield System(_version(program), port, [pid])
 
 
 @contextmanager

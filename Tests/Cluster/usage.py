@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The CPU time and memory of running processes, as the kernel accounts for them."""
+"""The CPU time, memory and I/O of running processes, as the kernel accounts for them."""
 
 import re
 import time
@@ -57,6 +57,12 @@ def peak_bytes(pid: int) -> int:
 
 def reset_peak(pid: int) -> None:
     Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
+def io_counters(pid: int) -> dict[str, int]:
+    """The fields of /proc/PID/io, such as `rchar` and `syscr`."""
+    lines = Path(f"/proc/{pid}/io").read_text().splitlines()
+    return {name: int(value) for name, value in (line.split(": ") for line in lines)}
 
 
 def _status_bytes(pid: int, field: str) -> int:
