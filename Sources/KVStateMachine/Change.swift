@@ -159,13 +159,13 @@ package struct Change {
     }
 
     /// A key as it is.
-    init(_ entry: Entry, in database: UInt8) {
+    init(_ entry: Entry, in database: UInt8, hasValue: Bool) {
         kind = .set
         cause = .time
         self.database = database
         key = unsafe Array(entry.key.buffer)
         value =
-            entry.isString && entry.valueLength <= Self.mostValueBytes
+            hasValue && entry.isString && entry.valueLength <= Self.mostValueBytes
             ? unsafe Array(entry.value.buffer) : nil
         deadline = entry.hasDeadline ? entry.deadline : nil
     }

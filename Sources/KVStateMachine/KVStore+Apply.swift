@@ -27,6 +27,8 @@ extension KVStore {
     public mutating func apply(
         _ command: consuming KVCommand, _ context: ApplyContext
     ) -> KVReply {
+        allocator.cache?.gate.mayWait = false
+        defer { allocator.cache?.gate.mayWait = true }
         if let sharding {
             var reply: KVReply? = begin(command, context, in: sharding)
             while true { if let reply { return reply } else { reply = proceed(.max) } }
@@ -164,10 +166,12 @@ extension KVStore {
         let key = unsafe Key(ByteView(key))
         return withDatabase(database) { store in
             guard let entry = store.shards[key.hash].entry(of: key, at: now) else { return 0 }
-            guard elements < .max, !entry.isString else { return entry.contentBytes }
+            guard elements < .max, !entry.isString, !entry.isCold else { return entry.contentBytes }
             let all = entry.elements
-            let fields: HashFields? = entry.hasExpiringFields ? entry.fields(at: now) : nil
-            let (bytes, count) = (fields?.byteCount ?? all.byteCount, fields?.count ?? all.count)
+            let fields: HashFields? =
+                entry.hasExpiringFields && !isTiered ? entry.fields(at: now) : nil
+            let count: Int = fields?.count ?? all.count + (all.expiringFields?.count ?? 0)
+            let bytes: Int = fields?.byteCount ?? entry.contentBytes
             return elements < count ? bytes / count * elements : bytes
         }
     }

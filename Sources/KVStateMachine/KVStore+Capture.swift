@@ -123,8 +123,13 @@ extension KVStore {
     ///   hash.
     public init(restoring reader: inout ByteReader, _: Void) throws(DecodingFailure) {
         self.init()
+        try restore(from: &reader, isManifest: false)
+    }
+
+    /// Fills a new store from a capture.
+    mutating func restore(from reader: inout ByteReader, isManifest: Bool) throws(DecodingFailure) {
         let parts = try restoreHeader(from: &reader)
-        try restoreKeys(from: &reader)
+        try restoreKeys(from: &reader, isManifest: isManifest)
         for _ in 0..<(try reader.read(UInt8.self)) {
             let start = reader.position
             let number = Int(try reader.read(UInt8.self))
@@ -132,7 +137,7 @@ extension KVStore {
                 throw DecodingFailure("a further database, not \(number)", at: start)
             }
             let other = Database(KVStore(beside: self, number: UInt8(number)))
-            try other.store.restoreKeys(from: &reader)
+            try other.store.restoreKeys(from: &reader, isManifest: isManifest)
             databases += Array(repeating: nil, count: number - databases.count) + [other]
         }
         if parts & Self.scriptsInFormat != 0 { scripts = try ScriptCache(restoring: &reader) }
@@ -179,7 +184,9 @@ extension KVStore {
     }
 
     /// Takes over the keys of a database.
-    private mutating func restoreKeys(from reader: inout ByteReader) throws(DecodingFailure) {
+    private mutating func restoreKeys(from reader: inout ByteReader, isManifest: Bool)
+        throws(DecodingFailure)
+    {
         swappedAt = LogIndex(try reader.read())
         let start = reader.position
         let count = try reader.read(UInt64.self)
@@ -188,7 +195,22 @@ extension KVStore {
         }
         shards = Shards(expecting: Int(count), secret, in: allocator)
         var last: RestoredKey?
-        for _ in 0..<count { last = try restoreKey(from: &reader, after: last) }
+        if let cache = allocator.cache {
+            cache.indexBytes += shards.indexBytes
+            for _ in 0..<count {
+                let isRestored: Bool =
+                    isManifest
+                    ? try ManifestEntry.restore(from: &reader, into: &shards, cache) : false
+                if !isRestored { last = try restoreKey(from: &reader, after: last) }
+                cache.evictWhileRestoring()
+                // The member reports the cause.
+                if cache.files.hasFailed {
+                    throw DecodingFailure("a usable disk", at: reader.position)
+                }
+            }
+        } else {
+            for _ in 0..<count { last = try restoreKey(from: &reader, after: last) }
+        }
         // A shard with more than its share of the keys may have begun to grow.
         var steps = Int.max
         for shard in shards.indices { shards[shard].resizeTable(&steps) }
@@ -219,16 +241,9 @@ extension KVStore {
         from reader: inout ByteReader, after last: RestoredKey?
     ) throws(DecodingFailure) -> RestoredKey {
         let start = reader.position
-        let first = try reader.read(UInt8.self)
-        let hashFlags: HashFlags = HashFlags(rawValue: first).intersection(.all)
-        let flags: UInt8 = first & ~hashFlags.rawValue
-        let type = flags < 2 ? .string : KVType(rawValue: flags >> 1)
-        guard let type, flags < 2 || type != .string, hashFlags.isEmpty || type == .hash else {
-            throw DecodingFailure("a type of value, not \(first >> 1)", at: start)
-        }
-        let deadline: Int64? = flags & 1 == 0 ? nil : try reader.read()
-        let revision = try reader.read(UInt32.self)
-        let key = try reader.readCountedRange()
+        let head: KeyHead = try KeyHead(from: &reader)
+        let (type, hashFlags, key) = (head.type, head.flags, head.key)
+        let (deadline, revision) = (head.deadline, head.revision)
         let tree: PackedTree? =
             if type == .string {
                 nil
@@ -238,7 +253,7 @@ extension KVStore {
                 try PackedTree(restoringHash: &reader, hashFlags, in: allocator)
             }
         let value = tree == nil ? try reader.readCountedRange() : key
-        guard key.count <= Self.maximumKeyBytes, value.count <= Self.maximumValueBytes else {
+        guard value.count <= Self.maximumValueBytes else {
             throw DecodingFailure(
                 "a key and a value, not \(key.count) and \(value.count) bytes", at: start)
         }

@@ -125,10 +125,12 @@ extension KVStore {
     }
 
     /// Shows keys as they are, in the order of their places, until `body` has seen enough.
-    /// - Parameter start: The beginning, or what the last part has returned.
+    /// - Parameters:
+    ///   - start: The beginning, or what the last part has returned.
+    ///   - prefix: Only the keys that begin with it come with their values.
     /// - Returns: Where to go on; nil if that was all.
     package borrowing func showKeys(
-        from start: KeyCursor, in database: UInt8, _ body: (Change) -> Bool
+        from start: KeyCursor, in database: UInt8, prefix: [UInt8] = [], _ body: (Change) -> Bool
     ) -> KeyCursor? {
         withDatabase(database) { store in
             let start = start.place
@@ -144,7 +146,9 @@ extension KVStore {
                         return false
                     }
                     last = place
-                    if !entry.isDue(at: now) { isEnough = !body(Change(entry, in: database)) }
+                    guard !entry.isDue(at: now) else { return true }
+                    let hasValue: Bool = unsafe entry.key.buffer.starts(with: prefix)
+                    isEnough = !body(Change(entry, in: database, hasValue: hasValue))
                     return true
                 }
             }

@@ -79,8 +79,10 @@ extension KVStore {
         var (hashes, fields): (Int, Int) = (0, 0)
         for shard in shards.indices {
             shards[shard].table.forEach { _, entry in
-                var expected: FieldExpiry? = entry.tree.flatMap { FieldExpiry($0) }
                 let stored: FieldExpiry? = entry.hasExpiringFields ? entry.fieldExpiry : nil
+                var expected: FieldExpiry? = entry.tree.flatMap {
+                    $0.hasColdRuns ? stored : FieldExpiry($0)
+                }
                 expected?.heapPosition = max(0, stored?.heapPosition ?? 0)
                 precondition(stored == expected, "an entry has stale deadlines of its fields")
                 hashes += stored == nil ? 0 : 1

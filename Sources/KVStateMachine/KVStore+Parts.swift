@@ -18,6 +18,10 @@ extension KVStore {
         news.begin(command)
         guard command.isLong(context.steps) else {
             arrive(at: context)
+            if allocator.isTiered, !command.withCall(at: now, { isReady(for: $0) }) {
+                begun = BegunCommand(WaitingCommand(copy command), isScripting: command.isScripting)
+                return nil
+            }
             var reply = command.withCall(at: now) { carryOut(&$0, steps: context.steps) }
             if semantics.isLegacy, !command.isScripting { reply = semantics.worded(reply) }
             if case .ok = reply {} else { lookups.handledBytes &+= reply.valueBytes }
@@ -31,6 +35,7 @@ extension KVStore {
             return nil
         }
         arrive(at: context)
+        allocator.cache?.gate.reset()
         begun = BegunCommand(command)
         return continueCommand(context.steps)
     }
@@ -43,7 +48,9 @@ extension KVStore {
     }
 
     private mutating func continueCommand(_ steps: Int) -> KVReply? {
-        guard freeSome(steps), var command = begun.take() else { return nil }
+        guard freeSome(steps), begun == nil || isReadyToContinue, var command = begun.take() else {
+            return nil
+        }
         guard let reply = command.carryOutPart(steps, on: &self) else {
             begun = command
             return nil

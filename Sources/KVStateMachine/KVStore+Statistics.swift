@@ -41,6 +41,14 @@ extension KVStore {
             unsafe count = earlier
         }
 
+        typealias Counters = (count: (hits: UInt64, misses: UInt64), passed: Int, handledBytes: Int)
+
+        /// Everything that a read changes here. A probe puts it back.
+        var counters: Counters {
+            get { unsafe (count, passed, handledBytes) }
+            set { unsafe (count, passed, handledBytes) = newValue }
+        }
+
         /// The times of reads; nil unless the eviction policy needs them.
         @safe @exclusivity(unchecked) var recency: ReadRecency?
         /// True if ``recency`` is set. Every read checks this, which costs less.
@@ -52,7 +60,7 @@ extension KVStore {
         var stepsAtOnce = 1024
 
         /// How many keys and elements commands of the log have gone through in search of others.
-        private(set) var passed = 0
+        @safe @exclusivity(unchecked) private(set) var passed = 0
         /// How many bytes they may have gone through or copied since that was last taken.
         @safe @exclusivity(unchecked) var handledBytes = 0
 
@@ -157,6 +165,7 @@ extension KVStore {
                 "shard \(shard) is older than a capture that is over")
         }
         checkExpiringHashes()
+        allocator.cache?.checkInvariants()
         for other in databases { other?.store._checkInvariants() }
     }
 }

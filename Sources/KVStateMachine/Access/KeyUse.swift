@@ -87,6 +87,8 @@ struct KeyUse: Sendable {
         }
     }()
 
+    static func hasKeys(_ command: CommandID) -> Bool { !ofCommand[Int(command.place)].isEmpty }
+
     /// True if a command has one key, which is its first argument.
     static func isFirstArgumentOnly(_ command: CommandID) -> Bool {
         let uses: [KeyUse] = ofCommand[Int(command.place)]

@@ -7,9 +7,9 @@ struct Elements {
     let type: KVType
     /// All of a small collection, which has no nodes.
     private let page: ByteView
-    private let root: TreeNode?
+    let root: TreeNode?
     /// See ``PackedTree/secondary``.
-    private let secondary: TreeNode?
+    let secondary: TreeNode?
 
     /// The elements of a page.
     init(_ type: KVType, page: ByteView) {
@@ -81,6 +81,7 @@ extension Elements {
                 place -= branch.start
                 return branch.index
             } ?? page
+        guard page.count > 0 else { return Placeholder.element(of: type) }
         return page.element(at: page.offset(ofElement: place, type), type)
     }
 
@@ -121,7 +122,9 @@ extension Elements {
             return (start + place, matching(page.element(at: offset, type), key))
         }
         // It may be the first one of the next page.
-        guard let root, start + place < root.extent.count else { return (start + place, nil) }
+        guard let root, start + place < root.extent.count, page.count > 0 else {
+            return (start + place, nil)
+        }
         return (start + place, matching(element(at: start + place), key))
     }
 
@@ -173,16 +176,29 @@ extension Elements {
         _ places: Range<Int> = 0..<Int.max, isReversed: Bool = false, _ body: (Element) -> Bool
     ) {
         if let root {
-            _ = Self.visit(places, of: root, isReversed, body)
+            var hasMissed: Bool = false
+            _ = Self.visit(places, of: root, isReversed, &hasMissed, body)
         } else {
             _ = Self.visit(places, of: page, type, isReversed, body)
         }
     }
 
+    /// - Parameter hasMissed: Whether a probe has met a cold run. It gets placeholders for the first, so that its loops
+    ///   advance, and ends at the second.
     private static func visit(
-        _ places: Range<Int>, of node: TreeNode, _ isReversed: Bool, _ body: (Element) -> Bool
+        _ places: Range<Int>, of node: TreeNode, _ isReversed: Bool, _ hasMissed: inout Bool,
+        _ body: (Element) -> Bool
     ) -> Bool {
         if node.isPage { return visit(places, of: node.page, node.type, isReversed, body) }
+        if node.run != nil {
+            let count: Int = places.clamped(to: 0..<node.extent.count).count
+            guard count > 0 else { return true }
+            if hasMissed, node.branches.isEmpty { return false }
+            guard node.use() else {
+                hasMissed = true
+                return (0..<count).allSatisfy { _ in body(Placeholder.element(of: node.type)) }
+            }
+        }
         var edge = isReversed ? node.extent.count : 0
         let branches = node.branches
         for step in branches.indices {
@@ -193,7 +209,9 @@ extension Elements {
             edge = isReversed ? start : end
             guard places.lowerBound < end, places.upperBound > start else { continue }
             let its = max(places.lowerBound, start) - start..<min(places.upperBound, end) - start
-            guard visit(its, of: branches[index].node, isReversed, body) else { return false }
+            guard visit(its, of: branches[index].node, isReversed, &hasMissed, body) else {
+                return false
+            }
         }
         return true
     }
@@ -242,6 +260,7 @@ extension Elements {
         _ range: Range<Int>, of node: TreeNode, _ body: (ByteView) -> Void
     ) {
         if node.isPage { return body(node.page[range]) }
+        guard !range.isEmpty, node.use() else { return }
         var start = 0
         for branch in node.branches {
             let end = start + branch.extent.bytes

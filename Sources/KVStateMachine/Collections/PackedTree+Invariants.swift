@@ -6,6 +6,11 @@ extension PackedTree {
     func checkInvariants() -> Int {
         precondition(!isSmall, "\(byteCount) bytes lie outside of their entry")
         precondition(countedBytes == byteCount, "\(byteCount) bytes counted as \(countedBytes)")
+        guard !hasColdRuns else {
+            root.checkBranches()
+            secondary?.root.checkBranches()
+            return byteCount
+        }
         precondition(elements.recount == root.extent, "a collection is not what it is summed up as")
         if type != .hash || !isSmallHash { elements.checkOrder() }
         root.checkBranches()
@@ -54,7 +59,7 @@ extension TreeNode {
     /// - Returns: The depth.
     @discardableResult
     fileprivate func checkBranches() -> Int {
-        var depth = 0
+        var depth = run == nil ? 0 : 1
         for branch in branches {
             let its = 1 + branch.node.checkBranches()
             precondition(depth == 0 || depth == its, "pages at the depths \(depth) and \(its)")

@@ -22,7 +22,9 @@ extension PackedTree {
             self.init(root: root, secondary: nil)
             return
         }
-        guard let scores = Self.buildScoreIndex(of: root) else {
+        let isTooLarge: Bool = allocator.cache.map { root.extent.bytes > $0.sortBytes } ?? false
+        guard let scores = isTooLarge ? ScoreIndex.build(of: root) : Self.buildScoreIndex(of: root)
+        else {
             throw DecodingFailure("elements of a \(type.name) in their order", at: start)
         }
         self.init(root: root, secondary: PackedTree(root: scores, secondary: nil))
@@ -71,6 +73,7 @@ struct ElementLoader {
 
     private let type: KVType
     private let checks: Checks
+    private let allocator: SlabAllocator
     private var builder: TreeBuilder
     /// The bytes at the start of the next chunk that repeat the last loaded element, for the order check.
     private var repeatedBytes = 0
@@ -82,6 +85,7 @@ struct ElementLoader {
     init(_ type: KVType, byteCount: Int, checks: Checks = .all, in allocator: SlabAllocator) {
         self.type = type
         self.checks = checks
+        self.allocator = allocator
         builder = TreeBuilder(type, byteCount: byteCount, in: allocator)
     }
 
@@ -98,6 +102,7 @@ struct ElementLoader {
             }
             size = loaded == 0 ? 2 * size : Self.chunkBytes
             next += loaded
+            allocator.cache?.evictWhileRestoring()
         }
         return builder.finish()
     }

@@ -17,6 +17,8 @@ final class PackedTree {
     @safe @exclusivity(unchecked) private var removed: [TreeNode] = []
     /// Bytes that its shard has counted.
     private(set) var countedBytes = 0
+    /// Whether the fields of a hash are in insertion order, as of ``prepareForEviction()``; nil without a ``ValueCache``.
+    var isUnsortedHash: Bool?
 
     /// Creates an empty collection.
     init(_ type: KVType, in allocator: SlabAllocator) { root = TreeNode(type, in: allocator) }
@@ -39,6 +41,7 @@ final class PackedTree {
         root = other.root
         secondary = other.secondary.map(PackedTree.init(sharing:))
         countedBytes = other.countedBytes
+        isUnsortedHash = other.isUnsortedHash
     }
 
     var type: KVType { root.type }
@@ -101,6 +104,14 @@ extension PackedTree {
         guard more.isEmpty else { return node.insert(more, behind: index) }
         node.sumUp(to: node.extent.adding(its, at: place))
         return more
+    }
+
+    /// Replaces an element by one of the same size; not in a list.
+    @inline(__always)
+    func overwrite(_ element: ByteView, at place: Int) {
+        var copied = 0
+        changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
+        finishChange(copied)
     }
 
     private static func overwrite(
@@ -195,6 +206,12 @@ extension PackedTree {
         isChanged = true
     }
 
+    /// Gives a sorted set another index of scores, or none.
+    func replaceSecondary(with new: PackedTree?) {
+        if let secondary { drop(secondary.root) }
+        secondary = new
+    }
+
     /// Changes the tree of a hash's ``ExpiringFields``, which exists only while it has elements.
     func changeSecondary(_ body: (PackedTree) -> Void) {
         let tree: PackedTree = secondary ?? PackedTree(.stream, in: allocator)
@@ -211,12 +228,14 @@ extension PackedTree {
             root = root.copy()
             copiedBytes += root.memoryBytes
         }
-        return root.withoutCounting(body)
+        return root.withoutCounting { node in node.changing { body(node) } }
     }
 
     /// - Parameter copied: Bytes of nodes that had to be copied.
     private func finishChange(_ copied: Int) {
-        while root.withoutCounting({ $0.branches.count == 1 }) { root = root.branches[0].node }
+        while root.withoutCounting({ $0.branches.count == 1 && $0.run == nil }) {
+            root = root.branches[0].node
+        }
         copiedBytes += copied
         isChanged = true
     }
@@ -241,6 +260,15 @@ extension PackedTree {
 extension PackedTree {
     /// Has the shard count what there is now.
     func countBytes() { countedBytes = byteCount }
+
+    /// Puts a root that is a page into a run, and notes what a snapshot has to know without the pages.
+    func prepareForEviction() {
+        guard !isSmall else { return }
+        if type == .hash { isUnsortedHash = !elements.isSortedByHash }
+        for tree in [self, secondary ?? self] where tree.root.isPage && tree.count > 0 {
+            tree.root = TreeNode(tree.type, above: [TreeNode.Branch(tree.root)], in: allocator)
+        }
+    }
 
     /// Gives the number of bytes that were copied since the last call.
     func takeCopiedBytes() -> Int {
@@ -272,117 +300,4 @@ extension PackedTree {
 
     /// Gives all nodes away: the collection is not used any more.
     func takeAll() -> [TreeNode] { [root] + takeRemoved() + (secondary.map { [$0.root] } ?? []) }
-}
-
-// MARK: - By name
-
-extension PackedTree {
-    /// Adds a member to a set, or gives a name in a sorted tree a value. Hashes are changed through ``HashEditor``.
-    /// - Returns: Whether it was not there before.
-    /// - Complexity: O(log n).
-    @discardableResult
-    func put(_ name: ByteView, _ value: ByteView = .empty) -> Bool {
-        let key = type.key(of: name)
-        let (place, old) = elements.search(key)
-        if old != nil, type == .set { return false }
-        key.withElement(type, value) { write($0, at: place, replacing: old?.bytes.count) }
-        return old == nil
-    }
-
-    /// Inserts an element, or replaces the one at that index if `oldBytes` gives its size.
-    @inline(__always)
-    func write(_ element: ByteView, at place: Int, replacing oldBytes: Int?) {
-        if oldBytes == element.count {
-            var copied = 0
-            changeRoot { Self.overwrite(element, at: place, in: $0, &copied) }
-            return finishChange(copied)
-        }
-        if oldBytes != nil { remove(at: place) }
-        insert(element, at: place)
-    }
-
-    /// Takes a member or a field out.
-    /// - Returns: Whether it was there.
-    /// - Complexity: O(log n); for a sorted set with one page, O(n).
-    @discardableResult
-    func remove(_ name: ByteView) -> Bool {
-        guard type == .sortedSet else {
-            let (place, found) = elements.search(type.key(of: name))
-            if found != nil { remove(at: place) }
-            return found != nil
-        }
-        guard let score = elements.score(of: name) else { return false }
-        let key = ElementKey(score: ElementKey.ordered(score), name)
-        let place = elements.search(key).place
-        secondary?.remove(name)
-        remove(at: place)
-        return true
-    }
-}
-
-// MARK: - By score
-
-extension PackedTree {
-    /// Gives a member of a sorted set a score.
-    /// - Parameter old: The one that it has, if any.
-    /// - Complexity: O(log n).
-    func setScore(of name: ByteView, from old: Double?, to score: Double) {
-        let key = ElementKey(score: ElementKey.ordered(score), name)
-        key.withElement(type) { element in
-            if let old {
-                let place = elements.search(
-                    ElementKey(score: ElementKey.ordered(old), name)
-                ).place
-                remove(at: place)
-            }
-            insert(element, at: elements.search(key).place)
-        }
-        if let secondary {
-            key.withScore { _ = secondary.put(name, $0) }
-        } else if !isSmall {
-            let secondary = PackedTree(.hash, in: allocator)
-            elements.visit {
-                secondary.put($0.name, $0.value)
-                return true
-            }
-            self.secondary = secondary
-        }
-    }
-
-    /// Takes an element out by its place, be it of a sorted set.
-    /// - Parameter look: Sees it before; must not look at the collection.
-    /// - Complexity: O(log n).
-    func removeMember(at place: Int, _ look: (Element) -> Void) {
-        remove(at: place) {
-            look($0)
-            secondary?.remove($0.name)
-        }
-    }
-
-    /// Takes members out of a sorted set by their places.
-    /// - Complexity: O(m log n) for m members.
-    func removeMembers(_ places: Range<Int>) {
-        if let secondary, places.count == count {
-            drop(secondary.root)
-            self.secondary = nil
-        } else if let secondary {
-            // Not all of ``elements``: with a part in the scores' nodes they would have these copied.
-            Elements(root, secondary: nil).visit(places) {
-                secondary.remove($0.name)
-                return true
-            }
-        }
-        remove(places)
-    }
-}
-
-extension PackedTree {
-    /// Takes an element out of a list or a set.
-    /// - Returns: Its value or name.
-    /// - Complexity: O(log n).
-    func takeName(at place: Int) -> [UInt8] {
-        var name: [UInt8] = []
-        remove(at: place) { name = $0.name.bytes }
-        return name
-    }
 }

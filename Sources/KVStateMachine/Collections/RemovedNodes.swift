@@ -26,7 +26,7 @@ final class RemovedNodes {
         while steps > 0, var node = nodes.popLast() {
             steps -= 1 + node.memoryBytes / Shard.bytesFreedPerStep
             // A capture or a copy may have it still, and what is below it.
-            guard !node.isPage, isKnownUniquelyReferenced(&node) else {
+            guard !node.branches.isEmpty, isKnownUniquelyReferenced(&node) else {
                 byteCount -= node.extent.bytes
                 continue
             }

@@ -82,6 +82,7 @@ extension TreeNode {
     func findField(_ key: ElementKey, index: inout Int) -> Element? {
         assert(WorkProbe.note(bytes: 8))
         if isPage { return page.findField(key, index: &index) }
+        guard use() else { return nil }
         let branches: [Branch] = branches
         for branch in branches.indices {
             if let found = branches[branch].node.findField(key, index: &index) { return found }

@@ -10,7 +10,7 @@ extension TreeNode {
         private(set) var word: UInt64
         private(set) var extent: Extent
         /// In a stream, whose keys mostly have equal words, the first page below: it saves a search from descending to compare
-        /// keys. In other types, the node's page or branches, which are only prefetched.
+        /// keys. In other types, and if pages can be evicted, it is only prefetched.
         private(set) var contents: ByteView
 
         init(_ node: TreeNode) {
@@ -26,7 +26,7 @@ extension TreeNode {
         var isCurrent: Bool {
             let now = node.summary
             guard word == now.word, extent == now.extent else { return false }
-            return unsafe node.type != .stream
+            return unsafe node.type != .stream || node.allocator.isTiered
                 || contents.buffer.baseAddress == now.contents.buffer.baseAddress
         }
 
@@ -39,10 +39,23 @@ extension TreeNode {
         }
     }
 
+    /// Bytes that begin with the key of the first element below. This never needs the disk.
+    var firstKey: ByteView {
+        var next: Unmanaged<TreeNode> = unsafe .passUnretained(self)
+        while unsafe !next._withUnsafeGuaranteedRef({ $0.branches.isEmpty }) {
+            assert(WorkProbe.note(bytes: 8))
+            unsafe next = next._withUnsafeGuaranteedRef {
+                unsafe .passUnretained($0.branches[0].node)
+            }
+        }
+        return unsafe next._withUnsafeGuaranteedRef { $0.run?.firstKey ?? $0.page }
+    }
+
     @inline(__always)
     fileprivate var summary: (word: UInt64, extent: Extent, contents: ByteView) {
         guard type != .list else { return (0, extent, page) }
-        guard !isPage else {
+        guard !branches.isEmpty else {
+            let page: ByteView = run?.firstKey ?? page
             return (page.count > 0 ? page[page.run(at: 0)].leadingWord : 0, extent, page)
         }
         guard type != .stream else { return (branches[0].word, extent, branches[0].contents) }

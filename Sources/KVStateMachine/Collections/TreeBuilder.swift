@@ -7,10 +7,15 @@ struct TreeBuilder {
     /// For each level, starting with the pages, the finished nodes that have no parent yet.
     private var levels: [[TreeNode.Branch]] = []
 
+    /// The size of the pages that have no parent yet, and the size at which they get one.
+    private var runBytes: Int = 0
+    private let maximumRunBytes: Int
+
     /// - Parameter byteCount: The size of all elements together.
     init(_ type: KVType, byteCount: Int, in allocator: SlabAllocator) {
         pageBytes = byteCount <= TreeNode.lonePageBytes ? byteCount : type.pageBytes
         page = TreeNode(type, capacity: pageBytes, in: allocator)
+        maximumRunBytes = allocator.cache.map { $0.runBytes / 2 } ?? .max
     }
 
     mutating func append(_ element: ByteView) {
@@ -25,14 +30,30 @@ struct TreeBuilder {
 
     private mutating func add(_ node: TreeNode, level: Int) {
         if level == levels.count { levels.append([]) }
-        if levels[level].count == TreeNode.fanout { closeNode(above: level) }
+        if levels[level].count == TreeNode.fanout || level == 0 && runBytes >= maximumRunBytes {
+            closeNode(above: level)
+        }
+        if level == 0 { runBytes += node.extent.bytes }
         levels[level].append(TreeNode.Branch(node))
     }
 
     private mutating func closeNode(above level: Int) {
         let parent = TreeNode(page.type, above: levels[level][...], in: page.allocator)
         levels[level].removeAll(keepingCapacity: true)
+        if level == 0 { runBytes = 0 }
         add(parent, level: level + 1)
+    }
+
+    /// Returns the root above nodes of equal height. There is at least one.
+    static func stack(_ nodes: [TreeNode]) -> TreeNode {
+        guard nodes.count > 1 else { return nodes[0] }
+        let parents: [TreeNode] = stride(from: 0, to: nodes.count, by: TreeNode.fanout).map {
+            start in
+            let below: [TreeNode.Branch] = nodes[start...].prefix(TreeNode.fanout).map(
+                TreeNode.Branch.init)
+            return TreeNode(nodes[0].type, above: below[...], in: nodes[0].allocator)
+        }
+        return stack(parents)
     }
 
     /// Returns the root. The builder must not be used afterwards.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
+
 /// A part of a ``PackedTree``: a page of elements, or the nodes below.
 ///
 /// A capture, a copy of the key or somebody who reads may have the same node: then it must not change, and who would
@@ -11,13 +13,15 @@
     static let fanout = 32
 
     /// The heap memory of a node, with the branch that leads to it.
-    private static let overheadBytes = 96 + MemoryLayout<Branch>.stride
+    static let overheadBytes = 112 + MemoryLayout<Branch>.stride
 
-    // In this order the properties take 85 bytes, which fit a malloc chunk of 96.
+    // In this order the properties take 93 bytes, which fit a malloc chunk of 112.
     let allocator: SlabAllocator
+    /// In a store with a ``ValueCache``, set for each node directly above pages. Call ``use()`` before you look below it.
+    @safe @exclusivity(unchecked) private(set) var run: StoredRun?
     // Nobody is called while one of these changes who could look at it: to check that takes longer than the change.
     @safe @exclusivity(unchecked) private(set) var extent = Extent()
-    /// Empty if the node is a page.
+    /// Empty if the node is a page, or a run that is cold.
     @safe @exclusivity(unchecked) private(set) var branches: [Branch] = []
     @safe @exclusivity(unchecked) private var buffer = PageBuffer()
     /// An element a little before the one that was changed last, and where it begins: from its end a page can't be read.
@@ -51,14 +55,36 @@
         self.init(type, in: allocator)
         self.branches = Branch.joined(branches)
         sumUp()
+        if let cache = allocator.cache, branches.first?.node.isPage == true {
+            run = StoredRun(of: self, in: cache)
+        }
+    }
+
+    /// Creates a run that is cold. It takes over one reference to the address.
+    convenience init(
+        _ type: KVType, _ extent: Extent, at address: ValueAddress, firstKey: [UInt8],
+        in cache: ValueCache
+    ) {
+        self.init(type, in: cache.allocator)
+        self.extent = extent
+        run = StoredRun(of: self, at: address, firstKey: firstKey, in: cache)
     }
 
     deinit {
+        run?.free()
         buffer.free(in: allocator)
         allocator.nodeBytes &-= Self.overheadBytes
     }
 
-    var isPage: Bool { branches.isEmpty }
+    var isPage: Bool { branches.isEmpty && run == nil }
+
+    /// Brings the pages of a cold run back: see ``ValueCache/load(_:)``.
+    /// - Returns: False if the node is still cold, which happens only during a probe.
+    @inline(__always) @discardableResult
+    func use() -> Bool { run?.use() ?? true }
+
+    /// Drops the pages of a run, or gives it pages with the same elements again.
+    func setPages(_ pages: [Branch]) { branches = pages }
 
     var page: ByteView { buffer.bytes }
 
@@ -72,6 +98,7 @@
 
     /// The same for somebody who changes it.
     func copy() -> TreeNode {
+        use()
         guard isPage else { return TreeNode(type, above: branches[...], in: allocator) }
         return TreeNode(type, page: page, extent, in: allocator)
     }
@@ -99,87 +126,15 @@
 // MARK: - Nodes with nodes below
 
 extension TreeNode {
-    /// Goes down to a page.
-    /// - Parameter choose: Names a branch of each node on the way.
-    @inline(__always)
-    func findPage(_ choose: (TreeNode) -> Int) -> ByteView {
-        var next = unsafe Unmanaged.passUnretained(self)
-        while unsafe !next._withUnsafeGuaranteedRef({ $0.isPage }) {
-            assert(WorkProbe.note(bytes: 8))
-            unsafe next = next._withUnsafeGuaranteedRef { node in
-                let index = choose(node)
-                node.branches[index].contents.prefetch()
-                return unsafe .passUnretained(node.branches[index].node)
-            }
-        }
-        return unsafe next._withUnsafeGuaranteedRef { $0.page }
-    }
-
-    /// The node below that has the element at a place; there is one.
-    /// - Returns: With how many elements and bytes come before that node.
-    @inline(__always)
-    func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
-        let branches = branches
-        // Lists grow and shrink at their ends.
-        let last = branches[branches.count - 1].extent
-        if place >= extent.count - last.count {
-            return (branches.count - 1, extent.count - last.count, extent.bytes - last.bytes)
-        }
-        var (index, start, bytes) = (0, 0, 0)
-        while place >= start + branches[index].extent.count {
-            start += branches[index].extent.count
-            bytes += branches[index].extent.bytes
-            index += 1
-        }
-        return (index, start, bytes)
-    }
-
-    /// The last node below whose first element comes before a key; the first if none does.
-    /// - Returns: With how many elements come before that node.
-    @inline(__always)
-    func branch(before key: ElementKey) -> (index: Int, start: Int) {
-        let branches = branches
-        var (index, start) = (0, 0)
-        while index + 1 < branches.count, branches[index + 1].word < key.word {
-            start += branches[index].extent.count
-            index += 1
-        }
-        guard index + 1 < branches.count, branches[index + 1].word == key.word else {
-            return (index, start)
-        }
-        return branch(before: key, from: index, start)
-    }
-
-    /// The same where many may begin with the key's word: their first elements tell them apart.
-    @inline(never)
-    private func branch(
-        before key: ElementKey, from index: Int, _ start: Int
-    ) -> (index: Int, start: Int) {
-        let branches = branches
-        var (lower, upper) = (index + 1, branches.count)
-        while lower < upper, branches[lower].word == key.word {
-            let middle = (lower + upper) / 2
-            var isBefore = branches[middle].word == key.word
-            if isBefore {
-                let first =
-                    type == .stream
-                    ? branches[middle].contents : branches[middle].node.findPage { _ in 0 }
-                isBefore = first.hasElement(at: 0, type, before: key)
-            }
-            if isBefore { lower = middle + 1 } else { upper = middle }
-        }
-        var start = start
-        for passed in index..<lower - 1 { start += branches[passed].extent.count }
-        return (lower - 1, start)
-    }
-
     /// Has `body` change a node below, which nobody else has then, and learns what has become of it.
     /// - Parameters:
     ///   - copied: Grows by the bytes that had to be copied for that.
+    ///   - keepsElements: Whether `body` only moves memory.
     ///   - body: Gets the node and `copied`; must not look at this node.
     @inline(__always)
     func change<Result>(
-        _ index: Int, _ copied: inout Int, _ body: (TreeNode, inout Int) -> Result
+        _ index: Int, _ copied: inout Int, keepsElements: Bool = false,
+        _ body: (TreeNode, inout Int) -> Result
     ) -> Result {
         unsafe branches.withUnsafeMutableBufferPointer { branches in
             guard let first = branches.baseAddress, index >= 0, index < branches.count else {
@@ -192,8 +147,18 @@ extension TreeNode {
                 unsafe copied += branch.pointee.node.memoryBytes
             }
             defer { unsafe branch.pointee.refresh() }
-            return unsafe branch.pointee.node.withoutCounting { body($0, &copied) }
+            return unsafe branch.pointee.node.withoutCounting { node in
+                keepsElements ? body(node, &copied) : node.changing { body(node, &copied) }
+            }
         }
+    }
+
+    /// Calls `body` to change the elements below this node, which nobody else has.
+    @inline(__always)
+    func changing<Result>(_ body: () -> Result) -> Result {
+        run?.beginChange()
+        defer { run?.recount() }
+        return body()
     }
 
     /// Whether somebody else has nodes that are below this one.
@@ -207,8 +172,8 @@ extension TreeNode {
         branches = Branch.joined(
             branches[...index], more.map(Branch.init)[...], branches[(index + 1)...])
         defer { sumUp() }
-        guard branches.count > Self.fanout else { return [] }
-        let half = branches.count / 2
+        guard branches.count > Self.fanout || run?.isTooLarge == true else { return [] }
+        let half = run?.splitIndex(afterInsertingAt: index, more.count) ?? branches.count / 2
         let next = TreeNode(type, above: branches[half...], in: allocator)
         branches = Branch.joined(branches[..<half])
         return [next]
@@ -238,6 +203,9 @@ extension TreeNode {
             ? branches[index].extent.bytes + branches[index + 1].extent.bytes
             : branches[index].node.branches.count + branches[index + 1].node.branches.count
         guard size <= (arePages ? type.pageBytes : Self.fanout) * 3 / 4 else { return }
+        if !arePages, branches[index].node.run?.canJoin(branches[index + 1].node) == false {
+            return
+        }
         let next = branches.remove(at: index + 1).node
         change(index, &copied) { node, _ in node.append(next) }
     }
@@ -260,7 +228,7 @@ extension TreeNode {
             guard end > start, isKnownUniquelyReferenced(&branches[index].node) else { continue }
             let done =
                 first
-                + change(index, &copied) { node, _ in
+                + change(index, &copied, keepsElements: true) { node, _ in
                     node.compact(from: max(0, start - first), &steps)
                 }
             if steps <= 0 { return done }

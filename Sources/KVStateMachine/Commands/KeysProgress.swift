@@ -42,6 +42,13 @@ struct KeysProgress {
             if reply == nil { copying = work }
             return reply
         }
+        if store.isTiered {
+            var start: Int = position
+            let isReady: Bool = call.withPart(from: &start, steps: steps, store.semantics) {
+                store.isReady(for: $0)
+            }
+            guard isReady else { return nil }
+        }
         if position == 0 { beginNoting(call, on: &store) }
         if notesOnce { unsafe store.news.isWatched = false }
         let reply = call.withPart(from: &position, steps: steps, store.semantics) {

@@ -29,7 +29,10 @@ struct ListSearch {
     /// - Returns: Whether the search has ended.
     mutating func proceed(in elements: Elements, _ steps: inout Int) -> Bool {
         while !unseen.isEmpty, places.count < most {
-            guard steps > 0 else { return false }
+            guard steps > 0 else {
+                elements.readAhead(unseen, from: end)
+                return false
+            }
             look(at: elements, &steps)
         }
         return true

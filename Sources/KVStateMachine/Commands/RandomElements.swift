@@ -37,12 +37,14 @@ struct RandomOptions {
 
 extension KVStore {
     /// What random choices are made by: in the log a function of it, beside it another one each time.
-    func generator(for call: CommandCall, _ key: Key) -> SplitMix64 {
+    /// - Parameter index: The entry's, if the command has not reached this database yet.
+    func generator(for call: CommandCall, _ key: Key, index: LogIndex? = nil) -> SplitMix64 {
         let lookups = unsafe lookups.count
-        let seed =
+        var seed =
             call.isLogged
-            ? index.rawValue ^ shards[key.hash].digest ^ UInt64(call.turn) << 32
+            ? (index ?? self.index).rawValue ^ shards[key.hash].digest ^ UInt64(call.turn) << 32
             : lookups.hits &+ lookups.misses &<< 32
+        if !call.isLogged, let fixed = allocator.cache?.probe.seed { seed = fixed }
         return SplitMix64(
             seed: ValueDigest.folded(
                 seed ^ 0x9E37_79B9_7F4A_7C15, key.hash.rawValue ^ 0xC2B2_AE3D_27D4_EB4F))

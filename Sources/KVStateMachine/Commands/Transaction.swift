@@ -199,6 +199,7 @@ struct TransactionProgress {
             return reply
         }
         guard keys != nil || call.command.isLong(call.arguments.count, steps: steps) else {
+            guard store.isReady(for: call) else { return nil }
             let reply = store.carryOut(&call, isInTransaction: true, steps: steps)
             work = store.unfinished.take()
             return work == nil ? reply : nil

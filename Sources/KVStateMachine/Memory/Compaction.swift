@@ -59,7 +59,9 @@ struct Compaction {
         let allocator = shard.allocator
         var found: (place: KeyPlace, entry: Entry)?
         shard.table.visit(from: start) { place, entry in
-            if steps > 1, !entry.isTree, !entry.shouldMove(in: allocator) {
+            if steps > 1, !entry.isTree, !entry.shouldMove(in: allocator),
+                !(entry.isEvictable && entry.cell.shouldMove)
+            {
                 steps -= 1
                 return true
             }

@@ -40,6 +40,15 @@
     /// Bytes that tree nodes take on the Swift heap. The nodes keep this figure up to date.
     @safe @exclusivity(unchecked) var nodeBytes = 0
 
+    /// The cache whose values take blocks of this allocator; nil if all values stay in memory.
+    @safe @exclusivity(unchecked) var cache: ValueCache? {
+        didSet { smallestEvictable = cache?.smallestValue ?? .max }
+    }
+    /// The length from which a value can be evicted. Hot paths test this, which needs no reference counting.
+    @safe @exclusivity(unchecked) private(set) var smallestEvictable: Int = .max
+
+    var isTiered: Bool { smallestEvictable != .max }
+
     init() {
         unsafe classes = .allocate(capacity: Self.classCount)
         unsafe classes.initialize(repeating: SizeClass(), count: Self.classCount)
@@ -57,11 +66,11 @@
 
     /// The size of the block for a positive number of bytes.
     ///
-    /// Sizes are multiples of 8 up to 256 bytes. Above that, each doubling has 16 sizes in slabs, and 256 beyond them.
+    /// Sizes are multiples of 8 up to 256 bytes. Above that, each doubling has 16 sizes in slabs, and 128 beyond them.
     @inline(__always)
     static func blockBytes(for count: Int) -> Int {
         guard count > 256 else { return (count &+ 7) & ~7 }
-        let mask = 1 &<< shift(of: count, significantBits: count > largestSlabBlock ? 9 : 5) &- 1
+        let mask = 1 &<< shift(of: count, significantBits: count > largestSlabBlock ? 8 : 5) &- 1
         return (count + mask) & ~mask
     }
 

@@ -56,6 +56,12 @@ package final class ElementAnswer {
             + (expiring.map { $0.fields.elements.byteCount(of: $0.live) } ?? 0)
     }
 
+    /// Tells a probe that all of the elements will be needed.
+    func require() {
+        elements.require(places)
+        if let (fields, live) = expiring { fields.elements.require(live) }
+    }
+
     /// How many of the elements from a number on can be copied next, and what their bytes cost.
     func slice(
         _ count: Int, from first: Int, steps: Int, _ semantics: Semantics

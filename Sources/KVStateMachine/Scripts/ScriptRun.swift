@@ -94,6 +94,8 @@ struct ScriptRun: LongWork {
     /// What the command has left to do that the script waits for.
     private var work: (any LongWork)?
     private var isReading = false
+    /// The command that the script has called, while it waits for its values.
+    private var waiting: KVCommand?
 
     // In steps of Lua, of which the machine makes about 200 in a microsecond. What commands cost has to be counted, and the
     // same on all members: else scripts could take any time.
@@ -164,6 +166,17 @@ struct ScriptRun: LongWork {
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         while steps > 0 {
+            if let command = waiting.take() {
+                let before: Int = machine.lua.stepsLeft
+                let reply: KVReply? = carryOut(command, isRead: isReading, on: &store)
+                if let reply {
+                    answer(reply, store.semantics)
+                } else if waiting != nil {
+                    return nil
+                }
+                steps -= 1 + (before - machine.lua.stepsLeft) / Self.stepsOfMicrosecond
+                continue
+            }
             if var work = work.take() {
                 // What it is charged must not depend on how much is done at once here.
                 var left = Self.stepsOfPart
@@ -188,6 +201,7 @@ struct ScriptRun: LongWork {
                     answer(.error(error), store.semantics)
                 }
                 steps -= store.lookups.takeHandledSteps()
+                if waiting != nil { return nil }
             case .mayCall(let words): machine.lua.answer(permission(for: words, in: store))
             case .log, .paused: continue
             case .finished(let reply):
@@ -294,6 +308,10 @@ struct ScriptRun: LongWork {
         let reply = command.withCall(at: store.now) { call -> KVReply in
             call.turn = turn
             call.isRedis8 = store.semantics.isRedis8
+            guard store.isReady(for: call) else {
+                waiting = command
+                return .null
+            }
             // What takes long is only begun: how much is done of it at once must not differ between members.
             guard isRead else { return store.carryOut(&call, isInTransaction: true, steps: 0) }
             let answer = store.answer(&call)
@@ -308,7 +326,7 @@ struct ScriptRun: LongWork {
         }
         machine.lua.charge((store.lookups.passed - passed) * Self.stepsOfElement)
         work = store.unfinished.take()
-        return work == nil ? reply : nil
+        return work == nil && waiting == nil ? reply : nil
     }
 
     /// Answers a command that is the gateway's elsewhere.

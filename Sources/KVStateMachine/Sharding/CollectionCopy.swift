@@ -20,11 +20,14 @@ final class CollectionCopy {
     private static var minimumBytes: Int { 32 << 10 }
     private static var removalsPerEdit: Int { 4096 }
 
-    /// nil if the value is no large collection, or is a hash with field TTLs or in insertion order.
+    /// False if the value is no large collection, or is a hash with field TTLs or in insertion order.
+    static func sends(_ entry: Entry) -> Bool {
+        entry.isTree && entry.contentBytes > minimumBytes && entry.hashFlags.isEmpty
+    }
+
+    /// nil unless ``sends(_:)`` is true.
     init?(_ entry: Entry, freeingInto removedNodes: RemovedNodes) {
-        guard let tree = entry.tree, entry.contentBytes > Self.minimumBytes,
-            HashFlags(of: entry.elements).isEmpty
-        else { return nil }
+        guard Self.sends(entry), let tree = entry.tree else { return nil }
         key = entry.key.bytes
         revision = entry.revision
         deadline = entry.hasDeadline ? entry.deadline : .max
@@ -64,6 +67,14 @@ final class CollectionCopy {
         // An edit without elements still carries the revision and the expiry time.
         insertions = new.isEmpty ? [0..<0] : Self.ranges(of: new)[...]
         return true
+    }
+
+    /// Tells a probe which elements the next edits of about so many bytes will need.
+    func requireEdits(byteCount: Int) {
+        for range in insertions.prefix(16) where !range.isEmpty {
+            let end: Int = tree.elements.end(ofBytes: 2 * byteCount, from: range.lowerBound)
+            tree.elements.require(range.lowerBound..<min(end, range.upperBound))
+        }
     }
 
     /// Writes the next edit: the key, its revision in 4 bytes, its expiry time, an index and the number of elements to
@@ -143,7 +154,7 @@ final class CollectionCopy {
 private struct Part {
     let node: TreeNode
     let start: Int
-    /// 0 for a page.
+    /// 0 for a page, and for a run: its pages are others each time it is loaded.
     let height: Int
 
     var address: UInt { unsafe UInt(bitPattern: Unmanaged.passUnretained(node).toOpaque()) }
@@ -159,8 +170,8 @@ private struct Part {
 
 extension Part {
     init(_ root: TreeNode) {
-        self.init(
-            node: root, start: 0, height: root.branches.first.map { Part($0.node).height + 1 } ?? 0)
+        let below: TreeNode? = root.run == nil ? root.branches.first?.node : nil
+        self.init(node: root, start: 0, height: below.map { Part($0).height + 1 } ?? 0)
     }
 }
 

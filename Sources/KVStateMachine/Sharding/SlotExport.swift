@@ -53,6 +53,8 @@ package final class SlotExport {
     private var edited: CollectionCopy?
     private var output: ByteWriter = ByteWriter()
     private var sentBytes: Int = 0
+    /// Keeps the values of the next chunk in memory while some are being loaded.
+    private var lease: ValueLease?
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
 
@@ -95,14 +97,53 @@ package final class SlotExport {
     {
         if sentBytes == output.bytes.count {
             (output, sentBytes) = (ByteWriter(), 0)
-            if !isWithinKey { scan(store, byteCount, keyCount) }
+            var loadedCount: Int = keyCount
+            let isLoaded: Bool = store.isLoaded(lease: &lease) {
+                loadedCount = probe(store, byteCount, keyCount)
+            }
+            guard isLoaded else { return [] }
+            defer { lease = nil }
+            // The elements of a collection that the scan finds have not been loaded yet.
+            let canEdit: Bool = edited != nil || !store.isTiered
+            if !isWithinKey { scan(store, byteCount, loadedCount) }
             if !longValues.isEmpty { writeLongValue(byteCount) }
-            writeEdits(byteCount * 7 / 8)
+            if canEdit { writeEdits(byteCount * 7 / 8) }
         }
         let end: Int = min(output.bytes.count, sentBytes + byteCount)
         defer { sentBytes = end }
         passBytes += end - sentBytes
         return Array(output.bytes[sentBytes..<end])
+    }
+
+    /// Reaches for the values of the next chunk during a probe.
+    /// - Returns: The number of keys that this covers.
+    private func probe(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) -> Int {
+        edited?.requireEdits(byteCount: byteCount)
+        longValues.first?.copy.requireAll()
+        guard !isWithinKey, let start = next, let index = store.shards.slotIndex else {
+            return keyCount
+        }
+        var (count, bytes, sent) = (0, 0, previous)
+        for slot in start.slot...slots.upperBound where count < keyCount && bytes < byteCount {
+            _ = index.visit(slot, from: slot == start.slot ? start.position : 0) { position in
+                let location: Location = Location(slot: slot, position: position)
+                sent = sent.drop { $0.location < location }
+                store.shards.visit(slot, at: position) { entry in
+                    guard sent.first?.digest != entry.stateDigest(KeyHash(entry.key)) else {
+                        return
+                    }
+                    bytes += entry.contentBytes
+                    if CollectionCopy.sends(entry) {
+                        entry.elements.require(0..<1)
+                    } else {
+                        entry.requireAll()
+                    }
+                }
+                count += 1
+                return count < keyCount && bytes < byteCount
+            }
+        }
+        return count < keyCount && bytes < byteCount ? keyCount : count
     }
 
     private func scan(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) {

@@ -105,6 +105,20 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         return due
     }
 
+    /// Visits up to `limit` entries whose deadlines are not after `now`, in no particular order.
+    func visit(dueAt now: Int64, limit: Int, _ body: (Entry) -> Void) {
+        guard let first, first.deadline <= now else { return }
+        var (open, next): ([Int], Int) = ([0], 0)
+        while next < min(open.count, limit) {
+            body(items[open[next]].entry)
+            for child in 2 * open[next] + 1...2 * open[next] + 2
+            where child < items.count && items[child].deadline <= now {
+                open.append(child)
+            }
+            next += 1
+        }
+    }
+
     /// Puts `item` where the order wants it, starting from a position that is free.
     private mutating func place(_ item: Item, at position: Int) {
         if position > 0, item < items[(position - 1) / 2] {

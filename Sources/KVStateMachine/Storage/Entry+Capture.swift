@@ -34,19 +34,27 @@ extension Entry {
         }
     }
 
+    /// Writes all that precedes the value in a capture. This never needs the disk.
+    func writeHead(to writer: inout ByteWriter) {
+        let first: UInt8 = isString ? 0 : type.rawValue << 1 | hashFlags.rawValue
+        writer.write(first | (hasDeadline ? 1 : 0))
+        if hasDeadline { writer.write(deadline) }
+        writer.write(revision)
+        unsafe writer.write(counted: key.buffer)
+        guard !isString else { return writer.write(UInt32(valueLength)) }
+        writer.write(UInt64(tree?.elements.byteCount ?? valueLength))
+        if let expiring = tree?.elements.expiringFields {
+            writer.write(UInt64(expiring.elements.byteCount))
+        }
+    }
+
     private func writeElements(_ part: Range<Int>, to writer: inout ByteWriter) {
-        let elements: Elements = elements
+        if part.lowerBound == 0 { writeHead(to: &writer) }
+        guard let elements = tree?.elements else {
+            return unsafe writer.write(raw: value[part].buffer)
+        }
         let expiring: Elements? = elements.expiringFields?.elements
         let split: Int = elements.byteCount
-        if part.lowerBound == 0 {
-            let flags: UInt8 = HashFlags(of: elements).rawValue | (hasDeadline ? 1 : 0)
-            writer.write(type.rawValue << 1 | flags)
-            if hasDeadline { writer.write(deadline) }
-            writer.write(revision)
-            unsafe writer.write(counted: key.buffer)
-            writer.write(UInt64(split))
-            if let expiring { writer.write(UInt64(expiring.byteCount)) }
-        }
         elements.visitBytes(part.clamped(to: 0..<split)) { unsafe writer.write(raw: $0.buffer) }
         expiring?.visitBytes(max(0, part.lowerBound - split)..<max(0, part.upperBound - split)) {
             unsafe writer.write(raw: $0.buffer)

@@ -1,38 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CSwiftRaftChecksum
+internal import Raft
 
 /// A key and its value in one block: a header of 20 bytes, the key, the value, and some free space.
 ///
-/// An entry that can expire has 12 more bytes before the header: its deadline, and its index in the ``DeadlineHeap``.
+/// An entry that can expire has 12 more bytes before the header: its deadline, and its index in the ``DeadlineHeap``. In a store
+/// with a ``ValueCache``, most entries have a ``ValueCell`` in place of the value.
 ///
 /// A handle, not the memory itself: copies name the same entry. Whoever takes an entry out of its
 /// table frees it, once; nobody may use a handle afterwards, but for whom the value is lent to (``LentValue``). Only
 /// ``Shard`` makes and frees entries.
 @safe struct Entry {
-    private struct Header: BitwiseCopyable {
-        /// Two halves, so that the header needs an alignment of only 4 bytes.
-        var digestHalves: (low: UInt32, high: UInt32)
-        /// The value's length, at most 32 MiB; the topmost bits say whether it is lent, whether the store has given it up since, the
-        /// entry's epoch, and the type.
-        var valueLength: UInt32
-        var revision: UInt32
-        var keyLength: UInt16
-        /// The block's size as a mantissa in bits 6 to 15 and an exponent in bits 0 to 3, and the two deadline flags.
-        var layout: UInt16
-
-        @inline(__always)
-        var digest: ValueDigest {
-            get {
-                ValueDigest(rawValue: UInt64(digestHalves.high) << 32 | UInt64(digestHalves.low))
-            }
-            set {
-                digestHalves.low = UInt32(truncatingIfNeeded: newValue.rawValue)
-                digestHalves.high = UInt32(truncatingIfNeeded: newValue.rawValue >> 32)
-            }
-        }
-    }
-
     /// On which side of a capture an entry stands: see ``Shard/epoch``.
     struct Epoch: Equatable {
         fileprivate var bit: UInt32 = 0
@@ -40,12 +19,10 @@ internal import CSwiftRaftChecksum
         mutating func flip() { bit ^= Entry.epochBit }
     }
 
-    private let header: UnsafeMutablePointer<Header>
+    let header: UnsafeMutablePointer<EntryHeader>
 
-    private static let headerBytes = MemoryLayout<Header>.stride
+    private static let headerBytes = MemoryLayout<EntryHeader>.stride
     private static let expiryBytes = 12
-    private static let canExpireBit: UInt16 = 1 << 4
-    private static let hasDeadlineBit: UInt16 = 1 << 5
     /// Entries above this size can always expire, so that setting a TTL never copies a long value.
     private static let largestWithoutExpiry = 512
     private static let isLent: UInt32 = 1 << 31
@@ -68,30 +45,59 @@ internal import CSwiftRaftChecksum
     ///   - room: Bytes the value can grow to without moving; at least the value's count, and at most a mebibyte more.
     ///   - digest: If it is known.
     ///   - canExpire: Whether the entry needs space for a deadline.
+    ///   - isInline: Whether the value must stay in the entry, however long it is.
     init(
         key: ByteView, value: ByteView, _ more: ByteView? = nil, room: Int, revision: UInt32,
-        digest: ValueDigest? = nil, canExpire: Bool, in allocator: SlabAllocator
+        digest: ValueDigest? = nil, canExpire: Bool, isInline: Bool = false,
+        in allocator: SlabAllocator
     ) {
         let count = value.count + (more?.count ?? 0)
         precondition(room >= count, "room of \(room) bytes for \(count)")
-        let needed = Self.headerBytes + key.count + room
+        let isEvictable: Bool = count >= allocator.smallestEvictable && !isInline
+        self.init(
+            key: key, length: count, space: isEvictable ? ValueCell.byteCount : room,
+            revision: revision, canExpire: canExpire, isEvictable: isEvictable, in: allocator)
+        let start: UnsafeMutableRawPointer =
+            unsafe isEvictable ? cell.initialize(room: room, in: allocator) : valueStart
+        unsafe header.pointee.digest = digest ?? ValueDigest(value)
+        unsafe start.copyMemory(from: value)
+        guard let more else { return }
+        unsafe (start + value.count).copyMemory(from: more)
+        unsafe header.pointee.digest = ValueDigest(self.value)
+    }
+
+    /// Makes an entry without a deadline whose value is on disk. It takes over one reference to the address.
+    init(
+        key: ByteView, _ type: KVType, at address: ValueAddress, digest: ValueDigest,
+        isUnsorted: Bool, revision: UInt32, canExpire: Bool, in cache: ValueCache
+    ) {
+        self.init(
+            key: key, length: Int(address.length), space: ValueCell.byteCount, revision: revision,
+            canExpire: canExpire, isEvictable: true, in: cache.allocator)
+        unsafe header.pointee.digest = digest
+        unsafe header.pointee[.isUnsorted] = isUnsorted
+        setType(type)
+        cell.initialize(cold: address, in: cache)
+    }
+
+    /// Allocates the block, and writes the header and the key.
+    /// - Parameter space: The bytes that follow the key.
+    @inline(__always)
+    private init(
+        key: ByteView, length: Int, space: Int, revision: UInt32, canExpire: Bool,
+        isEvictable: Bool, in allocator: SlabAllocator
+    ) {
+        let needed = Self.headerBytes + key.count + space
         let prefix = canExpire || needed > Self.largestWithoutExpiry ? Self.expiryBytes : 0
         let bytes = SlabAllocator.blockBytes(for: prefix + needed)
-        let shift = SlabAllocator.shift(of: bytes, significantBits: 9)
-        let layout = UInt16((bytes &>> shift) << 6 | (shift &- 3))
+        var fields: EntryHeader = EntryHeader(
+            keyLength: key.count, valueLength: length, revision: revision, blockBytes: bytes,
+            prefix > 0 ? .canExpire : [])
+        fields[.isEvictable] = isEvictable
         unsafe header = (allocator.allocate(bytes) + prefix).bindMemory(
-            to: Header.self, capacity: 1)
-        unsafe header.initialize(
-            to: Header(
-                digestHalves: (0, 0), valueLength: UInt32(count), revision: revision,
-                keyLength: UInt16(key.count), layout: layout | (prefix > 0 ? Self.canExpireBit : 0))
-        )
-        unsafe header.pointee.digest = digest ?? ValueDigest(value)
+            to: EntryHeader.self, capacity: 1)
+        unsafe header.initialize(to: fields)
         unsafe keyStart.copyMemory(from: key)
-        unsafe valueStart.copyMemory(from: value)
-        guard let more else { return }
-        unsafe (valueStart + value.count).copyMemory(from: more)
-        unsafe header.pointee.digest = ValueDigest(self.value)
     }
 
     /// Gives the memory back, or leaves it to those whom the value is lent to.
@@ -99,6 +105,7 @@ internal import CSwiftRaftChecksum
         if unsafe header.pointee.valueLength & Self.isLent != 0 {
             unsafe header.pointee.valueLength |= Self.isGivenUp
         } else {
+            if isEvictable { cell.free() }
             unsafe allocator.free(block, allocatedBytes)
         }
     }
@@ -125,8 +132,32 @@ internal import CSwiftRaftChecksum
         unsafe ByteView(UnsafeRawPointer(keyStart), count: Int(header.pointee.keyLength))
     }
 
+    /// The value, which is loaded first if it is cold: see ``ValueCache/load(_:)``.
+    @inline(__always)
     var value: ByteView {
-        unsafe ByteView(UnsafeRawPointer(valueStart), count: valueLength)
+        isEvictable ? cell.value : unsafe ByteView(UnsafeRawPointer(valueStart), count: valueLength)
+    }
+
+    @inline(__always)
+    var isEvictable: Bool { unsafe header.pointee[.isEvictable] }
+
+    /// Only for an entry that ``isEvictable``.
+    var cell: ValueCell { ValueCell(of: self) }
+
+    /// Whether reading the value needs the disk. A large collection is never cold as a whole.
+    var isCold: Bool { isEvictable && cell.isCold }
+
+    var type: KVType {
+        let number = unsafe (header.pointee.valueLength & Self.typeBits) >> Self.typeShift
+        return KVType(rawValue: UInt8(number + 1)) ?? .none
+    }
+
+    @inline(__always)
+    var isString: Bool { unsafe header.pointee.valueLength & Self.typeBits == 0 }
+
+    /// Gives a string another type.
+    func setType(_ type: KVType) {
+        unsafe header.pointee.valueLength |= UInt32(type.rawValue - 1) << Self.typeShift
     }
 
     var valueLength: Int {
@@ -137,18 +168,18 @@ internal import CSwiftRaftChecksum
     @inline(__always)
     func prefetch() { unsafe cchecksum_prefetch(header, 128) }
 
+    /// Negative for a cold value.
     private var valueCapacity: Int {
-        unsafe allocatedBytes &- prefixBytes &- Self.headerBytes &- Int(header.pointee.keyLength)
+        if isEvictable { return cell.capacity }
+        return unsafe allocatedBytes &- prefixBytes &- Self.headerBytes
+            &- Int(header.pointee.keyLength)
     }
 
     /// Bytes of key and value.
     var payloadBytes: Int { unsafe Int(header.pointee.keyLength) + valueLength }
 
     /// Bytes of memory, as asked of the allocator.
-    var allocatedBytes: Int {
-        let layout = unsafe Int(header.pointee.layout)
-        return (layout >> 6) &<< (layout & 15 &+ 3)
-    }
+    var allocatedBytes: Int { unsafe header.pointee.blockBytes }
 
     /// The last 32 bits of the index of the log entry that changed the key last; see ``KVStore/revision(of:)``.
     var revision: UInt32 {
@@ -185,7 +216,7 @@ internal import CSwiftRaftChecksum
     /// Whether a value of `length` bytes can replace this one without a new piece of memory.
     func takes(_ length: Int, in epoch: Epoch) -> Bool {
         let capacity = valueCapacity
-        return isChangeable(in: epoch) && length <= capacity
+        return isChangeable(in: epoch) && length <= capacity && (length > 0 || !isEvictable)
             && capacity - length <= min(length + Self.tolerableWaste, Self.maximumSpare)
     }
 
@@ -193,7 +224,7 @@ internal import CSwiftRaftChecksum
     /// - Parameter digest: If it is known.
     func overwrite(_ value: ByteView, digest: ValueDigest? = nil) {
         precondition(value.count <= valueCapacity, "\(value.count) bytes into \(valueCapacity)")
-        unsafe valueStart.copyMemory(from: value)
+        unsafe changingValue.copyMemory(from: value)
         setValueLength(value.count)
         unsafe header.pointee.digest = digest ?? ValueDigest(value)
     }
@@ -204,7 +235,7 @@ internal import CSwiftRaftChecksum
         let part = offset..<offset + bytes.count
         precondition(part.upperBound <= valueLength, "bytes \(part) of \(valueLength)")
         unsafe header.pointee.digest.remove(value, part)
-        unsafe (valueStart + offset).copyMemory(from: bytes)
+        unsafe (changingValue + offset).copyMemory(from: bytes)
         unsafe header.pointee.digest.add(value, from: offset, to: part.upperBound)
         return true
     }
@@ -214,7 +245,7 @@ internal import CSwiftRaftChecksum
         let length = valueLength
         guard isChangeable(in: epoch), bytes.count <= valueCapacity - length else { return false }
         unsafe header.pointee.digest.reopen(value)
-        unsafe (valueStart + length).copyMemory(from: bytes)
+        unsafe (changingValue + length).copyMemory(from: bytes)
         setValueLength(length + bytes.count)
         unsafe header.pointee.digest.add(value, from: length)
         return true
@@ -230,7 +261,8 @@ internal import CSwiftRaftChecksum
     init(moving old: Entry, in allocator: SlabAllocator) {
         let prefix = old.prefixBytes
         let block = unsafe allocator.move(old.block, old.allocatedBytes)
-        unsafe header = (block + prefix).bindMemory(to: Header.self, capacity: 1)
+        unsafe header = (block + prefix).bindMemory(to: EntryHeader.self, capacity: 1)
+        if isEvictable { cell.noteMove() }
     }
 
     private func setValueLength(_ length: Int) {
@@ -239,7 +271,12 @@ internal import CSwiftRaftChecksum
 
     private var prefixBytes: Int { canExpire ? Self.expiryBytes : 0 }
 
-    @unsafe private var block: UnsafeMutableRawPointer {
+    /// The start of a value that is in memory and is about to change.
+    @unsafe private var changingValue: UnsafeMutableRawPointer {
+        unsafe isEvictable ? cell.beginChange() : valueStart
+    }
+
+    @unsafe var block: UnsafeMutableRawPointer {
         unsafe UnsafeMutableRawPointer(header) - prefixBytes
     }
 
@@ -247,7 +284,7 @@ internal import CSwiftRaftChecksum
         unsafe UnsafeMutableRawPointer(header) + Self.headerBytes
     }
 
-    @unsafe private var valueStart: UnsafeMutableRawPointer {
+    @unsafe var valueStart: UnsafeMutableRawPointer {
         unsafe keyStart + Int(header.pointee.keyLength)
     }
 }
@@ -256,9 +293,9 @@ internal import CSwiftRaftChecksum
 
 extension Entry {
     /// Whether the entry has space for a deadline.
-    var canExpire: Bool { unsafe header.pointee.layout & Self.canExpireBit != 0 }
+    var canExpire: Bool { unsafe header.pointee[.canExpire] }
 
-    var hasDeadline: Bool { unsafe header.pointee.layout & Self.hasDeadlineBit != 0 }
+    var hasDeadline: Bool { unsafe header.pointee[.hasDeadline] }
 
     /// When the key expires. `Int64.max` also stands for never (see ``hasDeadline``).
     var deadline: Int64 {
@@ -273,9 +310,9 @@ extension Entry {
     var heapPosition: Int? {
         get { hasDeadline ? unsafe Int(expiry.load(fromByteOffset: 8, as: UInt32.self)) : nil }
         nonmutating set {
-            guard let newValue else { return unsafe header.pointee.layout &= ~Self.hasDeadlineBit }
+            guard let newValue else { return unsafe header.pointee[.hasDeadline] = false }
             unsafe expiry.storeBytes(of: UInt32(newValue), toByteOffset: 8, as: UInt32.self)
-            unsafe header.pointee.layout |= Self.hasDeadlineBit
+            unsafe header.pointee[.hasDeadline] = true
         }
     }
 
@@ -285,114 +322,5 @@ extension Entry {
 
     @unsafe private var expiry: UnsafeMutableRawPointer {
         unsafe UnsafeMutableRawPointer(header) - Self.expiryBytes
-    }
-}
-
-// MARK: - Collections
-
-/// A small collection is a value like any other: a page of elements. Of a large one the value is the address; then nobody
-/// may change it in place, as if it were lent.
-extension Entry {
-    /// Makes an entry with a collection and without a deadline.
-    init(key: ByteView, _ tree: PackedTree, revision: UInt32, canExpire: Bool) {
-        if tree.isSmall {
-            let page = tree.root.page
-            self.init(
-                key: key, value: page, room: page.count, revision: revision, digest: tree.digest,
-                canExpire: canExpire, in: tree.allocator)
-            setType(tree.type)
-        } else {
-            self = Entry.withValue(owning: tree) {
-                Entry(
-                    key: key, value: $0, room: $0.count, revision: revision,
-                    digest: tree.digest, canExpire: true, in: tree.allocator)
-            }
-            setType(tree.type)
-            lend()
-        }
-    }
-
-    /// Makes an entry with the value of another one and without a deadline.
-    init(
-        _ other: Entry, key: ByteView, revision: UInt32, canExpire: Bool,
-        in allocator: SlabAllocator
-    ) {
-        if let tree = other.tree {
-            self.init(key: key, PackedTree(sharing: tree), revision: revision, canExpire: true)
-        } else {
-            let value = other.value
-            self.init(
-                key: key, value: value, room: value.count, revision: revision,
-                digest: unsafe other.header.pointee.digest, canExpire: canExpire, in: allocator)
-            setType(other.type)
-        }
-    }
-
-    var type: KVType {
-        let number = unsafe (header.pointee.valueLength & Self.typeBits) >> Self.typeShift
-        return KVType(rawValue: UInt8(number + 1)) ?? .none
-    }
-
-    @inline(__always)
-    var isString: Bool { unsafe header.pointee.valueLength & Self.typeBits == 0 }
-
-    private func setType(_ type: KVType) {
-        unsafe header.pointee.valueLength |= UInt32(type.rawValue - 1) << Self.typeShift
-    }
-
-    /// Whether the value is the address of a large collection.
-    @inline(__always)
-    var isTree: Bool { isLent && !isString }
-
-    /// The collection, if it is a large one.
-    var tree: PackedTree? {
-        guard isTree, let address = unsafe treeAddress else { return nil }
-        return unsafe Unmanaged<PackedTree>.fromOpaque(address).takeUnretainedValue()
-    }
-
-    @unsafe private var treeAddress: UnsafeRawPointer? {
-        unsafe UnsafeRawPointer(bitPattern: valueStart.loadUnaligned(as: UInt.self))
-    }
-
-    /// The elements of a collection.
-    var elements: Elements { tree?.elements ?? Elements(type, page: value) }
-
-    /// The collection, to be changed; not the entry's own if that must stay as it is.
-    func openCollection(in epoch: Epoch, _ allocator: SlabAllocator) -> PackedTree {
-        guard let tree else {
-            return unsafe PackedTree(
-                type, page: value, digest: header.pointee.digest, in: allocator)
-        }
-        tree.isChanged = false
-        return epoch == self.epoch ? tree : PackedTree(sharing: tree)
-    }
-
-    /// Takes over what has become of the collection, if the entry can have it in its place.
-    func update(_ tree: PackedTree, in epoch: Epoch) -> Bool {
-        if tree.isSmall {
-            let page = tree.root.page
-            guard takes(page.count, in: epoch) else { return false }
-            overwrite(page, digest: tree.digest)
-            setType(tree.type)
-        } else {
-            guard self.tree === tree, updateFieldExpiry(from: tree) else { return false }
-            unsafe header.pointee.digest = tree.digest
-        }
-        return true
-    }
-
-    /// Gives the memory back as ``free(in:)``, that of a large collection bit by bit.
-    func free(into nodes: RemovedNodes, _ allocator: SlabAllocator) {
-        if isTree, let address = unsafe treeAddress {
-            unsafe nodes.add(
-                Unmanaged<PackedTree>.fromOpaque(address).takeRetainedValue().takeAll())
-            giveBack(in: allocator)
-        }
-        free(in: allocator)
-    }
-
-    /// Whether the digest is that of the value.
-    var isDigestRight: Bool {
-        unsafe header.pointee.digest == (isString ? ValueDigest(value) : elements.recountedDigest)
     }
 }

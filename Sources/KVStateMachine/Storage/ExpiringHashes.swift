@@ -49,6 +49,10 @@ struct FieldExpiry: BitwiseCopyable, Equatable {
     /// The entry's index in ``ExpiringHashes/heap``, or -1.
     var heapPosition: Int = -1
 
+    init(earliest: Int64, latest: Int64, count: Int) {
+        (self.earliest, self.latest, self.count) = (earliest, latest, count)
+    }
+
     /// - Returns: nil unless the collection is a hash with field TTLs.
     init?(_ tree: PackedTree) {
         guard let fields = tree.elements.expiringFields else { return nil }
@@ -62,9 +66,11 @@ extension Entry {
     private static let addressBytes: Int = MemoryLayout<UInt>.size
 
     /// Calls `body` with the value of an entry that owns a large collection. Retains the collection.
-    static func withValue(owning tree: PackedTree, _ body: (ByteView) -> Entry) -> Entry {
+    static func withValue(
+        owning tree: PackedTree, _ expiry: FieldExpiry?, _ body: (ByteView) -> Entry
+    ) -> Entry {
         let address: UInt = unsafe UInt(bitPattern: Unmanaged.passRetained(tree).toOpaque())
-        guard let expiry = FieldExpiry(tree) else {
+        guard let expiry else {
             return unsafe withUnsafeBytes(of: address) { unsafe body(ByteView($0)) }
         }
         return unsafe withUnsafeBytes(of: (address, expiry)) { unsafe body(ByteView($0)) }

@@ -6,9 +6,11 @@
 /// theirs.
 package final class LentValue {
     private let entry: Entry
+    private let value: ByteView
     private let loans: Loans
 
     fileprivate init(_ entry: Entry, _ loans: Loans) {
+        value = entry.value
         entry.lend()
         self.entry = entry
         self.loans = loans
@@ -22,7 +24,7 @@ package final class LentValue {
     package var count: Int { entry.valueLength }
 
     /// The value, good as long as this object.
-    @unsafe package var bytes: UnsafeRawBufferPointer { unsafe entry.value.buffer }
+    @unsafe package var bytes: UnsafeRawBufferPointer { unsafe value.buffer }
 
     /// Whether the store has another value now, or none: the memory is there for clients alone.
     package var isGivenUp: Bool { entry.isGivenUp }

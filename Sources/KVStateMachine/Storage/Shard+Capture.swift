@@ -110,6 +110,9 @@ extension Shard {
         guard steps > 0 else { return false }
         steps -= 1
         guard isCaptured else { return true }
+        if let cache = allocator.cache, let manifest = cache.files.manifest {
+            return ManifestEntry.write(entry, from: &place.written, &steps, manifest, to: &writer)
+        }
         let bytesPerStep = CommandCall.bytesPerStep
         let length = entry.contentBytes
         let count = min(length - place.written, (min(steps, 1 << 20) + 1) * bytesPerStep)

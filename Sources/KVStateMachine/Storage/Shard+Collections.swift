@@ -12,6 +12,7 @@ extension Shard {
     ) {
         assert(tree.allocator === allocator, "a collection of another store")
         tree.flatten()
+        if allocator.isTiered { tree.prepareForEviction() }
         if tree.hasRemoved { removedNodes.add(tree.takeRemoved()) }
         let copiedBytes = tree.takeCopiedBytes()
         if isCaptured { keptNodeBytes += copiedBytes }

@@ -226,6 +226,7 @@ struct Shard: ~Copyable {
     /// Moves an entry if the current compaction pass drains its slab.
     /// - Returns: The number of bytes that were copied.
     mutating func compact(_ entry: Entry, at place: KeyPlace) -> Int {
+        if entry.isEvictable { entry.cell.compact() }
         guard entry.shouldMove(in: allocator), let position = table.find(entry.key, at: place)
         else {
             return 0
@@ -310,7 +311,7 @@ extension Shard {
                 "a key with hash \(key.hash) at \(place) in shard \(number)")
             precondition(entry.isDigestRight, "the digest of a value in shard \(number) is wrong")
             precondition(
-                entry.type != .hash || entry.isTree || entry.elements.isValidHash,
+                entry.type != .hash || entry.isTree || entry.isCold || entry.elements.isValidHash,
                 "a hash in shard \(number) has duplicate fields")
             if let last {
                 precondition(

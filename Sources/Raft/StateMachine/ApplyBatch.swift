@@ -107,8 +107,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         return UpcomingCommands(records: reader, count: count)
     }
 
-    /// The commands that have not begun.
-    var rest: UpcomingCommands { UpcomingCommands(records: reader, count: remaining) }
+    /// The next commands that have not begun, as many as a disk serves at once.
+    var rest: UpcomingCommands { UpcomingCommands(records: reader, count: min(remaining, 64)) }
 
     /// Returns the next command to apply, or `nil` at the end of the entry or the current slice.
     public mutating func next() -> CommandHead? {

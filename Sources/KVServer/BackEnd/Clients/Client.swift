@@ -177,6 +177,7 @@ final class Client {
         isOpen = false
         deferred = DeferredRequests()
         reads.held = []
+        reads.lease = nil
         outbox.charge(self)
     }
 

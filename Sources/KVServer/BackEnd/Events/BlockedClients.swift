@@ -61,20 +61,26 @@ final class BlockedClients {
         queues.add(blocked)
         if blocked.isRead { return check(blocked, isStale ? .stale : .linearizable) }
         // The local state may be stale. If it has an element, the log will tell whether that is still true.
-        member.node.withStore { store in
+        let isChecked: Bool = member.node.inspect { store in
+            guard isLoaded(blocked, in: store) else { return false }
             for key in blocked.keys { queues.check(key, in: store) }
+            return true
         }
         // The local state may be stale, so a linearizable read has to confirm that there is no element.
-        guard queues.hasSomething(for: blocked) else { return check(blocked, .linearizable) }
+        guard isChecked, queues.hasSomething(for: blocked) else {
+            return check(blocked, .linearizable)
+        }
         blocked.stage = .woken
         resume(ticket.client)
     }
 
     /// Runs the client's command if it has been woken.
     func resume(_ client: Client) {
-        guard !commands.isEmpty, let blocked = commands[client.id], blocked.stage == .woken else {
-            return
+        guard !commands.isEmpty, let blocked = commands[client.id] else { return }
+        if blocked.lease?.isWaiting != true, let consistency = blocked.pendingCheck.take() {
+            return check(blocked, consistency)
         }
+        guard blocked.stage == .woken else { return }
         if blocked.isRead {
             blocked.stage = .running
             // The local state has an entry, so it is newer than the command.
@@ -185,6 +191,11 @@ final class BlockedClients {
         reads.add(for: blocked.ticket, consistency) { [self] store in
             guard commands[client.id] === blocked else { return }
             guard store.serves(blocked.ticket.route) else { return redirect(blocked) }
+            guard isLoaded(blocked, in: store) else { return blocked.pendingCheck = consistency }
+            guard !store.hasFailed else {
+                end(blocked)
+                return blocked.ticket.refuse(KVError.valueUnreadable.text)
+            }
             if blocked.isRead, blocked.stage == .checking { resolveLastIDs(of: blocked, in: store) }
             for key in blocked.keys { queues.check(key, in: store) }
             guard queues.hasSomething(for: blocked) else { return wait(blocked) }
@@ -196,6 +207,23 @@ final class BlockedClients {
             end(blocked)
             blocked.ticket.refuse(error.replyText)
         }
+    }
+
+    /// Whether the command's keys can be looked at without the disk. If not, its client is resumed when they can.
+    private func isLoaded(_ blocked: BlockedCommand, in store: borrowing KVStore) -> Bool {
+        guard store.isTiered else { return true }
+        let isLoaded: Bool = store.isLoaded(lease: &blocked.lease) {
+            for awaited in blocked.keys {
+                let (key, database): ([UInt8], UInt8) = (awaited.key.bytes, awaited.key.database)
+                _ = store.lookOut(for: awaited.subject, under: key, in: database)
+                _ = store.claimableEntries(for: awaited.subject, under: key, in: database)
+            }
+            guard blocked.isRead, blocked.stage == .checking else { return }
+            _ = store.settle(blocked.command.id, Array(blocked.bytes[LogCommand.headerBytes...]))
+        }
+        if isLoaded { blocked.lease = nil }
+        blocked.lease?.onReady = { [weak client = blocked.ticket.client] in client?.schedule() }
+        return isLoaded
     }
 
     /// Replaces each `$` of an `XREAD` by the id of the stream's last entry.

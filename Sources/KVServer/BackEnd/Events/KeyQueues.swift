@@ -44,6 +44,9 @@ final class BlockedCommand {
     /// When it times out, in milliseconds on the monotonic clock; the maximum for never.
     var deadline: UInt64
     var stage = Stage.checking
+    /// Set while a check waits for values from the disk: the consistency with which to repeat it.
+    var pendingCheck: ReadConsistency?
+    var lease: ValueLease?
     /// True if `CLIENT UNBLOCK … ERROR` has ended it.
     var endsWithError = false
 

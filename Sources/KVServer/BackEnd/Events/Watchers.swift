@@ -31,6 +31,8 @@ final class Watchers {
         var sync: KeyCursor?
         /// True while a read for the initial sync is pending.
         var isReading = false
+        /// Set while the next keys of the initial sync are being loaded.
+        var lease: ValueLease?
         /// The last release of slots that a ``MergedWatch`` has been told of.
         var reportedRelease: UInt64 = 0
 
@@ -128,8 +130,11 @@ final class Watchers {
         guard watcher.client.wantsEvents else { return }
         sendChanges(to: watcher)
         guard watcher.isBehind || watcher.sync != nil else { return }
-        guard hasRoom(watcher) else { return watcher.client.awaitOutput() }
-        guard !watcher.isReading else { return }
+        guard hasRoom(watcher) else {
+            watcher.lease = nil
+            return watcher.client.awaitOutput()
+        }
+        guard !watcher.isReading, watcher.lease?.isWaiting != true else { return }
         watcher.isReading = true
         reads.addLocal(for: watcher.client) { [self] store in
             watcher.isReading = false
@@ -181,11 +186,26 @@ final class Watchers {
         sendChanges(to: watcher)
         guard !watcher.isBehind, let start = watcher.sync else { return }
         var left = Self.keysPerIteration
-        watcher.sync = store.showKeys(from: start, in: watcher.database) { change in
+        let (database, prefix): (UInt8, [UInt8]) = (watcher.database, watcher.prefix)
+        let isLoaded: Bool = store.isLoaded(lease: &watcher.lease) {
+            var (count, bytes): (Int, Int) = (0, 0)
+            _ = store.showKeys(from: start, in: database, prefix: prefix) { change in
+                (count, bytes) = (count + 1, bytes + (change.value?.count ?? 0))
+                return count < left && bytes < member.options.assuredBytes
+            }
+        }
+        guard isLoaded else {
+            watcher.lease?.onReady = { [weak client = watcher.client] in client?.schedule() }
+            return
+        }
+        defer { watcher.lease = nil }
+        watcher.sync = store.showKeys(from: start, in: database, prefix: prefix) { change in
+            guard !store.hasFailed else { return false }
             left -= 1
             if change.key.starts(with: watcher.prefix) { send("key", change, to: watcher) }
             return left > 0 && hasRoom(watcher)
         }
+        guard !store.hasFailed else { return watcher.client.send(.close) }
         if watcher.sync == nil { send("ready", at: watcher.position, to: watcher) }
     }
 

@@ -10,7 +10,7 @@ final class LongRead {
         /// Looking up the keys of a command, whose arguments are in their log format.
         case keys(CommandID, [UInt8])
         /// Computing the answer.
-        case computing(LongAnswer)
+        case computing(CommandID, LongAnswer)
         /// Encoding an answer that is known.
         case writing(AnswerWriting)
     }
@@ -25,7 +25,12 @@ final class LongRead {
     private var valueBytes = 0
     private var elements: [UInt8] = []
 
+    /// Keeps the values of the next slice of `keys` in memory.
+    private var lease: ValueLease?
+
     static var keysPerSlice: Int { 1024 }
+    /// The values of a read with longer arguments are loaded slice by slice.
+    static var preloadedArgumentBytes: Int { 256 << 10 }
 
     init(_ stage: Stage, _ ticket: Ticket) {
         self.stage = stage
@@ -34,6 +39,22 @@ final class LongRead {
 
     /// True if its lookups are keyspace hits and misses. Those of other stages were counted when the read began.
     var countsLookups: Bool { if case .keys = stage { true } else { false } }
+
+    /// Whether the next slice can run without waiting for the disk.
+    func isLoaded(in store: borrowing KVStore) -> Bool {
+        guard store.isTiered else { return true }
+        switch stage {
+        case .keys(let command, let arguments):
+            let isLoaded: Bool = unsafe arguments.withUnsafeBytes {
+                unsafe store.isLoaded(
+                    command, $0, part: (position, Self.keysPerSlice), lease: &lease)
+            }
+            if isLoaded { lease = nil }
+            return isLoaded
+        case .computing(let command, _): return store.prepareSlice(of: command)
+        case .writing: return true
+        }
+    }
 
     /// Does one slice.
     /// - Parameter mayHold: Whether there is memory for a reply of the given size in bytes.
@@ -55,7 +76,7 @@ final class LongRead {
                 writer.integer(sum, to: &reply)
             }
             return .success(reply + elements)
-        case .computing(let rest):
+        case .computing(_, let rest):
             var steps = Self.keysPerSlice
             guard let answer = rest.proceed(&steps, in: store) else { return nil }
             if case .reply(.error(let error)) = answer { return .failure(error) }

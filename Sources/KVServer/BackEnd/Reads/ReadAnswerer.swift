@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// A read that is held until there is free space for its reply.
+/// A read that is held until there is free space for its reply, or until its values have been loaded.
 struct HeldRead {
     let command: CommandID
     let arguments: [UInt8]
@@ -44,6 +44,10 @@ final class ReadAnswerer {
         if client.reads.held.isEmpty, unsafe answer(command, arguments, ticket, from: store) {
             return
         }
+        if store.isTiered, client.reads.lease != nil, !client.reads.held.isEmpty {
+            unsafe store.preload(command, arguments)
+        }
+        client.reads.heldAt = member.appliedIndex
         client.reads.held.append(
             HeldRead(
                 command: command, arguments: unsafe Array(arguments), reply: ticket.reply,
@@ -54,6 +58,11 @@ final class ReadAnswerer {
     /// Answers the held reads for which there is free space, in order.
     func answerHeldReads(of client: Client, from store: borrowing KVStore) {
         client.reads.isRetrying = false
+        // A member that has rebuilt its state may be behind the state that the reads were confirmed for.
+        if client.reads.lease != nil, member.appliedIndex < client.reads.heldAt {
+            client.reads.lease = nil
+            return client.schedule()
+        }
         let first = client.reads.held.firstIndex { read in
             let ticket = Ticket(
                 client: client, reply: read.reply, version: read.version, route: read.route)
@@ -71,6 +80,7 @@ final class ReadAnswerer {
             fail(Ticket(client: client, reply: read.reply, version: read.version), error)
         }
         client.reads.held = []
+        client.reads.lease = nil
     }
 
     func fail(_ ticket: Ticket, _ error: ReadError) {
@@ -83,10 +93,12 @@ final class ReadAnswerer {
     func continueLongRead(from store: borrowing KVStore) -> Bool {
         guard let read = longRead else { return true }
         if read.ticket.client.isOpen {
+            guard read.isLoaded(in: store) else { return false }
             let lookups = store.lookups.count
-            let result = read.proceed(in: store, at: member.clusterTime) {
+            var result = read.proceed(in: store, at: member.clusterTime) {
                 memory.mayHold($0, read.ticket.client)
             }
+            if store.hasFailed { result = .failure(.valueUnreadable) }
             if read.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
             switch result {
             case nil: return false
@@ -106,11 +118,13 @@ final class ReadAnswerer {
     }
 
     /// Answers a read or begins to.
-    /// - Returns: False if there is no free space for the reply.
+    /// - Returns: False if there is no free space for the reply, or if values have to be loaded first.
     private func answer(
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ ticket: Ticket,
         from store: borrowing KVStore
     ) -> Bool {
+        // Only a read that waits for values keeps its lease.
+        var lease: ValueLease? = store.isTiered ? ticket.client.reads.lease.take() : nil
         if !store.serves(ticket.route),
             unsafe ticket.route.isRouted || KVStore.usesKeys(command, arguments)
         {
@@ -121,13 +135,22 @@ final class ReadAnswerer {
         let output = ticket.client.outputBytes
         guard output < maximumOutputBytes else { return false }
         if command.isLong(arguments.count, steps: LongRead.keysPerSlice) {
+            // Other reads wait while a long one runs, so it waits for the disk before it begins.
+            let isLoaded: Bool =
+                unsafe arguments.count > LongRead.preloadedArgumentBytes
+                || store.isLoaded(command, arguments, lease: &lease)
+            guard isLoaded else { return wait(for: lease, ticket.client) }
             // The size of its reply is checked when it has been computed.
             return begin(reserving: assuredBytes, ticket) {
                 .keys(command, unsafe Array(arguments))
             }
         }
         let lookups = store.lookups.count
-        let answer = unsafe store.answer(command, arguments, at: member.clusterTime)
+        let found: KVAnswer? =
+            unsafe store.isTiered
+            ? store.answer(command, arguments, at: member.clusterTime, lease: &lease)
+            : store.answer(command, arguments, at: member.clusterTime)
+        guard let answer = found else { return wait(for: lease, ticket.client) }
         let byteCount = answer.byteCount
         if byteCount + output - ticket.client.lentBytes <= assuredBytes {
             send(answer, byteCount: byteCount, ticket)
@@ -141,16 +164,26 @@ final class ReadAnswerer {
             finish(ticket)
             return true
         }
-        if sendIfThereIsRoom(answer, byteCount: byteCount, ticket) { return true }
+        if sendIfThereIsRoom(answer, of: command, byteCount: byteCount, ticket) { return true }
         // The read will be repeated.
         store.lookups.forget(since: lookups)
         return false
     }
 
+    /// Has the client resumed when the values of its first held read have arrived.
     @inline(never)
-    private func sendIfThereIsRoom(_ answer: KVAnswer, byteCount: Int, _ ticket: Ticket) -> Bool {
+    private func wait(for lease: ValueLease?, _ client: Client) -> Bool {
+        lease?.onReady = { [weak client] in client?.schedule() }
+        client.reads.lease = lease
+        return false
+    }
+
+    @inline(never)
+    private func sendIfThereIsRoom(
+        _ answer: KVAnswer, of command: CommandID, byteCount: Int, _ ticket: Ticket
+    ) -> Bool {
         if case .later(let rest) = answer {
-            return begin(reserving: assuredBytes, ticket) { .computing(rest) }
+            return begin(reserving: assuredBytes, ticket) { .computing(command, rest) }
         }
         if AnswerWriting.isLong(answer) {
             return begin(reserving: byteCount, ticket) {

@@ -9,6 +9,10 @@ struct ClientReads {
     var count = 0
     /// Reads whose replies wait for free space in the output, in order. They are answered from a later state.
     var held: [HeldRead] = []
+    /// Set while the first held read waits for values from the disk.
+    var lease: ValueLease?
+    /// The applied index when the last read was held.
+    var heldAt: LogIndex = .zero
     /// True while a read for ``held`` is pending.
     var isRetrying = false
     /// True if the first held reply fits only into an empty output.
@@ -142,10 +146,13 @@ final class ReadBatcher {
 
     /// Reads again for a client's held reads, if there is free space for a reply and no later read is pending.
     func retryHeldReads(of client: Client) {
-        guard !client.reads.held.isEmpty, !client.reads.isRetrying, !client.reserved.isWaiting,
-            client.reads.held.count == client.reads.count
-        else { return }
+        guard !client.reads.held.isEmpty, !client.reads.isRetrying else { return }
         let limit = client.reads.awaitsEmptyOutput ? 1 : member.options.maximumOutputBytes
+        // A client that does not read its replies must not keep values in memory.
+        if client.reserved.isWaiting || client.outputBytes >= limit { client.reads.lease = nil }
+        guard !client.reserved.isWaiting, client.reads.lease?.isWaiting != true,
+            client.reads.held.count == client.reads.count || client.reads.lease != nil
+        else { return }
         guard client.outputBytes < limit else { return client.awaitOutput() }
         client.reads.awaitsEmptyOutput = false
         client.reads.isRetrying = true
@@ -154,7 +161,9 @@ final class ReadBatcher {
         } _: { [answerer] error in
             answerer.failHeldReads(of: client, error)
         }
-        batch(client.reads.consistency).queries.append(.task(task))
+        // Reads that have only waited for the disk were confirmed before that.
+        batch(client.reads.lease == nil ? client.reads.consistency : .stale).queries.append(
+            .task(task))
     }
 
     @inline(__always)

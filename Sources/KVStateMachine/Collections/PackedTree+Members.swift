@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// MARK: - By name
+
+extension PackedTree {
+    /// Adds a member to a set, or gives a name in a sorted tree a value. Hashes are changed through ``HashEditor``.
+    /// - Returns: Whether it was not there before.
+    /// - Complexity: O(log n).
+    @discardableResult
+    func put(_ name: ByteView, _ value: ByteView = .empty) -> Bool {
+        let key = type.key(of: name)
+        let (place, old) = elements.search(key)
+        if old != nil, type == .set { return false }
+        key.withElement(type, value) { write($0, at: place, replacing: old?.bytes.count) }
+        return old == nil
+    }
+
+    /// Inserts an element, or replaces the one at that index if `oldBytes` gives its size.
+    @inline(__always)
+    func write(_ element: ByteView, at place: Int, replacing oldBytes: Int?) {
+        if oldBytes == element.count { return overwrite(element, at: place) }
+        if oldBytes != nil { remove(at: place) }
+        insert(element, at: place)
+    }
+
+    /// Takes a member or a field out.
+    /// - Returns: Whether it was there.
+    /// - Complexity: O(log n); for a sorted set with one page, O(n).
+    @discardableResult
+    func remove(_ name: ByteView) -> Bool {
+        guard type == .sortedSet else {
+            let (place, found) = elements.search(type.key(of: name))
+            if found != nil { remove(at: place) }
+            return found != nil
+        }
+        guard let score = elements.score(of: name) else { return false }
+        let key = ElementKey(score: ElementKey.ordered(score), name)
+        let place = elements.search(key).place
+        secondary?.remove(name)
+        remove(at: place)
+        return true
+    }
+}
+
+// MARK: - By score
+
+extension PackedTree {
+    /// Gives a member of a sorted set a score.
+    /// - Parameter old: The one that it has, if any.
+    /// - Complexity: O(log n).
+    func setScore(of name: ByteView, from old: Double?, to score: Double) {
+        let key = ElementKey(score: ElementKey.ordered(score), name)
+        key.withElement(type) { element in
+            if let old {
+                let place = elements.search(
+                    ElementKey(score: ElementKey.ordered(old), name)
+                ).place
+                remove(at: place)
+            }
+            insert(element, at: elements.search(key).place)
+        }
+        if let secondary {
+            key.withScore { _ = secondary.put(name, $0) }
+        } else if !isSmall {
+            let secondary = PackedTree(.hash, in: allocator)
+            elements.visit {
+                secondary.put($0.name, $0.value)
+                return true
+            }
+            replaceSecondary(with: secondary)
+        }
+    }
+
+    /// Takes an element out by its place, be it of a sorted set.
+    /// - Parameter look: Sees it before; must not look at the collection.
+    /// - Complexity: O(log n).
+    func removeMember(at place: Int, _ look: (Element) -> Void) {
+        remove(at: place) {
+            look($0)
+            secondary?.remove($0.name)
+        }
+    }
+
+    /// Takes members out of a sorted set by their places.
+    /// - Complexity: O(m log n) for m members.
+    func removeMembers(_ places: Range<Int>) {
+        if secondary != nil, places.count == count {
+            replaceSecondary(with: nil)
+        } else if let secondary {
+            // Not all of ``elements``: with a part in the scores' nodes they would have these copied.
+            Elements(root, secondary: nil).visit(places) {
+                secondary.remove($0.name)
+                return true
+            }
+        }
+        remove(places)
+    }
+}
+
+extension PackedTree {
+    /// Takes an element out of a list or a set.
+    /// - Returns: Its value or name.
+    /// - Complexity: O(log n).
+    func takeName(at place: Int) -> [UInt8] {
+        var name: [UInt8] = []
+        remove(at: place) { name = $0.name.bytes }
+        return name
+    }
+}

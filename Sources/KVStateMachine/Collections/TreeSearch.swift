@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// How a search descends through the nodes of a tree.
+extension TreeNode {
+    /// Goes down to a page.
+    /// - Parameter choose: Names a branch of each node on the way.
+    /// - Returns: The page; an empty one if a probe has reached a cold run.
+    @inline(__always)
+    func findPage(_ choose: (TreeNode) -> Int) -> ByteView {
+        var next = unsafe Unmanaged.passUnretained(self)
+        while unsafe !next._withUnsafeGuaranteedRef({ $0.isPage }) {
+            assert(WorkProbe.note(bytes: 8))
+            guard unsafe next._withUnsafeGuaranteedRef({ $0.use() }) else { return .empty }
+            unsafe next = next._withUnsafeGuaranteedRef { node in
+                let index = choose(node)
+                node.branches[index].contents.prefetch()
+                return unsafe .passUnretained(node.branches[index].node)
+            }
+        }
+        return unsafe next._withUnsafeGuaranteedRef { $0.page }
+    }
+
+    /// The node below that has the element at a place; there is one.
+    /// - Returns: With how many elements and bytes come before that node.
+    @inline(__always)
+    func branch(holding place: Int) -> (index: Int, start: Int, bytes: Int) {
+        let branches = branches
+        // Lists grow and shrink at their ends.
+        let last = branches[branches.count - 1].extent
+        if place >= extent.count - last.count {
+            return (branches.count - 1, extent.count - last.count, extent.bytes - last.bytes)
+        }
+        var (index, start, bytes) = (0, 0, 0)
+        while place >= start + branches[index].extent.count {
+            start += branches[index].extent.count
+            bytes += branches[index].extent.bytes
+            index += 1
+        }
+        return (index, start, bytes)
+    }
+
+    /// The last node below whose first element comes before a key; the first if none does.
+    /// - Returns: With how many elements come before that node.
+    @inline(__always)
+    func branch(before key: ElementKey) -> (index: Int, start: Int) {
+        let branches = branches
+        var (index, start) = (0, 0)
+        while index + 1 < branches.count, branches[index + 1].word < key.word {
+            start += branches[index].extent.count
+            index += 1
+        }
+        guard index + 1 < branches.count, branches[index + 1].word == key.word else {
+            return (index, start)
+        }
+        return branch(before: key, from: index, start)
+    }
+
+    /// The same where many may begin with the key's word: their first elements tell them apart.
+    @inline(never)
+    private func branch(
+        before key: ElementKey, from index: Int, _ start: Int
+    ) -> (index: Int, start: Int) {
+        let branches = branches
+        var (lower, upper) = (index + 1, branches.count)
+        while lower < upper, branches[lower].word == key.word {
+            let middle = (lower + upper) / 2
+            var isBefore = branches[middle].word == key.word
+            if isBefore {
+                let first =
+                    type == .stream && !allocator.isTiered
+                    ? branches[middle].contents : branches[middle].node.firstKey
+                isBefore = first.hasElement(at: 0, type, before: key)
+            }
+            if isBefore { lower = middle + 1 } else { upper = middle }
+        }
+        var start = start
+        for passed in index..<lower - 1 { start += branches[passed].extent.count }
+        return (lower - 1, start)
+    }
+}

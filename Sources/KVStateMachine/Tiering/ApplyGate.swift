@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// What the commands of the log wait for. A pause changes nothing that a command or a script can observe.
+struct ApplyGate {
+    /// False while a command runs that cannot pause.
+    var mayWait: Bool = true
+    /// The lease of the command that waits or runs.
+    var lease: ValueLease?
+    /// Whether that command has yet to begin.
+    var isWaiting: Bool = false
+    /// Whether the running command holds no pointers into values between its slices.
+    var evictsWhilePaused: Bool = false
+    /// The lease for the next slice of a search through a list.
+    var readAhead: ValueLease?
+    /// The number of commands since the last report to the budget.
+    var unreportedCount: Int = 0
+
+    /// Releases what was held for the last command.
+    mutating func reset() {
+        if lease != nil { lease = nil }
+        if readAhead != nil { readAhead = nil }
+        (isWaiting, evictsWhilePaused) = (false, false)
+    }
+}
+
+extension KVStore {
+    /// Makes room for a command of the log, and has its values loaded. Call it on database 0, when no command is in progress.
+    /// - Returns: False if the command has to pause, and ask again.
+    @inline(__always)
+    func isReady(for call: CommandCall) -> Bool { !allocator.isTiered || prepare(for: call) }
+
+    @inline(never)
+    private func prepare(for call: CommandCall) -> Bool {
+        guard let cache = allocator.cache else { return true }
+        if !cache.gate.isWaiting { cache.gate.reset() }
+        cache.gate.unreportedCount += 1
+        if cache.gate.unreportedCount > 1024 { reportMemory(to: cache) }
+        if cache.isOverAllowance, !cache.makeRoom() { return false }
+        let plan: ValuePlan = ValuePlan(of: call.command)
+        if cache.coldBytes > 0, cache.gate.mayWait, !plan.isEmpty {
+            var (logged, lease): (CommandCall, ValueLease?) = (call, cache.gate.lease)
+            logged.isRedis8 = version >= Self.redis8Version
+            let isReady: Bool = cache.isReady(&lease, isUrgent: true) {
+                plan.probe(logged, in: self)
+            }
+            cache.gate.lease = lease
+            guard isReady else {
+                cache.gate.isWaiting = true
+                cache.files.suspendApplying()
+                return false
+            }
+        }
+        if cache.gate.isWaiting {
+            cache.outcomes.misses += 1
+        } else if !plan.isEmpty {
+            cache.outcomes.hits += 1
+        }
+        (cache.gate.isWaiting, cache.gate.evictsWhilePaused) = (false, plan.evictsWhilePaused)
+        return true
+    }
+
+    /// The same before the next slice of a command that has begun.
+    @inline(__always)
+    var isReadyToContinue: Bool { !allocator.isTiered || prepareToContinue() }
+
+    private func prepareToContinue() -> Bool {
+        guard let cache = allocator.cache, cache.gate.evictsWhilePaused else { return true }
+        guard cache.makeRoom() else { return false }
+        return
+            !(cache.gate.mayWait && cache.gate.readAhead?.isWaiting == true
+            && cache.files.suspendApplying())
+    }
+}
+
+extension ValueCache {
+    /// Evicts for a command of the log.
+    /// - Returns: False if the command has to pause first, so that writes cannot outrun the disk.
+    fileprivate func makeRoom() -> Bool {
+        switch evict(steps: gate.mayWait ? 4096 : .max) {
+        case .relieved: true
+        case .more: false
+        case .backedUp: !(gate.mayWait && files.suspendApplying())
+        }
+    }
+}
+
+extension Elements {
+    /// Announces where a search through a list continues, so that the next slice finds its elements in memory.
+    /// - Parameter places: What has not been looked at.
+    func readAhead(_ places: Range<Int>, from end: ListEnd) {
+        guard let cache = root?.allocator.cache else { return }
+        let window: Range<Int> = end == .first ? places.prefix(4096) : places.suffix(4096)
+        func visit(_ body: (TreeNode) -> Void) {
+            var bytes: Int = 0
+            visitRuns(window, isReversed: end == .last) { node, _ in
+                body(node)
+                bytes += node.extent.bytes
+                return bytes < 8 << 20
+            }
+        }
+        guard !cache.probe.isActive else { return visit { $0.use() } }
+        var lease: ValueLease? = ValueLease(in: cache.leases, isUrgent: true)
+        let id: UInt32 = lease?.id ?? 0
+        _ = cache.isReady(&lease) { visit { if $0.use() { $0.run?.slot.lease = id } } }
+        cache.gate.readAhead = lease
+    }
+}
+
+/// A command of the log that waits for its values, and then runs.
+struct WaitingCommand: LongWork {
+    let command: KVCommand
+    private var rest: (any LongWork)?
+
+    init(_ command: KVCommand) { self.command = command }
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        if var work = rest.take() {
+            let reply: KVReply? = work.proceed(&steps, on: &store)
+            if reply == nil { rest = work }
+            return reply
+        }
+        let budget: Int = steps
+        return command.withCall(at: store.now) { call in
+            guard store.isReady(for: call) else { return nil }
+            let reply: KVReply = store.carryOut(&call, steps: budget)
+            rest = store.unfinished.take()
+            return rest == nil ? reply : nil
+        }
+    }
+}

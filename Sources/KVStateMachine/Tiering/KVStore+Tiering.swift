@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Raft
+
+extension KVStore: TieredStateMachine {
+    /// Creates an empty store that keeps the values which do not fit in memory in files.
+    public init(files: ValueFiles, _: Void) {
+        self.init()
+        allocator.cache = ValueCache(files, allocator)
+    }
+
+    /// Creates the store that a capture was made of, within the memory budget.
+    /// - Throws: If the bytes are not those of a capture.
+    public init(
+        restoring reader: inout ByteReader, isManifest: Bool, files: ValueFiles, _: Void
+    ) throws(DecodingFailure) {
+        self.init(files: files, ())
+        try restore(from: &reader, isManifest: isManifest)
+        if let cache = allocator.cache { reportMemory(to: cache) }
+    }
+
+    /// Starts to load the cold values that an entry's commands name, and the hash fields that it will purge.
+    public func preload(_ commands: UpcomingCommands, at now: ClusterTime) {
+        guard let cache = allocator.cache, cache.coldBytes > 0, cache.hasRoomForPreloads else {
+            return
+        }
+        func preload(_ body: () -> Void) { if !cache.probing(body) { cache.loadWanted(for: nil) } }
+        preload { probeFields(dueAt: now.milliseconds) }
+        commands.visitAll { bytes in
+            var reader: ByteReader = bytes
+            guard let outer = try? KVCommand(from: &reader) else { return true }
+            let command: KVCommand = outer.envelope.map { KVCommand(checked: $0.contents) } ?? outer
+            command.withCall(at: now.milliseconds) { call in
+                preload { ValuePlan(of: call.command).probe(call, in: self) }
+            }
+            return cache.hasRoomForPreloads
+        }
+    }
+
+    /// Purging happens before an entry's commands, and cannot pause.
+    private func probeFields(dueAt time: Int64) {
+        for number in 0..<UInt8(max(1, expiringDatabases.count)) {
+            withDatabase(number) { store in
+                store.shards.expiringHashes.heap.visit(dueAt: time, limit: Self.purgeBound) {
+                    entry in
+                    entry.tree?.probePurge(at: time)
+                }
+            }
+        }
+    }
+
+    /// Reports the store's memory, evicts values, and continues the compaction of value files.
+    public mutating func maintain(_ steps: Int) -> Bool {
+        guard let cache = allocator.cache else { return false }
+        cache.gate.reset()
+        reportMemory(to: cache)
+        let hasMore: Bool = cache.evict(steps: 16 * steps) == .more
+        guard cache.files.isCompacting, !cache.files.hasFailed else { return hasMore }
+        var pass: ValueCompaction = cache.compaction ?? ValueCompaction()
+        let canContinue: Bool? = pass.proceed(in: self, cache, steps: 8 * steps)
+        cache.compaction = canContinue == nil ? nil : pass
+        if canContinue == nil { cache.files.endCompaction() }
+        return hasMore || canContinue == true
+    }
+
+    func reportMemory(to cache: ValueCache) {
+        cache.indexBytes = databases.reduce(shards.indexBytes) {
+            $0 + ($1?.store.shards.indexBytes ?? 0)
+        }
+        cache.gate.unreportedCount = 0
+        cache.report()
+    }
+}
+
+extension PackedTree {
+    /// Reaches for the due fields of a hash, and for what removing them touches.
+    fileprivate func probePurge(at time: Int64) {
+        guard let fields = elements.expiringFields else { return }
+        if elements.isSmallHash { elements.require(0..<count) }
+        let due: Range<Int> = (0..<fields.liveIndexes(at: time).lowerBound).prefix(
+            KVStore.purgeBound)
+        fields.elements.require(due)
+        fields.elements.require(fields.count - 1)
+        guard allocator.cache?.probe.missCount == 0 else { return }
+        fields.elements.visit(due) {
+            _ = fields.deadline(of: HashField(expiring: $0).name)
+            return true
+        }
+    }
+}

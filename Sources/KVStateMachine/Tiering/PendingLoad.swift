@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The background load of one cold item. The value files keep it alive until it finishes.
+final class PendingLoad {
+    let cache: ValueCache
+    /// nil if the item has been freed or loaded in another way since.
+    var item: Evictable?
+    /// False if only compaction wants the bytes.
+    var isWanted: Bool = false
+    /// Whether compaction waits for it.
+    private(set) var isMove: Bool = false
+    private var waiters: [LeaseReference] = []
+
+    /// Returns the load of a cold item, which is started unless it is in progress.
+    static func of(_ item: Evictable, in cache: ValueCache) -> PendingLoad {
+        item.pendingLoad ?? PendingLoad(item, in: cache)
+    }
+
+    private init(_ item: Evictable, in cache: ValueCache) {
+        self.cache = cache
+        self.item = item
+        guard let address = item.address else {
+            preconditionFailure("a cold item without an address")
+        }
+        item.pendingLoad = self
+        cache.files.load(address) { self.finish($0, from: address) }
+    }
+
+    /// - Returns: False if the lease waits for this load already.
+    func add(_ lease: ValueLease) -> Bool {
+        guard waiters.last?.lease !== lease else { return false }
+        waiters.append(LeaseReference(lease: lease))
+        lease.beginWait()
+        return true
+    }
+
+    func markAsMove() {
+        if !isMove { cache.moveCount += 1 }
+        isMove = true
+    }
+
+    private func finish(_ bytes: [UInt8]?, from address: ValueAddress) {
+        if isMove { cache.moveCount -= 1 }
+        let leases: [ValueLease] = waiters.compactMap(\.lease)
+        defer { for lease in leases { lease.endWait() } }
+        guard let item else { return }
+        item.pendingLoad = nil
+        guard let bytes else { return }
+        if isMove { item.address = cache.files.move(address, bytes) }
+        guard isWanted else { return }
+        item.install(bytes)
+        // A read uses the value right away. A preloaded one has to survive until its entry is applied.
+        item.slot.heat = leases.isEmpty ? 1 : 0
+        item.slot.lease = (leases.first(where: \.isUrgent) ?? leases.first)?.id ?? 0
+    }
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Well-formed data that stands in for a value that is not in memory. Whatever is computed from it is discarded.
+///
+/// Commands cannot stop in the middle. So a probe gets placeholders for what it has to wait for, and a command gets them for
+/// what could not be read, after which the member replaces the whole state.
+enum Placeholder {
+    /// Pages that are never written take no memory.
+    @safe nonisolated(unsafe) private static let zeroPages: ByteView = unsafe ByteView(
+        UnsafeRawPointer(SystemPages.map(KVStore.maximumValueBytes)),
+        count: KVStore.maximumValueBytes)
+
+    /// One element for each type, by its number. That of a stream can be read as any kind of ``StreamElement``.
+    @safe nonisolated(unsafe) private static let pages: [ByteView] = (0...UInt8(7)).map { number in
+        switch KVType(rawValue: number) ?? .none {
+        case .list: immortal([0])
+        case .set: immortal([4, 0, 0, 0, 0])
+        case .hash: immortal([4, 0, 0, 0, 0, 0])
+        case .sortedSet: immortal([1, 0x80, 0])
+        case .stream:
+            immortal(
+                [40, StreamElement.entry.rawValue] + repeatElement(0, count: 39) + [48]
+                    + repeatElement(0, count: 48))
+        case .string, .none: .empty
+        }
+    }
+
+    private static func immortal(_ bytes: [UInt8]) -> ByteView {
+        let copy: UnsafeMutableRawBufferPointer = .allocate(byteCount: bytes.count, alignment: 8)
+        unsafe copy.copyBytes(from: bytes)
+        return unsafe ByteView(UnsafeRawBufferPointer(copy))
+    }
+
+    static func zeros(_ count: Int) -> ByteView { zeroPages[0..<count] }
+
+    static func page(of type: KVType) -> ByteView { pages[Int(type.rawValue)] }
+
+    @inline(never)
+    static func element(of type: KVType) -> Element { page(of: type).element(at: 0, type) }
+
+    /// Elements with the count and the size of an extent.
+    static func elements(of type: KVType, _ extent: Extent) -> [UInt8] {
+        var element: [UInt8] = page(of: type).bytes
+        if type == .stream {
+            // As much of the usual name and value as fits.
+            let size: Int = extent.bytes / extent.count
+            let name: Int = min(size - 2, size >= 90 ? 40 : size >= 51 ? 25 : 17)
+            let value: Int = min(48, size - 2 - name)
+            element =
+                [UInt8(name)] + element[1...name] + [UInt8(value)] + repeatElement(0, count: value)
+        }
+        var bytes: [UInt8] = Array(repeatElement(element, count: extent.count).joined())
+        // The last run of bytes takes the rest.
+        let start: Int = bytes.count - element.count + (type.hasPairs ? 1 + Int(element[0]) : 0)
+        let length: Int = extent.bytes - start - 1
+        bytes.removeSubrange(start...)
+        if length < 255 {
+            bytes.append(UInt8(length))
+        } else {
+            bytes += [255] + (0..<4).map { UInt8(truncatingIfNeeded: (length - 4) >> (8 * $0)) }
+        }
+        return bytes + repeatElement(0, count: extent.bytes - bytes.count)
+    }
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The placement of a *run*: a node of a large collection that is directly above pages. Its pages are evicted together.
+///
+/// A cold run keeps its extent and the key of its first element, which is all that the nodes above it need. Evicting and
+/// loading change no element, so they may happen while the node is shared.
+@safe final class StoredRun {
+    /// The node owns this object, and the cache through its allocator.
+    private unowned(unsafe) let node: TreeNode
+    private unowned(unsafe) let cache: ValueCache
+    @safe @exclusivity(unchecked) var slot: CacheSlot = CacheSlot()
+    @safe @exclusivity(unchecked) private(set) var isCold: Bool = false
+    /// The run's position in ``ValueCache/runs``.
+    var position: UInt32 = 0
+    /// The memory that the cache has counted for the pages.
+    @safe @exclusivity(unchecked) private var countedBytes: UInt32 = 0
+    @safe @exclusivity(unchecked) var address: ValueAddress?
+    var pendingLoad: PendingLoad?
+    /// The first element without its value; empty in a list. Valid while there is an address.
+    private(set) var firstKeyBytes: [UInt8] = []
+
+    /// The memory of this object and its key.
+    private static var overheadBytes: Int { 160 }
+
+    init(of node: TreeNode, in cache: ValueCache) {
+        unsafe (self.node, self.cache) = (node, cache)
+        register()
+        cache.add(Evictable(self), bytes: 0)
+        recount()
+    }
+
+    init(of node: TreeNode, at address: ValueAddress, firstKey: [UInt8], in cache: ValueCache) {
+        unsafe (self.node, self.cache) = (node, cache)
+        (self.address, firstKeyBytes, isCold) = (address, firstKey, true)
+        register()
+        cache.coldBytes += node.extent.bytes
+    }
+
+    private func register() {
+        unsafe cache.register(self)
+        unsafe cache.allocator.nodeBytes += Self.overheadBytes
+    }
+
+    /// Call this when the node is destroyed.
+    func free() {
+        let cache: ValueCache = unsafe cache
+        pendingLoad?.item = nil
+        if isCold {
+            cache.coldBytes -= Int(address?.length ?? 0)
+        } else {
+            cache.remove(Evictable(self), bytes: Int(countedBytes))
+        }
+        if let address { cache.files.release(address) }
+        cache.unregister(self)
+        cache.allocator.nodeBytes -= Self.overheadBytes
+    }
+
+    /// Valid until the run is stored again.
+    var firstKey: ByteView { unsafe firstKeyBytes.withUnsafeBytes { unsafe ByteView($0) } }
+
+    // MARK: Reading and changing
+
+    /// See ``TreeNode/use()``.
+    @inline(never)
+    func use() -> Bool {
+        guard !isCold || (unsafe cache.load(Evictable(self))) else { return false }
+        slot.noteUse()
+        return true
+    }
+
+    /// Loads the pages, and drops their stored copy.
+    @inline(never)
+    func beginChange() {
+        _ = use()
+        if let old = address.take() { unsafe cache.files.release(old) }
+    }
+
+    /// Updates the cache's count after the pages have changed.
+    @inline(never)
+    func recount() {
+        let bytes: Int =
+            unsafe node.extent.bytes / 8 * 9 + node.branches.count * TreeNode.overheadBytes
+        unsafe cache.cachedBytes += bytes - Int(countedBytes)
+        countedBytes = UInt32(bytes)
+    }
+
+    /// Whether the run should be split because its pages are large.
+    var isTooLarge: Bool {
+        let branches: [TreeNode.Branch] = unsafe node.branches
+        return unsafe branches.count > 1
+            && branches.reduce(0) { $0 + $1.extent.bytes } > cache.runBytes
+    }
+
+    /// Where to split a run that has just got `count` pages after the one at an index.
+    ///
+    /// Lists and streams grow at their ends. Splitting there leaves full runs behind, which take less memory when cold.
+    func splitIndex(afterInsertingAt index: Int, _ count: Int) -> Int {
+        let (type, total): (KVType, Int) = unsafe (node.type, node.branches.count)
+        guard type == .list || type == .stream else { return total / 2 }
+        return index + count == total - 1 ? total - 1 : index == 0 && type == .list ? 1 : total / 2
+    }
+
+    /// Whether the next run can be merged into this one. That is never worth a load.
+    func canJoin(_ next: TreeNode) -> Bool {
+        unsafe !isCold && next.run?.isCold == false
+            && node.extent.bytes + next.extent.bytes <= cache.runBytes / 4 * 3
+    }
+
+    // MARK: Moving
+
+    func store() -> ValueAddress {
+        if let address { return address }
+        let node: TreeNode = unsafe node
+        let first: ByteView = node.firstKey
+        firstKeyBytes =
+            switch node.type {
+            case .list, .string, .none: []
+            case .set, .sortedSet: first.element(at: 0, node.type).bytes.bytes
+            case .hash, .stream: first[0..<first.run(at: 0).upperBound].bytes + [0]
+            }
+        let stored: ValueAddress = unsafe cache.files.append { writer in
+            for branch in node.branches {
+                unsafe writer.bytes.append(contentsOf: branch.node.page.buffer)
+            }
+        }
+        address = stored
+        return stored
+    }
+
+    func evict() {
+        unsafe cache.remove(Evictable(self), bytes: Int(countedBytes))
+        unsafe cache.coldBytes += node.extent.bytes
+        unsafe node.setPages([])
+        (isCold, countedBytes) = (true, 0)
+    }
+
+    /// Pages that could not be read are replaced by placeholders of the same count and size.
+    func install(_ bytes: [UInt8]?) {
+        let node: TreeNode = unsafe node
+        let elements: [UInt8] = bytes ?? Placeholder.elements(of: node.type, node.extent)
+        unsafe elements.withUnsafeBytes {
+            node.setPages(Self.pages(of: unsafe ByteView($0), like: node))
+        }
+        (isCold, slot) = (false, CacheSlot())
+        unsafe cache.coldBytes -= node.extent.bytes
+        unsafe cache.add(Evictable(self), bytes: 0)
+        recount()
+    }
+
+    private static func pages(of elements: ByteView, like node: TreeNode) -> [TreeNode.Branch] {
+        let type: KVType = node.type
+        var pages: [TreeNode.Branch] = []
+        pages.reserveCapacity(min(node.extent.count, TreeNode.fanout))
+        var (start, offset): (Int, Int) = (0, 0)
+        while start < elements.count {
+            let end: Int = offset < elements.count ? elements.endOfElement(at: offset, type) : .max
+            if offset > start, end - start > type.pageBytes {
+                let page: ByteView = elements[start..<offset]
+                pages.append(
+                    TreeNode.Branch(
+                        TreeNode(type, page: page, Extent(page: page, type), in: node.allocator)))
+                start = offset
+            }
+            offset = end
+        }
+        return pages
+    }
+}

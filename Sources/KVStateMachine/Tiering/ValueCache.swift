@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Owns the decision which values of a store are in memory. It is not part of the state.
+///
+/// Commands do not know about it: they read ``Entry/value`` and ``Elements``, which call ``load(_:)`` for what is cold. To keep
+/// that from blocking, each command is first *probed*: see ``ValuePlan``.
+///
+/// Eviction uses CLOCK with a counter of uses (GCLOCK). It invalidates pointers into values, so it runs only between commands,
+/// and between the slices of those that hold none.
+@safe final class ValueCache {
+    /// What is left after some eviction.
+    enum Pressure {
+        /// The values fit, or none can be evicted.
+        case relieved
+        case more
+        /// The next values have to be written first, and the disk is behind.
+        case backedUp
+    }
+
+    let files: ValueFiles
+    /// The allocator owns the cache.
+    @safe unowned(unsafe) let allocator: SlabAllocator
+    let leases: LeaseTable
+    /// Shorter values stay in their entries, which a cell would hardly shrink.
+    let smallestValue: Int
+    /// The size above which a run is split.
+    let runBytes: Int
+    @safe @exclusivity(unchecked) var cachedBytes: Int = 0
+    @safe @exclusivity(unchecked) var coldBytes: Int = 0
+    /// The memory of the store's hash tables and heaps, as last reported.
+    var indexBytes: Int = 0
+    /// How many commands found their values in memory, and how many had to wait.
+    @safe @exclusivity(unchecked) var outcomes: (hits: UInt64, misses: UInt64) = (0, 0)
+    /// The number of loads that compaction waits for.
+    var moveCount: Int = 0
+    @safe @exclusivity(unchecked) var probe: ValueProbe = ValueProbe()
+    @safe @exclusivity(unchecked) var gate: ApplyGate = ApplyGate()
+    var compaction: ValueCompaction?
+    /// All runs, cold or not.
+    private(set) var runs: [Evictable] = []
+    /// The items that are in memory.
+    @safe @exclusivity(unchecked) private var ring: [Evictable] = []
+    @safe @exclusivity(unchecked) private var hand: Int = 0
+    /// How many items in a row the hand has passed that cannot be evicted.
+    @safe @exclusivity(unchecked) private var heldCount: Int = 0
+    /// The memory of the allocator at the last report during a restore.
+    private var reportedBytes: Int = 0
+
+    /// The memory that loads for commands may take, besides the allowance.
+    let loadBytes: Int
+
+    init(_ files: ValueFiles, _ allocator: SlabAllocator) {
+        self.files = files
+        self.allocator = allocator
+        // With next to no cache, tests reach every path with small data.
+        let isTiny: Bool = files.budget.cacheBytes < 4096
+        (smallestValue, runBytes) = isTiny ? (1, 4 << 10) : (33, 64 << 10)
+        loadBytes = isTiny ? 16 << 10 : min(16 << 20, max(1 << 20, files.budget.bytes / 64))
+        leases = LeaseTable(limit: loadBytes)
+    }
+
+    /// The memory for sorting the members of a sorted set during a restore.
+    var sortBytes: Int { max(2 * runBytes, min(files.budget.cacheBytes, files.budget.bytes / 8)) }
+
+    /// Tells the budget how much memory the store takes, which updates the allowance.
+    func report() {
+        var usage: ValueUsage = ValueUsage()
+        let ringBytes: Int = (ring.capacity + runs.capacity) * MemoryLayout<Evictable>.stride
+        usage.fixedBytes = max(0, allocator.usedBytes - cachedBytes) + indexBytes + ringBytes
+        (usage.cachedBytes, usage.coldBytes) = (cachedBytes, coldBytes)
+        (usage.hits, usage.misses) = outcomes
+        files.report(usage)
+    }
+
+    // MARK: Items
+
+    func add(_ item: Evictable, bytes: Int) {
+        item.slot.index = UInt32(ring.count)
+        ring.append(item)
+        cachedBytes += bytes
+    }
+
+    func remove(_ item: Evictable, bytes: Int) {
+        let index: UInt32 = item.slot.index
+        let last: Evictable = ring.removeLast()
+        cachedBytes -= bytes
+        guard index < ring.count else { return }
+        last.slot.index = index
+        ring[Int(index)] = last
+    }
+
+    func noteMove(of item: Evictable) { ring[Int(item.slot.index)] = item }
+
+    func register(_ run: StoredRun) {
+        run.position = UInt32(runs.count)
+        runs.append(Evictable(run))
+    }
+
+    func unregister(_ run: StoredRun) {
+        let last: Evictable = runs.removeLast()
+        guard run.position < runs.count, case .run(let moved) = last else { return }
+        unsafe moved.takeUnretainedValue().position = run.position
+        runs[Int(run.position)] = last
+    }
+
+    // MARK: Loading
+
+    /// Makes a cold item available to a command that reaches for it.
+    ///
+    /// During a probe the item is only noted. Otherwise the thread waits for the disk.
+    /// - Returns: Whether the item is in memory now.
+    @inline(never)
+    func load(_ item: Evictable) -> Bool {
+        guard let address = item.address else {
+            preconditionFailure("a cold item without an address")
+        }
+        guard !probe.isActive else {
+            probe.want(item, at: address)
+            return false
+        }
+        if let pending = item.pendingLoad {
+            pending.item = nil
+            item.pendingLoad = nil
+        }
+        item.install(files.read(address))
+        return !item.isCold
+    }
+
+    /// Starts to load what the last probe has missed.
+    /// - Parameter lease: Waits for the items and keeps them; nil if they are only likely to be needed.
+    func loadWanted(for lease: ValueLease?) {
+        defer { probe.clear() }
+        let isAdmitted: Bool = lease.map(leases.admits) ?? hasRoomForPreloads
+        guard isAdmitted else { return }
+        for item in probe.wanted {
+            let load: PendingLoad = PendingLoad.of(item, in: self)
+            load.isWanted = true
+            guard let lease, load.add(lease) else { continue }
+            leases.charge(lease, bytes: Int(item.address?.length ?? 0))
+        }
+    }
+
+    var hasRoomForPreloads: Bool {
+        max(0, cachedBytes - files.allowance) + files.loadingBytes < loadBytes
+    }
+
+    // MARK: Evicting
+
+    var isOverAllowance: Bool { cachedBytes > files.allowance }
+
+    /// Evicts items until the rest fits. No pointer into a value may be in use.
+    /// - Parameter steps: The number of items to look at.
+    func evict(steps: Int) -> Pressure {
+        // A placeholder must never be stored.
+        guard !files.hasFailed else { return .relieved }
+        var (left, skipped): (Int, Int) = (steps, 0)
+        while isOverAllowance, heldCount < ring.count {
+            guard left > 0 else { return .more }
+            left -= 1
+            hand = hand + 1 < ring.count ? hand + 1 : 0
+            let item: Evictable = ring[hand]
+            let slot: CacheSlot = item.slot
+            if item.isLent || slot.lease != 0 && leases.isActive(slot.lease) {
+                heldCount += 1
+                continue
+            }
+            heldCount = 0
+            if slot.heat > 0 {
+                (item.slot.heat, item.slot.lease) = (slot.heat - 1, 0)
+            } else if item.address != nil || !files.isBackedUp {
+                item.store()
+                item.evict()
+            } else {
+                skipped += 1
+                if skipped == 16 { return .backedUp }
+            }
+        }
+        heldCount = 0
+        return .relieved
+    }
+
+    /// Keeps a restore within the allowance. It does nothing at other times.
+    @inline(__always)
+    func evictWhileRestoring() {
+        guard files.isRestoring else { return }
+        if abs(allocator.usedBytes - cachedBytes - reportedBytes) > 64 << 10 {
+            reportedBytes = allocator.usedBytes - cachedBytes
+            report()
+        }
+        if isOverAllowance { _ = evict(steps: .max) }
+    }
+
+    /// Stops the process if the ring or the list of runs does not match its items.
+    func checkInvariants() {
+        for (index, item) in ring.enumerated() {
+            precondition(!item.isCold && item.slot.index == index, "item \(index) of the ring")
+        }
+        precondition(runs.allSatisfy { !$0.isCold || $0.address != nil }, "a run is lost")
+        precondition(
+            cachedBytes >= 0 && (cachedBytes == 0 || !ring.isEmpty), "\(cachedBytes) cached bytes")
+    }
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// How to find out which values a command will use, before it runs.
+///
+/// Most reads are simply run during a probe. A write cannot be, so its plan looks up what the write will look up. A plan that
+/// misses something costs a blocking load, but never changes a result.
+struct ValuePlan {
+    enum Rule {
+        /// It uses no value, or only through commands that have their own plans.
+        case nothing
+        /// It reads, and can run on placeholders.
+        case trial
+        /// It uses all of every key that it reads.
+        case wholeKeys
+        /// It changes a key but not its value. Watchers are sent short strings.
+        case metadata
+        /// `SET`, whose options may need the old value.
+        case set
+        /// Its declared keys are likely to be used.
+        case script
+        case transaction
+        /// It changes a part of a collection.
+        case collection(CollectionPlan.Rule)
+    }
+
+    private let rule: Rule
+    /// Whether the command holds no pointers into values between its slices, and may go through more than fits in memory.
+    let evictsWhilePaused: Bool
+
+    private static let all: [ValuePlan] = CommandID.all.map { command in
+        let streaming: String =
+            "lpos lrem linsert xtrim xadd zremrangebyrank zremrangebyscore zremrangebylex"
+        return ValuePlan(
+            rule: rule(of: command),
+            evictsWhilePaused: streaming.split(separator: " ").contains(command.name[...]))
+    }
+
+    private static func rule(of command: CommandID) -> Rule {
+        if command.isScript { return .script }
+        switch command.name {
+        case "exec": return .transaction
+        case "set": return .set
+        case "del", "unlink", "setnx", "setex", "psetex", "mset", "msetnx", "msetex", "restore",
+            "exists", "type", "touch", "ttl", "pttl", "expiretime", "pexpiretime", "strlen",
+            "memory",
+            "keys", "scan", "dbsize", "randomkey":
+            return .nothing
+        case "expire", "pexpire", "expireat", "pexpireat", "persist", "rename", "renamenx", "copy",
+            "move":
+            return .metadata
+        case "dump", "sort_ro", "lcs", "pfcount", "bitcount", "bitpos", "digest", "sinter",
+            "sunion",
+            "sdiff", "sintercard", "zinter", "zunion", "zdiff", "zintercard":
+            return .wholeKeys
+        case _:
+            if command.kind == .read { return .trial }
+            if let rule = CollectionPlan.Rule(of: command) { return .collection(rule) }
+            return KeyUse.hasKeys(command) ? .wholeKeys : .nothing
+        }
+    }
+
+    private init(rule: Rule, evictsWhilePaused: Bool) {
+        self.rule = rule
+        self.evictsWhilePaused = evictsWhilePaused
+    }
+
+    init(of command: CommandID) { self = Self.all[Int(command.place)] }
+
+    /// True if the command itself never waits.
+    var isEmpty: Bool {
+        switch rule {
+        case .nothing, .script: true
+        case .trial, .wholeKeys, .metadata, .set, .transaction, .collection: false
+        }
+    }
+
+    var isTrial: Bool { if case .trial = rule { true } else { false } }
+
+    /// Reaches for the command's values during a probe. It leaves no trace in the store's counters.
+    /// - Parameter store: Database 0.
+    func probe(_ call: CommandCall, in store: borrowing KVStore) {
+        switch rule {
+        case .nothing: break
+        case .trial:
+            let counters: KVStore.Lookups.Counters = store.lookups.counters
+            var trial: CommandCall = call
+            Self.require(store.answer(&trial), of: call, in: store)
+            store.lookups.counters = counters
+        case .wholeKeys:
+            Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAll() }
+        case .metadata:
+            Self.visitKeys(of: call, in: store) { entry in
+                if entry.isString, entry.valueLength <= Change.mostValueBytes { entry.requireAll() }
+            }
+        case .set:
+            var options: CommandCall = call
+            (_, _) = (options.next(), options.next())
+            while !options.isEmpty {
+                let word: ByteView = options.next()
+                guard word.matches("GET") || word.count >= 4 && word[0..<2].matches("IF") else {
+                    continue
+                }
+                return Self.visitKeys(of: call, in: store) { if $0.isString { $0.requireAll() } }
+            }
+        case .script: Self.visitKeys(of: call, in: store) { if !$0.isTree { $0.requireAll() } }
+        case .transaction:
+            var items: CommandCall = call
+            for _ in 0..<CollectionPlan.maximumLookups where !items.isEmpty {
+                guard case .command(var item) = items.item() else { continue }
+                item.isLogged = call.isLogged
+                ValuePlan(of: item.command).probe(item, in: store)
+            }
+        case .collection(let rule):
+            Self.visitKeys(of: call, in: store) { entry in
+                guard entry.type == rule.type else { return }
+                guard let tree = entry.tree else { return entry.requireAll() }
+                CollectionPlan(rule, call, key: entry.key, tree).probe(in: store)
+            }
+        }
+    }
+
+    /// Reaches for what an answer has left to read.
+    static func require(_ answer: KVAnswer, of call: CommandCall, in store: borrowing KVStore) {
+        switch answer {
+        case .value, .reply: break
+        case .array(let answers): for answer in answers { require(answer, of: call, in: store) }
+        case .elements(let elements): elements.require()
+        case .streams(let streams): for stream in streams { stream.entries.require() }
+        case .later:
+            guard !ValuePlan(of: call.command).evictsWhilePaused else { break }
+            visitKeys(of: call, in: store) { $0.requireAll() }
+        }
+    }
+
+    /// Calls `body` with each of a command's keys that exists.
+    /// - Parameter skippingTargets: Whether to leave out the keys that the command only replaces.
+    private static func visitKeys(
+        of call: CommandCall, in store: borrowing KVStore, skippingTargets: Bool = false,
+        _ body: (Entry) -> Void
+    ) {
+        var rest: CommandCall = call
+        rest.position = 0
+        func visit(_ name: ByteView) {
+            let key: Key = Key(name)
+            let entry: Entry? = store.withDatabase(call.command.database) {
+                $0.shards[key.hash].entry(of: key, at: store.now)
+            }
+            if let entry { body(entry) }
+        }
+        guard !rest.isEmpty else { return }
+        guard !KeyUse.isFirstArgumentOnly(call.command) else { return visit(rest.next()) }
+        var arguments: [ByteView] = []
+        while !rest.isEmpty, arguments.count < KVStore.maximumUnslicedArguments {
+            arguments.append(rest.next())
+        }
+        for (place, access) in KeyUse.all(of: call.command, arguments)
+        where !skippingTargets || access != .write {
+            visit(arguments[place - 1])
+        }
+    }
+}
+
+extension Entry {
+    /// Tells a probe that the whole value will be needed.
+    func requireAll() {
+        if isCold { _ = value } else { tree?.elements.requireAll() }
+    }
+}
