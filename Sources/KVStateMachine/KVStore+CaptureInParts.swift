@@ -83,7 +83,10 @@ extension KVStore {
 
     /// The more there is to write, the more changes meanwhile.
     private func isCaptureOverrun(keeping bytes: Int) -> Bool {
-        bytes > Self.assuredCaptureBytes && bytes > datasetBytes / 4
+        guard let cache = allocator.cache else {
+            return bytes > Self.assuredCaptureBytes && bytes > datasetBytes / 4
+        }
+        return bytes > max(4 << 20, cache.files.budget.bytes / 8)
     }
 
     /// Ends the capture; what it leaves over, if it was not done, is done by ``proceed(_:)``.

@@ -5,57 +5,6 @@ import Testing
 
 @testable import KVStateMachine
 
-/// How a command reaches the store.
-private enum Route: CaseIterable {
-    case alone, transaction, script
-
-    func command(_ words: [[UInt8]], _ id: CommandID, in database: UInt8) throws -> KVCommand? {
-        let command = try KVCommand(words, database: database)
-        switch self {
-        case .alone: return command
-        case .transaction:
-            var (transaction, writer, id) = (Transaction(), ByteWriter(), id)
-            id.database = database
-            command.write(to: &writer)
-            transaction.append(id, writer.bytes)
-            return KVCommand(transaction)
-        case .script:
-            guard !id.spec.flags.contains(.noscript) else { return nil }
-            let call = ["EVAL", ScenarioBench.script, "0"].map(\.bytes)
-            return try KVCommand(call + words, database: database)
-        }
-    }
-}
-
-/// All that clients and other members can observe of a command.
-private struct Outcome {
-    struct Event: Hashable {
-        let kind: Change.Kind
-        let database: UInt8
-        let key: [UInt8]
-        let cause: UInt16
-    }
-
-    let reply: KVReply
-    let stateHash: UInt64?
-    private(set) var events: [Event] = []
-
-    init(_ command: KVCommand, on bench: StoreBench, steps: Int?) {
-        bench.store.news.isWatched = true
-        reply = bench.apply(command, steps: steps)
-        stateHash = bench.stateHash
-        while let changes = bench.store.news.takeChanges() {
-            Change.visit(changes.bytes) {
-                events.append(
-                    Event(
-                        kind: $0.kind, database: $0.database, key: $0.key, cause: $0.cause.rawValue)
-                )
-            }
-        }
-        bench.store.news.isWatched = false
-    }
-}
-
 extension StoreBench {
     /// What tells the states of a database's keys apart.
     fileprivate func marks(in database: UInt8) -> [[UInt8]: UInt64] {
@@ -92,12 +41,12 @@ extension StoreBench {
         let whole = try ScenarioBench(Self.size, stepsAtOnce: 3)
         let sliced = try ScenarioBench(Self.size, stepsAtOnce: 3)
         for (line, id) in CommandScenarios.inGroup(group) {
-            for (route, database) in zip(Route.allCases, [0, 1, 0] as [UInt8]) {
+            for (route, database) in zip(CommandRoute.allCases, [0, 1, 0] as [UInt8]) {
                 _ = try sliced.prepare(line, in: database)
                 let words = try whole.prepare(line, in: database)
                 guard let command = try route.command(words, id, in: database) else { continue }
-                let expected = Outcome(command, on: whole.bench, steps: nil)
-                let found = Outcome(command, on: sliced.bench, steps: 3)
+                let expected = CommandObservation(command, on: whole.bench, steps: nil)
+                let found = CommandObservation(command, on: sliced.bench, steps: 3)
                 #expect(expected.reply.text == nil, "\(line), \(route)")
                 let isSame = (found.reply == expected.reply, found.events == expected.events)
                 #expect(isSame.0, "the reply of \(line), \(route)")
@@ -114,11 +63,11 @@ extension StoreBench {
     func `reports each key that it changes in any database, once`(group: String) throws {
         let scene = try ScenarioBench(Self.size, stepsAtOnce: 3)
         for (line, id) in CommandScenarios.inGroup(group) where id.kind == .write {
-            for (route, database) in zip(Route.allCases, [1, 0, 1] as [UInt8]) {
+            for (route, database) in zip(CommandRoute.allCases, [1, 0, 1] as [UInt8]) {
                 let words = try scene.prepare(line, in: database)
                 guard let command = try route.command(words, id, in: database) else { continue }
                 let before = (0...2).map(scene.bench.marks)
-                let events = Outcome(command, on: scene.bench, steps: 3).events
+                let events = CommandObservation(command, on: scene.bench, steps: 3).events
                 for number: UInt8 in 0...2 {
                     let its = events.filter { $0.database == number }
                     if its.contains(where: { $0.kind == .replaced }) { continue }

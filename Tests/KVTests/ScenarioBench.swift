@@ -18,7 +18,7 @@ final class ScenarioBench {
 
     static let script = "return redis.pcall(unpack(ARGV))"
 
-    let bench = StoreBench()
+    let bench: StoreBench
     private let size: Size
     /// The elements. The first are named like options.
     private let names: [String]
@@ -30,7 +30,8 @@ final class ScenarioBench {
         separator: " ")
     private static let oddNames = ["CH", "NX", "INCR", "", "LEFT", "STREAMS", "COUNT", "*", "-1"]
 
-    init(_ size: Size, stepsAtOnce: Int) throws {
+    init(_ size: Size, stepsAtOnce: Int, on bench: StoreBench = StoreBench()) throws {
+        self.bench = bench
         self.size = size
         let padding = String(repeating: "x", count: size.padding)
         names = Self.oddNames + (Self.oddNames.count..<size.count).map { "\(padding)\($0)" }

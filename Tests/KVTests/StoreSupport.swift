@@ -15,7 +15,15 @@ final class StoreBench {
     var countsEntries = true
     var version = KVStore.machineVersions.upperBound
 
+    /// The value files of a store that has some.
+    var disk: ValueDisk?
+
     init() { store = KVStore() }
+
+    init(on disk: ValueDisk) {
+        store = KVStore(files: disk.files, ())
+        self.disk = disk
+    }
 
     init(restoring bytes: [UInt8]) throws {
         var reader = ByteReader(bytes)
@@ -42,6 +50,7 @@ final class StoreBench {
         guard let steps else { return store.apply(command, context) }
         if let reply = store.begin(command, context) { return reply }
         while true {
+            disk?.runJobs()
             if let reply = store.proceed(steps) { return reply }
         }
     }

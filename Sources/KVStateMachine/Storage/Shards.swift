@@ -75,8 +75,10 @@
         var sum = 0
         for shard in indices {
             guard unsafe base[shard].isCaptured else { continue }
-            unsafe sum += base[shard].keptBytes + base[shard].keptNodeBytes
-            unsafe sum += base[shard].kept?.allocatedBytes ?? 0
+            unsafe sum += base[shard].keptBytes + (base[shard].kept?.allocatedBytes ?? 0)
+            // The values that are kept can be evicted like any others.
+            guard unsafe !base[shard].allocator.isTiered else { continue }
+            unsafe sum += base[shard].keptNodeBytes
             if isRemoved { unsafe sum += base[shard].entryBytes }
         }
         return sum

@@ -121,21 +121,27 @@ final class ValueService {
     /// Tells the member what it has to know, and starts a compaction if one is due.
     func inform(_ member: inout Member, at now: Moment) {
         if let error = writeOutcome.take() { member.valuesWritten(error, at: now) }
-        files.pace.advance(to: now.monotonic)
-        guard files.pace.isTimeToCheck() else { return }
-        let smallest: Int = files.options.fileBytes.lowerBound
-        let isShort: Bool = member.isShortOfRoom
-        let unfinished: Int = files.buffer.activeBytes + files.buffer.unwrittenBytes
-        let tolerated: Int = isShort ? 0 : max(files.ledger.liveBytes / 8, 2 * smallest)
-        if needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated {
+        if reclaimSpace(isShort: member.isShortOfRoom, at: now.monotonic) {
             member.replica?.machineWantsSnapshot()
         }
+    }
+
+    /// Starts a compaction if one is due.
+    /// - Parameter isShort: Whether the disk is nearly full.
+    /// - Returns: Whether a snapshot would free much space.
+    func reclaimSpace(isShort: Bool, at now: MonotonicTime) -> Bool {
+        files.pace.advance(to: now)
+        guard files.pace.isTimeToCheck() else { return false }
+        let smallest: Int = files.options.fileBytes.lowerBound
+        let unfinished: Int = files.buffer.activeBytes + files.buffer.unwrittenBytes
+        let tolerated: Int = isShort ? 0 : max(files.ledger.liveBytes / 8, 2 * smallest)
         let suspects: [UInt32] = files.owner.directory.suspects
         if suspects.contains(where: { $0 == files.buffer.activeFile }) { files.buffer.seal() }
         let isDue: Bool = files.ledger.chooseFiles(
             required: suspects, smallestFile: smallest, isShortOfSpace: isShort,
             except: files.buffer.isUnfinished)
         if isDue { files.pace.begin() }
+        return needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated
     }
 
     private var deadline: MonotonicTime? {

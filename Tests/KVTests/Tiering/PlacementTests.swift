@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftLua
+import Testing
+
+@testable import KVStateMachine
+
+/// A store whose values are cold behaves like one that has them all in memory.
+struct PlacementTests {
+    /// Commands that find some of their values only as they run.
+    private static let mayBlock = ["SORT set BY", "SORT_RO set ALPHA GET"]
+
+    @Test(arguments: CommandScenarios.groups)
+    func `every command gives the same reply, state and events, and waits for its values`(
+        group: String
+    )
+        throws
+    {
+        let size = ScenarioBench.Size(count: 150, padding: 100)
+        let disk = ValueDisk()
+        let plain = try ScenarioBench(size, stepsAtOnce: 64)
+        let tiered = try ScenarioBench(size, stepsAtOnce: 64, on: StoreBench(on: disk))
+        for (number, (line, id)) in CommandScenarios.inGroup(group).enumerated() {
+            let words = try plain.prepare(line)
+            _ = try tiered.prepare(line)
+            tiered.bench.settle()
+            #expect(tiered.bench.store.allocator.cache?.cachedBytes == 0)
+            let blockingLoads = disk.statistics.blockingLoads
+            if id.kind == .read, !id.isScript, !line.contains("RAND") {
+                #expect(try tiered.bench.read(words) == plain.bench.read(words), "\(line)")
+                tiered.bench.settle()
+            }
+            let route = CommandRoute.allCases[number % 3]
+            let command = try route.command(words, id, in: 0) ?? KVCommand(words)
+            let expected = CommandObservation(command, on: plain.bench, steps: 256)
+            let found = CommandObservation(command, on: tiered.bench, steps: 256)
+            #expect(found.reply == expected.reply, "\(line)")
+            #expect(
+                found.stateHash == expected.stateHash && found.events == expected.events, "\(line)")
+            if !Self.mayBlock.contains(where: line.hasPrefix) {
+                #expect(disk.statistics.blockingLoads == blockingLoads, "\(line)")
+            }
+            tiered.bench.store._checkInvariants()
+        }
+    }
+
+    @Test(arguments: [(0, 1), (0, 2), (6000, 3), (40_000, 4)] as [(Int, UInt64)])
+    func `random commands, snapshots, restarts and compactions leave the same state`(
+        cacheBytes: Int, seed: UInt64
+    ) throws {
+        try Self.compareRandomRuns(cacheBytes: cacheBytes, seed: seed, count: 400)
+        for more in 1..<UInt64(ScenarioBench.Size.factor == 1 ? 1 : 12) {
+            try Self.compareRandomRuns(cacheBytes: cacheBytes, seed: seed + 4 * more, count: 1000)
+        }
+    }
+
+    private static func compareRandomRuns(cacheBytes: Int, seed: UInt64, count: Int) throws {
+        let (disk, plainDisk) = (ValueDisk(cacheBytes: cacheBytes), ValueDisk())
+        let (plain, tiered) = (StoreBench(), StoreBench(on: disk))
+        // Scripts that loop end soon.
+        func limitScripts() {
+            for bench in [plain, tiered] {
+                bench.store.scriptMachine = ScriptMachine(LuaLimits(steps: 50_000))
+            }
+        }
+        var fuzzer = CommandFuzzer(seed: seed)
+        func apply(_ command: KVCommand) {
+            for bench in [plain, tiered] { bench.now += 7 }
+            let expected = CommandObservation(command, on: plain, steps: nil)
+            let found = CommandObservation(command, on: tiered, steps: fuzzer.pick([3, 256]))
+            #expect(found.reply == expected.reply, "seed \(seed): \(command)")
+            #expect(
+                found.stateHash == expected.stateHash && found.events == expected.events,
+                "seed \(seed): \(command)")
+        }
+        limitScripts()
+        for step in 0..<count {
+            if step % 200 == 0 { for words in furnishing { apply(try KVCommand(words)) } }
+            apply(fuzzer.command())
+            tiered.settle()
+            let words = fuzzer.words { $0.kind == .read && !$0.name.description.contains("rand") }
+            if (try? KVCommand(words)) != nil {
+                let text = words.map { String(decoding: $0.prefix(30), as: UTF8.self) }
+                #expect(try tiered.read(words) == plain.read(words), "seed \(seed): \(text)")
+            }
+            guard step % 100 == 99 else { continue }
+            tiered.compact()
+            let expected = try plain.takeSnapshot(to: plainDisk)
+            let isRestarting = step % 200 == 99
+            let found = try tiered.takeSnapshot(to: disk, steps: 3) {
+                if !isRestarting { apply(fuzzer.command()) }
+                tiered.settle()
+            }
+            #expect(found == expected, "seed \(seed)")
+            #expect(try disk.content(of: found) == plainDisk.content(of: expected), "seed \(seed)")
+            tiered.store._checkInvariants()
+            guard isRestarting else { continue }
+            try disk.load(into: tiered)
+            try plainDisk.load(into: plain, isTiered: false)
+            limitScripts()
+        }
+        #expect(disk.statistics.loadTimes.count > 50)
+    }
+
+    /// The fuzzer's data, with collections of several runs.
+    private static let furnishing: [[[UInt8]]] = {
+        let names = (0..<120).map { "\($0)" + String(repeating: "z", count: 40 + $0 % 5 * 30) }
+        let pairs = names.enumerated().map { "\($0 % 40) \($1)" }.joined(separator: " ")
+        let doubles = names.map { "\($0) \($0)" }.joined(separator: " ")
+        let lines =
+            ["RPUSH list1 \(pairs)", "SADD set1 \(pairs)", "ZADD sorted-set1 \(pairs)"]
+            + ["HSET hash1 \(doubles)", "HSETEX hash2 PX 900 FIELDS 120 \(doubles)"]
+            + names.prefix(60).enumerated().map { "XADD stream1 \(50 + $0)-1 a \($1)" }
+            + ["XREADGROUP GROUP a b COUNT 80 STREAMS stream1 >"]
+        return CommandFuzzer.furnishing + lines.map(\.words)
+    }()
+}
