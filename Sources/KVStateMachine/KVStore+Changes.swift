@@ -110,14 +110,14 @@ extension KVStore {
     /// What tells the present state of a key from others; nil if it has none.
     func mark(of key: Key, in database: UInt8) -> UInt64? {
         withDatabase(database) {
-            $0.shards[key.hash].entry(of: key, at: now)?.stateDigest(key.hash)
+            $0.peek(key, at: now)?.stateDigest(key.hash)
         }
     }
 
     /// Notes what has become of a key, if it has another state.
     func note(_ key: Key, in database: UInt8, since before: UInt64?, by cause: Change.Cause) {
         withDatabase(database) { store in
-            let entry = store.shards[key.hash].entry(of: key, at: now)
+            let entry = store.peek(key, at: now)
             guard entry?.stateDigest(key.hash) != before else { return }
             news.note(
                 entry == nil ? .deleted : .set, key.bytes, entry, in: store.number, by: cause)
@@ -137,20 +137,17 @@ extension KVStore {
             var next: KeyCursor?
             var last: KeyPlace?
             var isEnough = false
-            for shard in start.shard..<Shards.count where next == nil {
-                let first = max(start, KeyPlace(firstOfShard: shard))
-                store.shards[shard].visit(from: first) { place, entry in
-                    // Keys at the same place come together.
-                    if isEnough, place != last {
-                        next = KeyCursor(place: place, secret: secret)
-                        return false
-                    }
-                    last = place
-                    guard !entry.isDue(at: now) else { return true }
-                    let hasValue: Bool = unsafe entry.key.buffer.starts(with: prefix)
-                    isEnough = !body(Change(entry, in: database, hasValue: hasValue))
-                    return true
+            store.visitEntries(from: start) { place, entry in
+                // Keys at the same place come together.
+                if isEnough, place != last {
+                    next = KeyCursor(place: place, secret: secret)
+                    return false
                 }
+                last = place
+                guard !entry.isDue(at: now) else { return true }
+                let hasValue: Bool = unsafe entry.key.buffer.starts(with: prefix)
+                isEnough = !body(Change(entry, in: database, hasValue: hasValue))
+                return true
             }
             return next
         }

@@ -19,7 +19,7 @@ extension KVStore {
 
     /// Notes that a command goes through the elements of a key.
     func pass(_ key: Key) {
-        guard let entry = shards[key.hash].entry(of: key, at: now), !entry.isString else { return }
+        guard let entry = peek(key, at: now), !entry.isString else { return }
         lookups.pass(entry.elements.count)
     }
 
@@ -62,7 +62,7 @@ extension KVStore {
 
     /// Gives a key a new collection in the place of what it has, without a deadline; an empty one leaves no key.
     mutating func replace(_ key: Key, with tree: PackedTree) {
-        if let position = find(key) { shards[key.hash].remove(at: position, key.hash) }
+        if let position = find(key) { remove(key, at: position) }
         shards[key.hash].store(tree, key, at: nil, revision: revision)
     }
 }

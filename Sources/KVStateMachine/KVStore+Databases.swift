@@ -74,10 +74,7 @@ extension KVStore {
             return (store.shards[key.hash].take(at: position, key.hash), deadline)
         }
         guard let moved else { return .integer(0) }
-        changeDatabase(target) { store in
-            store.shards[key.hash].adopt(
-                moved.entry, key.hash, deadline: moved.deadline, revision: store.revision)
-        }
+        changeDatabase(target) { $0.adopt(moved.entry, as: key, deadline: moved.deadline) }
         note(key, in: target, since: nil, by: Change.Cause(command, isFirst: false))
         return .integer(1)
     }

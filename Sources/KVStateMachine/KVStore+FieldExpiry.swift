@@ -41,7 +41,7 @@ extension KVStore {
         guard count > 0 else { return }
         expiredFieldsHere += count
         news.note(
-            .set, key.bytes, shards[key.hash].entry(of: key, at: now), in: number, by: .fieldExpiry)
+            .set, key.bytes, peek(key, at: now), in: number, by: .fieldExpiry)
     }
 
     /// Counts the fields of a due key that is about to be removed, if they are the reason.

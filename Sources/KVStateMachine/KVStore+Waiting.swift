@@ -84,7 +84,7 @@ extension KVStore {
         return unsafe key.withUnsafeBytes { bytes in
             let key = unsafe Key(ByteView(bytes))
             return withDatabase(database) { store in
-                guard let entry = store.shards[key.hash].entry(of: key, at: now) else {
+                guard let entry = store.peek(key, at: now) else {
                     return subject.found(in: nil)
                 }
                 if case .delivery = subject, entry.isString { return subject.found(in: nil) }
@@ -104,7 +104,7 @@ extension KVStore {
         return unsafe key.withUnsafeBytes { bytes in
             let key = unsafe Key(ByteView(bytes))
             return withDatabase(database) { store in
-                guard let entry = store.shards[key.hash].entry(of: key, at: now),
+                guard let entry = store.peek(key, at: now),
                     entry.type == .stream,
                     let group = unsafe name.withUnsafeBytes({
                         unsafe entry.elements.group(ByteView($0))

@@ -53,8 +53,8 @@ import Testing
     @Test func `lets a script delete keys but not add any`() throws {
         try fill(11)
         let client = harness.connect()
-        #expect(client.call("EVAL return(redis.call('set','new','v')) 0").hasPrefix("-OOM "))
-        #expect(client.call("EVAL return(redis.call('del','k10')) 0") == ":1")
+        #expect(client.call("EVAL \"return redis.call('set','new','v')\" 0").hasPrefix("-OOM "))
+        #expect(client.call("EVAL \"return redis.call('del','k10')\" 0") == ":1")
     }
 
     @Test func `is the smallest of all members`() throws {

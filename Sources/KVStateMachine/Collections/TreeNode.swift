@@ -99,8 +99,10 @@ internal import Raft
     /// The same for somebody who changes it.
     func copy() -> TreeNode {
         use()
-        guard isPage else { return TreeNode(type, above: branches[...], in: allocator) }
-        return TreeNode(type, page: page, extent, in: allocator)
+        guard !isPage else { return TreeNode(type, page: page, extent, in: allocator) }
+        let copy: TreeNode = TreeNode(type, above: branches[...], in: allocator)
+        if let run { copy.run?.slot.lease = run.slot.lease }
+        return copy
     }
 
     /// Bytes of memory, about.

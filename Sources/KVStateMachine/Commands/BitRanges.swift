@@ -231,7 +231,7 @@ private struct CombinedBits: LongWork {
                     unsafe store.store(key, at: position, ByteView($0), deadline: nil)
                 }
             } else if let position {
-                store.shards[key.hash].remove(at: position, key.hash)
+                store.remove(key, at: position)
             }
         }
         return .integer(Int64(result.count))

@@ -31,7 +31,7 @@ extension CommandSpec {
             guard let position = store.find(key) else { return .integer(0) }
             guard position.entry.isString else { throw .wrongType }
             guard position.entry.value == call.next() else { return .integer(0) }
-            store.shards[key.hash].remove(at: position, key.hash)
+            store.remove(key, at: position)
             return .integer(1)
         },
         .longWrite(
@@ -100,7 +100,7 @@ extension KVStore {
                 return .integer(0)
             }
         }
-        shards[key.hash].remove(at: position, key.hash)
+        remove(key, at: position)
         return .integer(1)
     }
 }

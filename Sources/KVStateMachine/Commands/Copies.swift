@@ -82,12 +82,12 @@ private struct CopyOptions {
 extension KVStore {
     fileprivate mutating func remove(_ key: Key) {
         guard let position = find(key) else { return }
-        shards[key.hash].remove(at: position, key.hash)
+        remove(key, at: position)
     }
 
     /// A copy shares the nodes of a collection. Later commands copy what they change, and that is charged here.
     fileprivate func chargeForCopy(of key: Key, in database: UInt8) {
-        let tree = withDatabase(database) { $0.shards[key.hash].entry(of: key, at: now)?.tree }
+        let tree = withDatabase(database) { $0.peek(key, at: now)?.tree }
         charge(bytes: (tree?.byteCount ?? 0) / 8)
     }
 
@@ -107,8 +107,7 @@ extension KVStore {
         guard let copied else { return }
         changeDatabase(other) { store in
             store.remove(target)
-            store.shards[target.hash].adopt(
-                copied.entry, target.hash, deadline: copied.deadline, revision: store.revision)
+            store.adopt(copied.entry, as: target, deadline: copied.deadline)
         }
     }
 }

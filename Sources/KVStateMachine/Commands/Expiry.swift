@@ -119,7 +119,7 @@ extension KVStore {
         let old = position.entry.hasDeadline ? position.entry.deadline : nil
         guard condition.holds(for: old, deadline) else { return .integer(0) }
         if deadline <= now {
-            shards[key.hash].remove(at: position, key.hash)
+            remove(key, at: position)
         } else {
             setDeadline(of: key, at: position, to: deadline)
         }
@@ -130,14 +130,6 @@ extension KVStore {
         guard let position = find(key), position.entry.hasDeadline else { return .integer(0) }
         setDeadline(of: key, at: position, to: nil)
         return .integer(1)
-    }
-
-    mutating func setDeadline(
-        of key: Key, at position: KeyTable.Position, to deadline: Int64?
-    ) {
-        let entry = shards[key.hash].changeableEntry(
-            at: position, key.hash, canExpire: deadline != nil)
-        shards[key.hash].setDeadline(of: entry, key.hash, to: deadline, revision: revision)
     }
 }
 

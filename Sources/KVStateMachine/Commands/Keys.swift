@@ -95,22 +95,20 @@ extension KVStore {
         _ budget: inout MatchBudget, _ found: inout [KVAnswer]
     ) -> KeyPlace? {
         var (next, last): (KeyPlace?, KeyPlace?)
-        for shard in start.shard..<Shards.count where next == nil {
-            shards[shard].visit(from: max(start, KeyPlace(firstOfShard: shard))) { place, entry in
-                // Keys at the same place come together.
-                if steps <= 0, place != last {
-                    next = place
-                    return false
-                }
-                last = place
-                var work = 0
-                if !entry.isDue(at: now), pattern.matches(entry.key, &work) {
-                    found.append(.value(entry.key))
-                }
-                steps -= 1 + work / 64
-                budget.spend(work, on: entry.key)
-                return true
+        visitEntries(from: start) { place, entry in
+            // Keys at the same place come together.
+            if steps <= 0, place != last {
+                next = place
+                return false
             }
+            last = place
+            var work = 0
+            if !entry.isDue(at: now), pattern.matches(entry.key, &work) {
+                found.append(.value(entry.key))
+            }
+            steps -= 1 + work / 64
+            budget.spend(work, on: entry.key)
+            return true
         }
         return next
     }
@@ -128,10 +126,9 @@ extension KVStore {
         // Else the next one beside the log would be the same.
         lookups.note(isHit: chargedCount > 0)
         let start = KeyPlace(rawValue: random.next())
-        for step in 0...Shards.count {
-            let shard = (start.shard + step) % Shards.count
+        for first in [start, KeyPlace(rawValue: 0)] {
             var found: ByteView?
-            shards[shard].visit(from: step == 0 ? start : KeyPlace(firstOfShard: shard)) {
+            visitEntries(from: first) {
                 if !$1.isDue(at: now) { found = $1.key }
                 return found == nil
             }
@@ -145,7 +142,7 @@ extension KVStore {
         while !call.isEmpty {
             let key = call.key()
             guard let position = find(key) else { continue }
-            shards[key.hash].remove(at: position, key.hash)
+            remove(key, at: position)
             if !semantics.isLegacy {
                 news.note(.deleted, key.bytes, in: number, by: Change.Cause(call.command))
             }

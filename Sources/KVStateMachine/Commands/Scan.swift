@@ -140,17 +140,15 @@ extension KVStore {
         var (next, wantsMore): (UInt64, Bool) = (0, true)
         var last: KeyPlace?
         let start = KeyPlace(rawValue: cursor)
-        for shard in start.shard..<Shards.count where next == 0 {
-            shards[shard].visit(from: max(start, KeyPlace(firstOfShard: shard))) { place, entry in
-                // A cursor can't tell keys at the same place apart: they come together.
-                if !wantsMore, place != last {
-                    next = place.rawValue
-                    return false
-                }
-                last = place
-                if !body(entry) { wantsMore = false }
-                return true
+        visitEntries(from: start) { place, entry in
+            // A cursor can't tell keys at the same place apart: they come together.
+            if !wantsMore, place != last {
+                next = place.rawValue
+                return false
             }
+            last = place
+            if !body(entry) { wantsMore = false }
+            return true
         }
         return next
     }

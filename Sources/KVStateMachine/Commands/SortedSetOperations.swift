@@ -168,7 +168,7 @@ extension KVStore {
     ) throws(KVError) -> Combination {
         var inputs: [Combination.Input] = []
         for (key, weight) in zip(keys, weights) {
-            let isSet = shards[key.hash].entry(of: key, at: now)?.type == .set
+            let isSet = peek(key, at: now)?.type == .set
             let elements = try elements(of: key, isSet ? .set : .sortedSet)
             inputs.append(
                 Combination.Input(

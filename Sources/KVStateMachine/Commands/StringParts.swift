@@ -36,7 +36,7 @@ extension CommandSpec {
             case .none:
                 if position.entry.hasDeadline { store.setDeadline(of: key, at: position, to: nil) }
             case .at(let deadline) where deadline <= store.now:
-                store.shards[key.hash].remove(at: position, key.hash)
+                store.remove(key, at: position)
             case .at(let deadline): store.setDeadline(of: key, at: position, to: deadline)
             }
             return value
@@ -137,7 +137,6 @@ extension KVStore {
             }
         }
         guard bytes.count > 0, let position = find(key) else { return }
-        shards[key.hash].overwrite(
-            at: position, key.hash, from: offset, bytes, revision: revision)
+        overwriteValue(of: key, at: position, from: offset, with: bytes)
     }
 }

@@ -48,7 +48,7 @@ extension CommandSpec {
             guard let position = $0.find(key) else { return .null }
             guard position.entry.isString else { return .error(.wrongType) }
             let value = KVStore.reply(position.entry)
-            $0.shards[key.hash].remove(at: position, key.hash)
+            $0.remove(key, at: position)
             return value
         },
         .read(
@@ -214,17 +214,6 @@ extension KVStore {
         lookups.pass(bytes: bytes.count)
         continueValue(of: key, at: position, with: bytes)
         return .integer(Int64(length))
-    }
-
-    /// Adds bytes behind a key's string; a missing key has an empty one.
-    mutating func continueValue(
-        of key: Key, at position: KeyTable.Position?, with bytes: ByteView
-    ) {
-        if let position {
-            shards[key.hash].append(at: position, key.hash, bytes, revision: revision)
-        } else {
-            shards[key.hash].insert(key, value: bytes, deadline: nil, revision: revision)
-        }
     }
 }
 

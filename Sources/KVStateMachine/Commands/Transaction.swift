@@ -298,7 +298,7 @@ extension KVStore {
 
     func revision(of key: Key, in database: UInt8) -> UInt64 {
         withDatabase(database) { store in
-            guard let entry = store.shards[key.hash].entry(of: key, at: now) else { return 0 }
+            guard let entry = store.peek(key, at: now) else { return 0 }
             // A field that is due but not purged yet has changed the hash without changing its entry.
             if entry.hasExpiringFields, entry.fieldExpiry.earliest <= now { return index.rawValue }
             let changed = index.rawValue &- UInt64(revision &- entry.revision)

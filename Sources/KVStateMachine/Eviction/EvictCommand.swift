@@ -54,7 +54,7 @@ extension KVStore {
                 guard let position = store.find(key),
                     position.entry.hasDeadline || !request.isVolatileOnly
                 else { return }
-                store.shards[key.hash].remove(at: position, key.hash)
+                store.remove(key, at: position)
                 store.news.note(.deleted, key.bytes, in: database, by: Change.Cause(command))
                 count += 1
             }

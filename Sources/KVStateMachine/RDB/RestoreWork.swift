@@ -107,7 +107,7 @@ final class RestoreWork: LongWork {
         key.withView { bytes in
             let key: Key = Key(bytes)
             if let position = store.find(key) {
-                store.shards[key.hash].remove(at: position, key.hash)
+                store.remove(key, at: position)
             }
             if let deadline, deadline <= store.now {
                 store.shards.removedNodes.add(tree?.takeAll() ?? [])

@@ -73,7 +73,7 @@ extension KVStore {
         var call = CommandCall(command, unsafe ByteView(arguments), now: now)
         let key = call.key()
         return withDatabase(command.database) { store in
-            let entry = store.shards[key.hash].entry(of: key, at: store.now)
+            let entry = store.peek(key, at: store.now)
             guard let entry, entry.isString, entry.valueLength == count ?? entry.valueLength else {
                 return nil
             }

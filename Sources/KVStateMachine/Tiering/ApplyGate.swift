@@ -34,6 +34,8 @@ extension KVStore {
     @inline(never)
     private func prepare(for call: CommandCall) -> Bool {
         guard let cache = allocator.cache else { return true }
+        // The member is about to discard the state.
+        if cache.files.hasFailed { return !cache.gate.mayWait }
         if !cache.gate.isWaiting { cache.gate.reset() }
         cache.gate.unreportedCount += 1
         if cache.gate.unreportedCount > 1024 { reportMemory(to: cache) }

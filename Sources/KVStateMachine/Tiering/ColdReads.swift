@@ -18,6 +18,7 @@ extension KVStore {
         lease: inout ValueLease?
     ) -> KVAnswer? {
         guard let cache = allocator.cache else { return unsafe answer(command, arguments, at: now) }
+        guard !cache.files.hasFailed else { return .reply(.error(.valueUnreadable)) }
         var call: CommandCall = CommandCall(
             command, unsafe ByteView(arguments), now: max(now, self.now))
         call.isLogged = false

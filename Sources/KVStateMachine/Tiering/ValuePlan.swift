@@ -145,7 +145,7 @@ struct ValuePlan {
         func visit(_ name: ByteView) {
             let key: Key = Key(name)
             let entry: Entry? = store.withDatabase(call.command.database) {
-                $0.shards[key.hash].entry(of: key, at: store.now)
+                $0.peek(key, at: store.now)
             }
             if let entry { body(entry) }
         }

@@ -51,6 +51,7 @@ extension Applier where Machine: ~Copyable {
                 values.finish(done, at: .zero)
                 hasMore = true
             }
+            if let failure = values.files.failure { throw failure }
         }
     }
 }

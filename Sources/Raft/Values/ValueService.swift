@@ -62,7 +62,7 @@ final class ValueService {
 
     /// Whether an entry should not begin or continue yet. Until it has begun, reads can be answered.
     func holds(_ index: LogIndex) -> Bool {
-        if files.isSuspended { return true }
+        if files.isSuspended || files.hasFailed { return true }
         while let first = preloads.first, files.loads.hasFinished(before: first.end) {
             preloads.removeFirst(1)
         }

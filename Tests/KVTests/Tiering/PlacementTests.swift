@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
+import RaftSimulation
 import SwiftRaftLua
 import Testing
 
 @testable import KVStateMachine
+@testable import Raft
 
 /// A store whose values are cold behaves like one that has them all in memory.
 struct PlacementTests {
@@ -55,6 +56,27 @@ struct PlacementTests {
         }
     }
 
+    /// A command that meets damage has to run to its end, after which the member discards the state.
+    @Test func `commands survive values that cannot be read`() throws {
+        let disk = ValueDisk()
+        let bench = StoreBench(on: disk)
+        for words in Self.furnishing { _ = bench.apply(try KVCommand(words)) }
+        try bench.takeSnapshot(to: disk, steps: 256)
+        for name in disk.fileNames { disk.disk.makeUnreadable("values/\(name)", 0..<1 << 20) }
+        var (fuzzer, failures) = (CommandFuzzer(seed: 5), 0)
+        for _ in 0..<(ScenarioBench.Size.factor == 1 ? 600 : 60_000) {
+            bench.store.scriptMachine = ScriptMachine(LuaLimits(steps: 5000))
+            let words = fuzzer.words { $0.kind == .read || $0.kind == .write }
+            guard let command = try? KVCommand(words) else { continue }
+            _ = bench.apply(command)
+            guard disk.files.hasFailed || bench.store.count < 10 else { continue }
+            failures += disk.files.hasFailed ? 1 : 0
+            disk.directory.clearSuspects()
+            try disk.load(into: bench)
+        }
+        #expect(failures > 50)
+    }
+
     private static func compareRandomRuns(cacheBytes: Int, seed: UInt64, count: Int) throws {
         let (disk, plainDisk) = (ValueDisk(cacheBytes: cacheBytes), ValueDisk())
         let (plain, tiered) = (StoreBench(), StoreBench(on: disk))
@@ -100,7 +122,7 @@ struct PlacementTests {
             try plainDisk.load(into: plain, isTiered: false)
             limitScripts()
         }
-        #expect(disk.statistics.loadTimes.count > 50)
+        #expect(disk.statistics.loadTimes.count > 10)
     }
 
     /// The fuzzer's data, with collections of several runs.

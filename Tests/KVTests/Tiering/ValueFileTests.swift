@@ -165,7 +165,14 @@ struct ValueFileTests {
         if line.hasPrefix("GET") {
             #expect(try bench.read(line.words) == .error(.valueUnreadable))
         } else {
-            _ = bench.apply(try KVCommand(line.words), steps: 256)
+            let context = ApplyContext(
+                index: LogIndex(999), term: Term(1), now: bench.store.clusterTime,
+                version: bench.version)
+            var reply = bench.store.begin(try KVCommand(line.words), context)
+            while reply == nil, disk.runJobs(), !disk.service.holds(context.index) {
+                reply = bench.store.proceed(256)
+            }
+            #expect(disk.service.holds(context.index))
         }
         #expect(disk.files.failure?.code == .logDamaged)
         let restarted = ValueDisk(on: disk.disk)

@@ -95,8 +95,11 @@ final class ReadAnswerer {
         if read.ticket.client.isOpen {
             guard read.isLoaded(in: store) else { return false }
             let lookups = store.lookups.count
-            var result = read.proceed(in: store, at: member.clusterTime) {
-                memory.mayHold($0, read.ticket.client)
+            var result: Result<[UInt8], KVError>?
+            if !store.hasFailed {
+                result = read.proceed(in: store, at: member.clusterTime) {
+                    memory.mayHold($0, read.ticket.client)
+                }
             }
             if store.hasFailed { result = .failure(.valueUnreadable) }
             if read.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
