@@ -141,6 +141,11 @@ let package = Package(
             name: "raftsim", dependencies: ["KVSimulation", "SwiftRaftPlatform"],
             swiftSettings: common),
 
+        // An example that is always built, because the tests of value files use it.
+        .target(
+            name: "BlobStore", dependencies: ["Raft"], path: "Examples/BlobStore/Sources",
+            swiftSettings: common),
+
         // Tests read as specifications; see CONTRIBUTING.md.
         .testTarget(
             name: "Certificates", dependencies: ["SwiftRaftPlatform"], path: "Tests/Certificates",
@@ -155,7 +160,7 @@ let package = Package(
             name: "RaftTests",
             dependencies: [
                 "Raft", "RaftSimulation", "RaftTransport", "SwiftRaftPlatform", "Fuzzing",
-                "Certificates",
+                "Certificates", "BlobStore",
             ],
             swiftSettings: common),
         .testTarget(
@@ -240,6 +245,9 @@ if Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
         .testTarget(
             name: "ArchiveTests", dependencies: ["Archive", "Raft", "RaftSimulation"],
             path: "Examples/Archive/Tests", swiftSettings: common),
+        .testTarget(
+            name: "BlobStoreTests", dependencies: ["BlobStore", "Raft", "RaftSimulation"],
+            path: "Examples/BlobStore/Tests", swiftSettings: common),
 
         // Not an executable here, because linking FoundationNetworking statically needs libcurl's development files.
         .target(

@@ -46,6 +46,9 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
 }
 
 extension TieredStateMachine where Self: ~Copyable {
+    /// Does nothing, so each command loads its values when it is applied.
+    public func preload(_ commands: UpcomingCommands, at now: ClusterTime) {}
+
     /// The hooks through which the library calls a tiered state machine.
     public static var _tiering: _TieringSupport<Self>? {
         _TieringSupport(

@@ -62,6 +62,13 @@ public final class ValueFiles {
         return address
     }
 
+    /// Stores a value, which you can read again and drop from memory at once.
+    /// - Parameter bytes: At least one byte, and less than 256 MiB. Keep empty values in memory.
+    /// - Returns: The value's address, which is retained once.
+    public func append(_ bytes: [UInt8]) -> ValueAddress {
+        append { $0.bytes.append(contentsOf: bytes) }
+    }
+
     private func store(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
         let address: ValueAddress = buffer.append(
             chunkBytes: options.chunkBytes, newFile: owner.directory.takeNumber, fill)
@@ -92,6 +99,8 @@ public final class ValueFiles {
     public func retain(_ address: ValueAddress) { ledger.count(address, 1) }
 
     /// Drops a reference to a value. Release each address as often as it was retained.
+    ///
+    /// A snapshot that has already begun can still read the value and refer to it.
     public func release(_ address: ValueAddress) { ledger.count(address, -1) }
 
     /// Reads an address that ``ManifestWriter`` has written, and retains it.
@@ -172,7 +181,7 @@ public final class ValueFiles {
 
     /// Stores another copy of a value for compaction, and releases the old one.
     /// - Parameters:
-    ///   - address: The old address.
+    ///   - address: The old address. After a load, check that you still hold it.
     ///   - bytes: The value.
     /// - Returns: The new address, which is retained once.
     public func move(_ address: ValueAddress, _ bytes: [UInt8]) -> ValueAddress {

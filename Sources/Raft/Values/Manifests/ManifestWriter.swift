@@ -13,7 +13,7 @@ public final class ManifestWriter {
 
     /// Writes the address of a value. Other members get the value instead.
     /// - Parameters:
-    ///   - address: An address that is retained.
+    ///   - address: An address that has been retained at some time since the capture began.
     ///   - writer: The snapshot's writer.
     public func reference(_ address: ValueAddress, in writer: inout ByteWriter) {
         mark(.reference, in: &writer) { address.write(to: &$0) }
@@ -21,7 +21,7 @@ public final class ManifestWriter {
 
     /// Writes the address of derived data, such as an index. Other members get nothing.
     /// - Parameters:
-    ///   - address: An address that is retained.
+    ///   - address: An address that has been retained at some time since the capture began.
     ///   - writer: The snapshot's writer.
     public func keep(_ address: ValueAddress, in writer: inout ByteWriter) {
         mark(.keptValue, in: &writer) { address.write(to: &$0) }
