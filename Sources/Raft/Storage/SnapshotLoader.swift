@@ -45,7 +45,13 @@ struct SnapshotLoader {
                     try? SnapshotStore.removeAll(before: index, in: fileSystem)
                     throw error
                 }
-                values.clearSuspects()
+                // The state machine has read a damaged value of this manifest.
+                if case .failure(let error) = restored, error.code == .logDamaged,
+                    saved.local != nil
+                {
+                    throw error
+                }
+                if case .success = restored { values.clearSuspects() }
                 newest = Loaded(snapshot: saved.snapshot, origin: saved.origin, restored: restored)
             } catch {
                 // Another program's, or another cluster's, is no reason to take the one before.

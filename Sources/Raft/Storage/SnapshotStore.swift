@@ -79,6 +79,7 @@ struct SnapshotStore: Sendable {
     }
 
     /// Opens a snapshot and verifies its checksum, holding only a small part of it in memory at a time.
+    /// - Parameter values: The member's value files. Without them, a manifest is refused before it is decoded.
     /// - Throws: `.logDamaged`, `.inputOutput`, and the errors of ``SavedState/init(_:_:at:of:)``.
     static func open(
         _ path: String, in fileSystem: any FileSystem, identity: Identity,
@@ -107,8 +108,8 @@ struct SnapshotStore: Sendable {
             throw .damage(path, at: 0, "its checksum does not match")
         }
         let stored: StoredFile = StoredFile(file, at: path, in: fileSystem, pages)
-        guard pages.isManifest,
-            let manifest = try Manifest(path, in: fileSystem, values ?? ValueDirectory(fileSystem))
+        guard pages.isManifest, let values,
+            let manifest = try Manifest(path, in: fileSystem, values)
         else { return try SavedState(stored, pages, at: path, of: identity) }
         return try SavedState(manifest, at: path, of: identity)
     }
@@ -336,7 +337,7 @@ extension SnapshotStore {
     /// - Throws: `.logDamaged` if it is not what was sent.
     func adopt(_ snapshot: Snapshot) throws(RaftError) {
         let state = try Self.open(Self.incomingPath, in: fileSystem, identity: identity)
-        guard state.snapshot == snapshot, state.local == nil else {
+        guard state.snapshot == snapshot else {
             throw .damage(
                 Self.incomingPath, at: 0, "it is not the snapshot that the leader announced")
         }

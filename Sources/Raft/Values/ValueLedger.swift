@@ -8,6 +8,9 @@ struct ValueLedger {
         /// A value that is retained twice counts twice.
         var liveBytes: Int = 0
         var isBeingCompacted: Bool = false
+
+        /// At most this much of the file is in use.
+        var usedBytes: Int { min(liveBytes, size) }
     }
 
     /// Sorted by number.
@@ -98,9 +101,9 @@ struct ValueLedger {
         let small: [Int] = candidates.filter { files[$0].size < smallestFile / 4 }
         if small.count > Self.maximumSmallFiles { chosen += small }
         candidates.sort {
-            files[$0].liveBytes * files[$1].size < files[$1].liveBytes * files[$0].size
+            files[$0].usedBytes * files[$1].size < files[$1].usedBytes * files[$0].size
         }
-        var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].liveBytes }
+        var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].usedBytes }
         if isShortOfSpace {
             if emptyFileBytes == 0 {
                 chosen += candidates.prefix(1).filter {
@@ -110,7 +113,7 @@ struct ValueLedger {
         } else if deadBytes > max(liveBytes / 2, smallestFile) {
             for index in candidates where deadBytes > liveBytes / 20 * 7 {
                 chosen.append(index)
-                deadBytes -= files[index].size - files[index].liveBytes
+                deadBytes -= files[index].size - files[index].usedBytes
             }
         }
         for index in chosen { files[index].isBeingCompacted = true }

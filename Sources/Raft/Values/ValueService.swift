@@ -150,9 +150,10 @@ final class ValueService {
 
     // MARK: Snapshots
 
-    /// False until compaction has emptied the suspect files: a new snapshot would be as damaged as the last.
+    /// False until compaction has emptied the suspect files: a new manifest would be as damaged as the last.
     var canBeginSnapshot: Bool {
-        !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
+        !files.options.writesManifests
+            || !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
     }
 
     /// Lets go of the files that neither the state nor this snapshot can refer to.

@@ -20,9 +20,27 @@ struct ValueCollector {
         }
         var named: Set<UInt32> = []
         for path in paths {
-            named.formUnion(try Manifest(path, in: fileSystem, values)?.files.map(\.number) ?? [])
+            if let manifest = try Manifest(path, in: fileSystem, values) {
+                named.formUnion(manifest.files.map(\.number))
+            } else {
+                try checkHoldsItsValues(path)
+            }
         }
         return named
+    }
+
+    /// Throws unless a snapshot is of format 2. A later format, or one whose header is misread, may name value files.
+    private func checkHoldsItsValues(_ path: String) throws {
+        let file: FileHandle = try fileSystem.open(path, .read)
+        defer { fileSystem.close(file) }
+        var header: [UInt8] = []
+        _ = try fileSystem.read(file, at: 0, count: Manifest.headerLength + 8, into: &header)
+        var reader: ByteReader = ByteReader(header)
+        // Versions 2 and 3 differ in one bit, but only a manifest repeats the magic number.
+        guard try reader.read(UInt64.self) == Snapshot.magic,
+            try reader.read(UInt32.self) == Snapshot.version,
+            try reader.read(UInt64.self) != Snapshot.magic
+        else { throw RaftError.damage(path, at: 0, "its format is unknown") }
     }
 
     /// Whether the snapshot before the newest manifest keeps more than a tenth as many bytes on disk as the newest does.
