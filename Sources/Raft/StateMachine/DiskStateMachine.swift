@@ -10,7 +10,7 @@
 /// The state machine writes captures incrementally (``StateMachine/beginCapture()``), copying most
 /// of the data from the previous snapshot. `Examples/Archive` implements one in about a hundred
 /// lines. Provide a ``StateMachine/stateHash`` if members should compare their states, because a
-/// state on disk is never serialized just to be hashed.
+/// state on disk is never serialized just to be hashed. See <doc:LargeStates>.
 public protocol DiskStateMachine: StateMachine, ~Copyable {
     /// Restores the state machine from a snapshot, reading only as much as it needs.
     /// - Parameters:
