@@ -28,6 +28,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
     /// What the operator has been told.
     var admin = AdminChecker()
     private let workloads: Workloads
+    private let coldValues: ColdValueWorkload = ColdValueWorkload()
     /// nil unless the run has the caching workloads. The users are made before the servers.
     private var caching: CachingWorkloads?
     private let reportCoverage: RaftSim.CoverageHandler
@@ -111,6 +112,9 @@ final class KVFront: SimulatedFront<VersionedStore> {
 
     private func makeProfileUser(_ number: Int, _ profile: ClientProfile) -> any SimulatedUser {
         var random = random.split("user", UInt64(number))
+        if profile.exceedCaches, number % 4 == 0, number == 0 || !profile.transact {
+            return WorkloadUser(number: number, workloads: coldValues, random: random)
+        }
         if profile.operate, number == 2 { return KVOperator(front: self, random: random) }
         if profile.transact, number % 2 == 0 {
             return KVTeller(number: number, front: self, random: random)
@@ -169,7 +173,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
                 expected: "a valid reply to the command")
         }
         if let wrongAnswer { return wrongAnswer }
-        if let violation = workloads.verdict() { return violation }
+        if let violation = workloads.verdict() ?? coldValues.violations.first { return violation }
         if let caching {
             reportCoverage(caching.coverage.counts)
             isUndecided = !caching.check(timeBounds)

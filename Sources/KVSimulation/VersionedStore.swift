@@ -5,7 +5,7 @@ import Raft
 
 /// The store, and beside it something of which no two machine versions do the same: a version that one member
 /// goes by and another does not shows in every later state.
-struct VersionedStore: StateMachine, ~Copyable {
+struct VersionedStore: TieredStateMachine, ~Copyable {
     static let machineVersions: ClosedRange<MachineVersion> = 1...4
 
     struct Capture: Sendable {
@@ -27,6 +27,21 @@ struct VersionedStore: StateMachine, ~Copyable {
         trail = try reader.read()
         store = try KVStore(restoring: &reader, ())
     }
+
+    init(files: ValueFiles, _: Void) { store = KVStore(files: files, ()) }
+
+    init(restoring reader: inout ByteReader, isManifest: Bool, files: ValueFiles, _: Void)
+        throws(DecodingFailure)
+    {
+        trail = try reader.read()
+        store = try KVStore(restoring: &reader, isManifest: isManifest, files: files, ())
+    }
+
+    func preload(_ commands: UpcomingCommands, at now: ClusterTime) {
+        store.preload(commands, at: now)
+    }
+
+    mutating func maintain(_ steps: Int) -> Bool { store.maintain(steps) }
 
     mutating func adopt(_ version: MachineVersion) {
         trail = (trail ^ UInt64(version.rawValue)) &* 0x9E37_79B9_7F4A_7C15
@@ -77,7 +92,7 @@ struct VersionedStore: StateMachine, ~Copyable {
             keepsDeadlines = false
         }
         // Counting anew takes as long as there are keys: now and then is enough.
-        if now.milliseconds % 64 == 0 { store._checkInvariants() }
+        if now.milliseconds % 64 == 0, !store.hasFailed { store._checkInvariants() }
     }
 
     private var expiredCount: Int { store.expiredCount + store.expiredFieldCount }

@@ -109,6 +109,8 @@ public struct ClientProfile: Hashable, Sendable {
     public var collect = false
     /// Whether some users are operators, which send administrative requests.
     public var operate = false
+    /// Whether some users read and change more data than a small cache holds.
+    public var exceedCaches = false
 
     /// Creates a profile with a few clients and a light load.
     public init() {}
@@ -132,6 +134,8 @@ public struct SimulationProfile: Sendable {
     public var sessions = SessionProfile()
     /// The program versions that members run.
     public var versions = VersionProfile()
+    /// The members' memory budgets and value files.
+    public var valueFiles = ValueFileProfile()
     /// Whether to send extra requests to members that may be out of date, such as a deposed leader.
     ///
     /// No client waits for the responses, but they are checked.

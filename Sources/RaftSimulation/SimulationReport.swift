@@ -29,6 +29,8 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     public let isUndecided: Bool
     /// The number of times each coverage point was reached, in the order of ``SimulationMark``.
     public let marks: [Int]
+    /// The same for each ``ValueMark``; empty in a run without value files.
+    package var valueMarks: [Int] = []
     /// The data for a timeline of the run, if recording was requested.
     public internal(set) var recording: SimulationRecording?
 

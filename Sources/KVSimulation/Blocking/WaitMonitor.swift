@@ -141,6 +141,8 @@ final class WaitMonitor {
     private func count(for record: Record, in store: borrowing KVStore, isWhole: Bool) {
         for (position, target) in record.wait.targets.enumerated() {
             let count = target.available { store.query($0, $1) }
+            // A store that could not read a value is about to be replaced.
+            guard !store.hasFailed else { return }
             if isWhole || record.start == nil { record.available[position] = count }
             record.most[position] = max(record.most[position], count)
             record.least[position] = min(record.least[position], count)
@@ -178,7 +180,9 @@ final class WaitMonitor {
             checkDelays(of: record)
             // With no read pending, the server has replaced `$` by this id or an earlier one.
             for position in record.wait.targets.indices where isIdle {
-                record.wait.targets[position].resolve { store.query($0, $1) }
+                var target: WaitTarget = record.wait.targets[position]
+                target.resolve { store.query($0, $1) }
+                if !store.hasFailed { record.wait.targets[position] = target }
             }
             record.least = record.available
         }

@@ -28,6 +28,8 @@ final class CachedKeys {
     func observeCommitted(_ store: borrowing KVStore, at index: LogIndex) {
         for key in Self.all {
             let value: String = store.query(Self.database, Self.read(key)).outline
+            // A store that could not read a value is about to be replaced.
+            guard !store.hasFailed else { return }
             if value != committed[key]?.value {
                 committed[key] = Committed(value: value, since: index)
             }

@@ -79,9 +79,10 @@ final class CachingWorkloads: CallSource {
             coverage.reach(.snapshotWithStaleCache)
         }
         guard index > committed.value else { return }
+        cachedKeys.observeCommitted(store, at: index)
+        guard !store.hasFailed else { return }
         (committed.value, committed.firstMember) = (index, member.id)
         eviction?.observeCommitted(store)
-        cachedKeys.observeCommitted(store, at: index)
         for cache in caches { cache?.compareWithCommitted() }
     }
 

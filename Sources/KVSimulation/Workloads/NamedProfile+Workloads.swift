@@ -9,7 +9,7 @@ extension NamedProfile {
     static var withWorkloads: [NamedProfile] {
         let unchanged = [calm.name, steady.name]
         return all.map { unchanged.contains($0.name) ? $0 : $0.addingWorkloads }
-            + [transactions, caching]
+            + [transactions, caching, tieredWithWorkloads]
     }
 
     private var addingWorkloads: NamedProfile {
@@ -31,6 +31,16 @@ extension NamedProfile {
                 profile.clients.callLimit -= profile.clients.callLimit / 3
             }
             if random.isOne(in: 3) { profile.leaveMembersBehind() }
+            return profile
+        }
+    }
+
+    private static var tieredWithWorkloads: NamedProfile {
+        NamedProfile(tiered.name, summary: tiered.summary) { [draw = tiered.addingWorkloads.draw] in
+            var profile: SimulationProfile = draw($0)
+            profile.clients.exceedCaches = true
+            // The state is several times as large as in other runs.
+            profile.options.snapshotPartBytes = max(profile.options.snapshotPartBytes, 800)
             return profile
         }
     }

@@ -14,7 +14,7 @@ extension ProfileField {
             ProfileField("traceLines", \.traceLines),
             ProfileField("probes", \.probes),
             ProfileField("drills", \.drills),
-        ] + network + member + clients + sessions + versions + faults + options
+        ] + network + member + clients + sessions + versions + valueFiles + faults + options
 
     private static let network = [
         ProfileField("network.delay", \.network.delay),
@@ -64,6 +64,7 @@ extension ProfileField {
         ProfileField("clients.publish", \.clients.publish),
         ProfileField("clients.collect", \.clients.collect),
         ProfileField("clients.operate", \.clients.operate),
+        ProfileField("clients.exceedCaches", \.clients.exceedCaches),
     ]
 
     private static let sessions = [
@@ -82,6 +83,14 @@ extension ProfileField {
     private static let versions = [
         ProfileField("versions.count", \.versions.count),
         ProfileField("versions.isMixed", \.versions.isMixed),
+    ]
+
+    private static let valueFiles = [
+        ProfileField("valueFiles.cacheBytes", \.valueFiles.cacheBytes),
+        ProfileField("valueFiles.withoutBudgetOneIn", \.valueFiles.withoutBudgetOneIn),
+        ProfileField("valueFiles.redrawOneIn", \.valueFiles.redrawOneIn),
+        ProfileField("valueFiles.fileBytes", \.valueFiles.fileBytes),
+        ProfileField("valueFiles.delay", \.valueFiles.delay),
     ]
 
     private static let faults = [

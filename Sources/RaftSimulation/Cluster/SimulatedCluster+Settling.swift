@@ -37,6 +37,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandIdleness(of: usable)
         demandStability(of: usable)
         demandRise(of: usable)
+        demandFreedValues(of: usable)
         runDrills(among: usable, within: time)
     }
 

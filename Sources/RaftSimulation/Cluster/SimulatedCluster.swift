@@ -212,7 +212,8 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
             callsMade: world.callsMade,
             acknowledged: world.calls.acknowledged + world.acknowledgedByUsers,
             faults: world.faultCount, isUndecided: machines.front?.isUndecided ?? false,
-            marks: world.marks)
+            marks: world.marks,
+            valueMarks: world.profile.valueFiles.isEnabled ? world.valueMarks : [])
     }
 
     /// Calls `body` with every line of the trace from now on.

@@ -33,15 +33,15 @@ extension SimulationCommand where Machine: ~Copyable {
         return isComplete && sum.failures.isEmpty ? 0 : 1
     }
 
-    static func text(ofMissing marks: [SimulationMark], in sum: SweepTally) -> String {
-        let names = marks.map { "\($0)" }.joined(separator: ", ")
+    static func text(ofMissing marks: [String], in sum: SweepTally) -> String {
+        let names = marks.joined(separator: ", ")
         return "coverage points not reached in \(sum.seeds) seeds: \(names)\n"
     }
 
     private static func table(_ sum: SweepTally) -> String {
         var text = ""
-        for (mark, found) in zip(SimulationMark.allCases, sum.marks) {
-            let name = "\(mark)"
+        let names = SimulationMark.allCases.map { "\($0)" } + ValueMark.allCases.map { "\($0)" }
+        for (name, found) in zip(names, sum.marks + sum.valueMarks) {
             let space = String(repeating: " ", count: max(1, 26 - name.count))
             let count = Figures.grouped(found.count)
             let padding = String(repeating: " ", count: max(1, 14 - count.count))

@@ -42,6 +42,8 @@ struct SweepTally: Sendable {
     /// How often each mark was reached, and in how many seeds.
     private(set) var marks = Array(
         repeating: (count: 0, seeds: 0), count: SimulationMark.allCases.count)
+    /// The same for each ``ValueMark``; empty unless a run had value files.
+    private(set) var valueMarks: [(count: Int, seeds: Int)] = []
     private var samples: [Sample] = []
 
     private struct Sample {
@@ -68,6 +70,11 @@ struct SweepTally: Sendable {
             marks[mark].count += count
             marks[mark].seeds += 1
         }
+        if valueMarks.isEmpty { valueMarks = report.valueMarks.map { _ in (0, 0) } }
+        for (mark, count) in report.valueMarks.enumerated() where count > 0 {
+            valueMarks[mark].count += count
+            valueMarks[mark].seeds += 1
+        }
         samples.append(
             Sample(
                 virtualMilliseconds: UInt32(
@@ -77,9 +84,11 @@ struct SweepTally: Sendable {
     }
 
     /// What no seed has reached, but for what so few need not reach.
-    var missingMarks: [SimulationMark] {
-        zip(SimulationMark.allCases, marks)
-            .filter { $1.count == 0 && !($0.isRare && seeds < 2000) }.map(\.0)
+    var missingMarks: [String] {
+        let general: [String] = zip(SimulationMark.allCases, marks)
+            .filter { $1.count == 0 && !($0.isRare && seeds < 2000) }.map { "\($0.0)" }
+        return general
+            + zip(ValueMark.allCases, valueMarks).filter { $1.count == 0 }.map { "\($0.0)" }
     }
 
     var medianVirtualMilliseconds: UInt64 { median { $0.virtualMilliseconds } }

@@ -10,7 +10,8 @@ extension Machines where Machine: ~Copyable {
         if let replayed = try? twins?.replayFailure(&reference.applier, look) { return replayed }
         var members: [Diagnostician<Machine>.MemberState] = []
         // Reading a state on disk would be an operation of the simulated disk, and change the run.
-        for (id, station) in zip(ids, stations) where !staysOnDisk {
+        for (id, station) in zip(ids, stations) where !staysOnDisk && !station.applier.hasValueFiles
+        {
             let index = station.applier.index
             guard index > .zero, !station.applier.isHalfway else { continue }
             members.append(.init(id: id, index: index, state: station.applier.sample()))

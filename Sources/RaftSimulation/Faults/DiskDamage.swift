@@ -27,6 +27,9 @@ public struct DiskDamage: Hashable, Sendable {
         case identity
         /// The latest snapshot. The log also continues from the previous one, unless both were
         /// received from another member.
+        ///
+        /// If a member has value files, they get part of the damage that a schedule aims at this
+        /// place and at ``log``.
         case snapshot
         /// Bytes that hold no live data.
         case unused
@@ -98,7 +101,7 @@ extension SimulatedDisk {
             path: place.path, range: place.range.lowerBound..<(last ?? place.range.lowerBound) + 1)
     }
 
-    private func hit(
+    func hit(
         _ kind: DiskDamage.Kind, _ place: LogAtlas.Place?, in atlas: LogAtlas,
         _ random: inout SplitMix64
     ) -> [String] {

@@ -54,8 +54,12 @@ final class NodeCalls {
     var transfers: [UInt64: (Result<MemberID, TransferError>) -> Void] = [:]
     var memberships: [UInt64: (Result<MembershipOutcome, MembershipError>) -> Void] = [:]
 
+    /// True while the member reads or writes values, which will cause another iteration.
+    var awaitsValues = false
+
     var isEmpty: Bool {
-        queued.isEmpty && due.isEmpty && readers.isEmpty && reading.isEmpty && operations.isEmpty
+        !awaitsValues && queued.isEmpty && due.isEmpty && readers.isEmpty && reading.isEmpty
+            && operations.isEmpty
             && statuses.isEmpty && snapshotReads.isEmpty && transfers.isEmpty && memberships.isEmpty
     }
 

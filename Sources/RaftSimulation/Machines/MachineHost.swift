@@ -14,7 +14,10 @@ protocol MachineHost: AnyObject {
     func renew(_ member: Int, running versions: ClosedRange<MachineVersion>)
 
     /// A member takes part in a group that begins so, or goes on from what was restored.
-    func begin(_ member: Int, at origin: Origin, _ state: (any RestoredState)?) throws(RaftError)
+    func begin(
+        _ member: Int, at origin: Origin, _ state: (any RestoredState)?, values: ValueDirectory?,
+        running versions: ClosedRange<MachineVersion>
+    ) throws(RaftError)
 
     /// A member's last capture lies on its disk.
     func rest(_ member: Int, on state: StoredState)
@@ -23,7 +26,8 @@ protocol MachineHost: AnyObject {
     func stateFailure(_ member: Int) -> RaftError?
 
     /// What makes a member's machine of what a snapshot holds.
-    func restoration(running versions: ClosedRange<MachineVersion>) -> Restoration
+    func restoration(running versions: ClosedRange<MachineVersion>, values: ValueDirectory?)
+        -> Restoration
 
     /// Does a slice of what is to be done for a member's snapshot.
     func capture(_ member: Int, _ need: Replica.SnapshotNeed) -> CapturedPart?
@@ -78,6 +82,22 @@ protocol MachineHost: AnyObject {
 
     /// What a call asks, and what it was answered, as far as that is known.
     func words(_ call: Int) -> (command: String?, output: String?)
+
+    // MARK: Value files
+
+    // These call the methods of the same names of a member's `Applier`.
+    func hasValueFiles(_ member: Int) -> Bool
+    func waitsForValues(_ member: Int) -> Bool
+    func preload(_ entries: [LogEntry], on member: Int)
+    func finish(_ done: ValueJob.Done, on member: Int, at now: Moment)
+    func serveValues(of process: inout Member, on member: Int, isBeingRead: Bool, at now: Moment)
+        -> ValueWork
+
+    /// Describes the state of which a member begins a snapshot.
+    func capturedState(_ member: Int) -> CapturedState
+
+    /// Why the body of a snapshot is not that of a state; nil if it is.
+    func problem(withBody body: [UInt8], of state: CapturedState) -> String?
 
     // MARK: Sessions
 

@@ -23,8 +23,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         }
     }
 
-    private let environment: Machine.Environment
-    private let limits: SessionLimits
+    let environment: Machine.Environment
+    let limits: SessionLimits
     /// After how many steps members pause, see ``ApplyContext/steps``.
     let steps: Int
     let ids: [MemberID]
@@ -40,6 +40,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     let workload: SimulationWorkload<Machine>
     private let hasInvariants: Bool
     let staysOnDisk = Machine._disk != nil
+    /// Whether reading a member's state can fail.
+    private let readsFromDisk: Bool
     let front: SimulatedFront<Machine>?
     var users: [any SimulatedUser] = []
     /// What clients have called; looked up by call.
@@ -63,6 +65,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         docket: Docket
     ) {
         self.docket = docket
+        readsFromDisk = Machine._disk != nil || profile.valueFiles.isEnabled
         let limits = profile.sessions.limits
         self.limits = limits
         steps = profile.member.applySteps
@@ -110,9 +113,12 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
 
     var commandCheck: CommandCheck { Applier<Machine>.commandCheck }
 
-    func restoration(running versions: ClosedRange<MachineVersion>) -> Restoration {
+    func restoration(running versions: ClosedRange<MachineVersion>, values: ValueDirectory?)
+        -> Restoration
+    {
         Applier<Machine>.restoration(
-            environment, sessions: limits, abilities: Abilities(machine: versions), steps: steps)
+            environment, sessions: limits, abilities: Abilities(machine: versions), steps: steps,
+            values: values)
     }
 
     func capture(_ member: Int, _ need: Replica.SnapshotNeed) -> CapturedPart? {
@@ -124,7 +130,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     func rest(_ member: Int, on state: StoredState) { stations[member].applier.rest(on: state) }
 
     func stateFailure(_ member: Int) -> RaftError? {
-        staysOnDisk ? storedStateFailure(member) : nil
+        readsFromDisk ? storedStateFailure(member) : nil
     }
 
     func apply(
@@ -154,6 +160,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     private func checkInvariants(on member: Int, after entry: LogEntry) {
         let station = stations[member]
         for invariant in workload.invariants where !invariant.holds(station.applier.machine) {
+            guard stateFailure(member) == nil else { return }
             docket.note(
                 "invariant: \(invariant.name)",
                 found: "violated after entry \(entry.index) on member \(ids[member])",

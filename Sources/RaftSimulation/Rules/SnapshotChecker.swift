@@ -65,7 +65,7 @@ struct SnapshotChecker {
     }
 
     /// Checks the files after the member has written or received a snapshot.
-    /// - Parameter earlier: The snapshots that were on the disk before.
+    /// - Parameter earlier: The snapshots that were on the disk before, and that it had no reason to delete.
     mutating func added(
         _ snapshot: Snapshot, isReceived: Bool, to earlier: [LogIndex], in files: SnapshotFiles
     ) {

@@ -19,7 +19,7 @@ struct SnapshotFiles {
     /// Whether a snapshot would survive a power failure.
     func isDurable(_ snapshot: Snapshot) -> Bool {
         let path = Self.path(snapshot.last.index)
-        return disk.durableFile(path)?.durable.count == snapshot.byteCount
+        return disk.durableFile(path)?.durable.count == snapshot.manifestBytes ?? snapshot.byteCount
             && !disk.isWaitingForSync(path)
     }
 

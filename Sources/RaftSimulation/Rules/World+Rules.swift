@@ -18,6 +18,9 @@ extension World {
     func checkRules(submitting job: LogReader.Job, _ member: SimulatedMember) {
         if case .snapshot(.write(.begin(let origin, _))) = job {
             checkCapture(origin, member)
+        } else if case .snapshot(.write(.beginManifest(let origin))) = job {
+            checkCapture(origin, member)
+            manifests.captures[member.id] = machines.capturedState(member.position)
         } else if case .removeSegments = job, let core = member.replica?.core {
             let base = core.log.base.index
             member.rules.snapshots.compacted(through: base, in: SnapshotFiles(disk: member.disk))
@@ -49,8 +52,10 @@ extension World {
         case .write, .read, .lend, .receive: return member.reader?.run(job)
         }
         let files = SnapshotFiles(disk: member.disk)
-        let earlier = files.indexes
+        var earlier = files.indexes
+        let before = profile.valueFiles.isEnabled ? SnapshotFiles(disk: member.disk.clone()) : nil
         let done = member.reader?.run(job)
+        if let before { checkValueFiles(after: done, on: member, before, &earlier) }
         if case .snapshotFinished(let snapshot, _)? = done {
             member.rules.snapshots.added(snapshot, isReceived: false, to: earlier, in: files)
         } else if case .snapshotAdopted(let snapshot, nil)? = done {
@@ -62,6 +67,38 @@ extension World {
             member.rules.snapshots.trusted(snapshot, in: files)
         }
         return done
+    }
+
+    /// - Parameter earlier: The snapshots before the job. Those that the member was right to delete are removed.
+    private func checkValueFiles(
+        after done: LogReader.Done?, on member: SimulatedMember, _ before: SnapshotFiles,
+        _ earlier: inout [LogIndex]
+    ) {
+        let files = SnapshotFiles(disk: member.disk)
+        manifests.checkFiles(of: member)
+        if files.valuePaths.count < before.valuePaths.count { mark(.valueFileDeleted) }
+        guard case .snapshotFinished(let snapshot, _)? = done else { return }
+        manifests.finished(snapshot, by: member, machines)
+        member.manifestBytes = snapshot.manifestBytes ?? 0
+        let index = snapshot.last.index
+        guard let manifest = files.manifest(at: index) else { return }
+        mark(.manifestWritten)
+        member.largestContentBytes = max(member.largestContentBytes, snapshot.byteCount)
+        // The previous snapshot may go if it alone keeps more than two small files on the disk.
+        guard files.indexes == [index], let previous = earlier.last(where: { $0 < index }),
+            let smallest = member.values.directory?.options?.fileBytes.lowerBound
+        else { return }
+        let shared = Set(manifest.paths)
+        let own = before.manifest(at: previous)?.paths.filter { !shared.contains($0) }
+        let images = own?.map(before.disk.visibleImage) ?? [before.bytes(at: previous)]
+        let isDamaged = before.bytes(at: previous).map(SnapshotFiles.isIntact) != true
+        guard isDamaged || images.reduce(0, { $0 + ($1?.count ?? 0) }) > 2 * smallest else {
+            return
+        }
+        mark(.previousSnapshotDropped)
+        earlier = []
+        // The snapshot is counted next, unless it replaces one of the same index.
+        member.ownSnapshots = min(member.ownSnapshots, index == member.snapshots.last ? 1 : 0)
     }
 
     /// Asks a member for a snapshot, as an operator does.
@@ -79,7 +116,12 @@ extension World {
             return
         }
         var reader = LogReader(fileSystem: files.disk, identity: identity, options: logOptions)
-        member.rules.snapshots.checkBackup(
-            of: index, partBytes: 1 + size / 16 + random.below(size + 1), by: &reader, in: files)
+        let partBytes = 1 + size / 16 + random.below(size + 1)
+        guard files.bytes(at: index).map(ManifestImage.isManifest) == true else {
+            return member.rules.snapshots.checkBackup(
+                of: index, partBytes: partBytes, by: &reader, in: files)
+        }
+        manifests.checkBackup(
+            of: index, partBytes: partBytes, by: &reader, in: files, on: member.id)
     }
 }

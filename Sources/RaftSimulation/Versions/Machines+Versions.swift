@@ -6,11 +6,19 @@ internal import Raft
 extension Machines where Machine: ~Copyable {
     var machineVersions: ClosedRange<MachineVersion> { Machine.machineVersions }
 
-    func begin(_ member: Int, at origin: Origin, _ state: (any RestoredState)?) throws(RaftError) {
+    func begin(
+        _ member: Int, at origin: Origin, _ state: (any RestoredState)?, values: ValueDirectory?,
+        running versions: ClosedRange<MachineVersion>
+    ) throws(RaftError) {
         if let state = state as? Restored<Machine> {
             stations[member].applier = state.take()
             stations[member].restoredAt = origin.last.index
         } else {
+            if values?.options != nil {
+                stations[member].applier = Applier(
+                    environment, sessions: limits, abilities: Abilities(machine: versions),
+                    steps: steps, values: values)
+            }
             try stations[member].applier.begin(at: origin)
         }
         if front != nil { showState(of: stations[member]) }

@@ -30,11 +30,22 @@ struct MachineTrouble {
     var loss: Loss?
     /// All files that were ever damaged: what did no harm for long may be found beside what does.
     var damagedPaths: Set<String> = []
+    /// The value files among them.
+    var damagedValues: [String] = []
     var plannedCrash: PlannedCrash?
     /// How the member goes down when its disk stops, see ``SimulatedDisk/stop(after:)``.
     var crashBetweenOperations: CrashKind?
     var fullUntil = MonotonicTime.zero
     var slowness: (factor: UInt64, until: MonotonicTime) = (1, .zero)
+
+    mutating func noteDamage(to paths: [String]) {
+        damagedPaths.formUnion(paths)
+        switch loss {
+        case nil: loss = .damaged(paths)
+        case .damaged(let earlier)?: loss = .damaged(earlier + paths)
+        case .wiped?: break
+        }
+    }
 
     var isWiped: Bool {
         if case .wiped? = loss { return true }

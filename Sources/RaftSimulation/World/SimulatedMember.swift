@@ -12,6 +12,7 @@ final class SimulatedMember {
         case transport(TransportEvent, sent: MonotonicTime)
         case log(LogWriter.Done)
         case read(LogReader.Done)
+        case values(ValueJob.Done)
         case applied
         case propose(first: Int, ProposalBatch)
         case observe(Int, ReadConsistency)
@@ -92,6 +93,10 @@ final class SimulatedMember {
     var snapshots: [LogIndex] = []
     /// How large the newest is; nil if it has only read that.
     var snapshotBytes: Int?
+    /// The size of the file of the newest snapshot, if that is a manifest; otherwise 0.
+    var manifestBytes = 0
+    /// The most content that one of its manifests has had.
+    var largestContentBytes = 0
     /// Whether it has said in this life that its disk has failed it.
     var hadDiskTrouble = false
     var sentFrames = 0
@@ -139,6 +144,8 @@ final class SimulatedMember {
     /// When the first is done.
     var readerDoneTime: MonotonicTime?
 
+    var values: ValueThreads
+
     /// Whether a snapshot of its machine is being written.
     var isCapturing = false
     /// Entries that are being applied.
@@ -166,6 +173,7 @@ final class SimulatedMember {
         id = process.configuration.member
         self.process = process
         self.random = random
+        values = ValueThreads(random: random.split("values"))
     }
 
     /// The process' replica, if it takes part.
@@ -237,6 +245,7 @@ final class SimulatedMember {
         readerJobs.removeAll()
         readAhead = nil
         readerDoneTime = nil
+        values.endProcess()
         isCapturing = false
         applying.removeAll()
         turnTime = nil

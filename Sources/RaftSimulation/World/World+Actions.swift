@@ -43,11 +43,14 @@ extension World {
         case .read(let job): submit(job, to: member)
         case .openReader(let identity):
             member.reader = LogReader(
-                fileSystem: member.disk, identity: identity, options: logOptions)
+                fileSystem: member.disk, identity: identity, options: logOptions,
+                values: member.values.directory)
         case .begin(let origin, let state): begin(member, origin, state)
         case .discardState:
             member.applying.removeAll()
             machines.renew(member.position, running: member.process.abilities.machine)
+            member.values.replaceState(hasValueFiles: false)
+            member.nodeCalls?.awaitsValues = false
         case .rest(let state): machines.rest(member.position, on: state)
         case .tell(let event): hear(event, from: member)
         case .carryOut(let output): _ = carryOut(output, member, moment)
@@ -70,10 +73,13 @@ extension World {
         memberships.check(origin.step, at: origin.last.index, on: member.id)
         corruption?.restored(from: origin.last.index, on: member.id)
         do throws(RaftError) {
-            try machines.begin(member.position, at: origin, state)
+            try machines.begin(
+                member.position, at: origin, state, values: member.values.directory,
+                running: member.process.abilities.machine)
         } catch {
             return member.process.fail(error)
         }
+        beginValues(member, at: origin, isRestored: state != nil)
         if state != nil { judgeRestored(member) }
         probe(newLife: member)
     }
@@ -144,7 +150,10 @@ extension World {
         }
         logs.hasSpoken(member.position, takesPart: member.takesPart)
         member.rules.finishedOutput()
-        for job in output.logJobs { submit(.perform(job), to: member) }
+        for job in output.logJobs {
+            submit(.perform(job), to: member)
+            if member.values.isActive { machines.preload(job.entries, on: member.position) }
+        }
         for job in output.readerJobs {
             checkRules(submitting: job, member)
             submit(job, to: member)

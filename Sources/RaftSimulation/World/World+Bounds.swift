@@ -37,12 +37,14 @@ extension World {
         // One of the same entry takes the other's place, and lets go of nothing.
         guard index != member.snapshots.last else { return }
         member.snapshots.append(index)
-        guard let old = member.snapshots.dropLast(8).last,
+        // Manifests are frequent, so the log waits for a follower until it is as long as their content.
+        let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
+        guard let old = member.snapshots.dropLast(count).last,
             member.replica?.glanceAtSegments(before: old) == true
         else { return }
         fail(
             "the log that snapshots stand for goes",
-            found: "\(member.id) has segments before \(old), eight snapshots after that one",
+            found: "\(member.id) has segments before \(old), \(count) snapshots after that one",
             expected: "none")
     }
 }
@@ -54,7 +56,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         func overgrown() -> [MemberID] {
             core.filter { member in
                 guard !member.hadDiskTrouble, let state = member.snapshotBytes else { return false }
-                return member.replica?.logBytes ?? 0 > 10 * max(least, state)
+                return member.replica?.logBytes ?? 0 > 10 * max(least, state, member.manifestBytes)
             }.map(\.id)
         }
         guard failure == nil, !run(within: .seconds(10), until: { overgrown().isEmpty }),

@@ -44,7 +44,7 @@ extension World {
         copy.kill()
         var writer = LogWriter(
             fileSystem: copy, member: member.id, group: profile.options.group,
-            restore: machines.restoration(running: versions(of: member)),
+            restore: machines.restoration(running: versions(of: member), values: nil),
             copyGuard: copyGuard(for: member, isOriginal: false))
         writer.run([.load]) { _ in }
         guard writer.failure == nil else { return }

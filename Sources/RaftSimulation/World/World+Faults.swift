@@ -67,7 +67,8 @@ extension World {
             plannedFall = PlannedFall(until: now + limit, reading: time)
             return false
         case .wipe(let target, let time): return strikeWipe(resolve(target), downFor: time)
-        case .damageDisk(let target, let damage): return strike(resolve(target), damage)
+        case .damageDisk(let target, let damage):
+            return strikeValues(of: resolve(target), damage) || strike(resolve(target), damage)
         case .fillDisk(let target, let fullness, let time):
             return fillDisk(of: resolve(target), fullness, for: time)
         case .slowDisk(let target, let factor, let time):

@@ -79,6 +79,7 @@ extension World {
             guard case .damaged? = member.trouble.loss else { continue }
             crash(member, .kill)
             member.disk.dropCaches()
+            for path in member.trouble.damagedValues { member.disk.markAsSuspect(path) }
             mend(member)
         }
     }
@@ -92,6 +93,9 @@ extension World {
         }
         if !member.readerJobs.isEmpty {
             planReaderDone(member, at: soon)
+        }
+        for position in member.values.jobs.indices {
+            postponeValueJob(position, of: member, until: now)
         }
     }
 

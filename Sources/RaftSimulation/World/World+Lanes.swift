@@ -76,6 +76,7 @@ extension World {
     /// everything and marked the log's end.
     func close(_ member: SimulatedMember) {
         member.isClosing = true
+        member.values.jobs.removeAll()
         submit(.mark, to: member)
     }
 
@@ -132,6 +133,7 @@ extension World {
             member.rules.snapshots.trusted(state.snapshot, in: SnapshotFiles(disk: member.disk))
             if recovered.terms.base == state.snapshot.last { member.ownSnapshots = 0 }
         }
+        if profile.valueFiles.isEnabled { manifests.checkFiles(of: member) }
         if recovered.isWhole { noteWhole(member) }
         trace.add(
             .recovered, member.id, at: now, recovered.lastIndex.rawValue,
@@ -201,7 +203,9 @@ extension World {
             }
         case .preparedPartOfSegment: break
         case .preparedSegment: mark(.spareMade)
-        case .snapshotRead(_, let offset, _, _): if offset > 0 { mark(.snapshotSentInParts) }
+        case .snapshotRead(let snapshot, let offset, _, _):
+            if offset > 0 { mark(.snapshotSentInParts) }
+            if offset == 0, snapshot.manifestBytes != nil { mark(.manifestSent) }
         case .keptOnly(_, let error):
             guard error == nil else { break }
             mark(.keptOneSnapshot)

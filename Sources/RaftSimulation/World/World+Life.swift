@@ -33,9 +33,11 @@ extension World {
             member.position, running: versions(of: member), at: member.moment(now).monotonic)
         member.nodeCalls = machines.attachNode(of: member.position)
         member.beginLife()
+        member.values.startProcess(on: member.disk, profile.valueFiles)
         member.logWriter = LogWriter(
             fileSystem: member.disk, member: member.id, group: profile.options.group,
-            restore: machines.restoration(running: versions(of: member)),
+            restore: machines.restoration(
+                running: versions(of: member), values: member.values.directory),
             copyGuard: copyGuard(for: member))
         member.state = .running
         member.appliesInTurns = member.random.next(below: 2) == 0
@@ -66,6 +68,7 @@ extension World {
         guard member.isUp else { return }
         recorder?.goesDown(member, "\(kind)", at: now)
         noteCrash(member)
+        abandonValueJobs(of: member)
         abandonWork(of: member)
         var isSilent = false
         switch kind {
@@ -191,7 +194,7 @@ extension World {
         var intruder = process(of: member)
         var writer = LogWriter(
             fileSystem: member.disk, member: member.id, group: profile.options.group,
-            restore: machines.restoration(running: versions(of: member)))
+            restore: machines.restoration(running: versions(of: member), values: nil))
         let moment = member.moment(now)
         var end: RaftError?
         while let action = intruder.nextAction() {

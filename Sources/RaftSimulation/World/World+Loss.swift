@@ -83,6 +83,8 @@ extension World {
         // A log that was read anew in the same process says nothing of the identity.
         guard !member.disk.hidesSomething, (try? Founding.load(from: member.disk.clone())) != nil
         else { return }
+        // A start does not read the values.
+        guard member.trouble.damagedValues.isEmpty || !member.disk.hasDamagedValues else { return }
         member.trouble.loss = nil
     }
 
@@ -135,7 +137,9 @@ extension World {
         guard let founding = try Founding.load(from: disk) else { return nil }
         var writer = LogWriter(
             fileSystem: disk, member: member.id, group: profile.options.group,
-            restore: machines.restoration(running: versions(of: member)))
+            restore: machines.restoration(
+                running: versions(of: member),
+                values: member.values.makeDirectory(on: disk, profile.valueFiles)))
         var recovered: RecoveredLog?
         let request = LogWriter.RecoveryRequest(
             founding: founding, salt: 1, options: logOptions)

@@ -52,6 +52,7 @@ extension World {
         // It has done what it was to get done.
         member.logTaken.removeAll()
         member.readerJobs.removeAll()
+        member.values.jobs.removeAll()
         takeDown(member, kind, for: .milliseconds(1))
         return true
     }
@@ -120,12 +121,7 @@ extension World {
         let paths = member.disk.damage(damage)
         guard !paths.isEmpty else { return false }
         guard damage.isDestroying else { return true }
-        member.trouble.damagedPaths.formUnion(paths)
-        switch member.trouble.loss {
-        case nil: member.trouble.loss = .damaged(paths)
-        case .damaged(let earlier)?: member.trouble.loss = .damaged(earlier + paths)
-        case .wiped?: break
-        }
+        member.trouble.noteDamage(to: paths)
         return true
     }
 

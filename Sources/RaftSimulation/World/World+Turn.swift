@@ -33,6 +33,8 @@ extension World {
             }
         }
         capture(member, moment)
+        serveValues(member, moment)
+        guard member.life == life else { return }
         if let glance = member.replica?.glance() {
             judgePatience(member, moment)
             judgeTransfers(of: member, glance, at: moment)
@@ -52,12 +54,14 @@ extension World {
         // What the server takes up here plans another turn.
         flushServer(member, moment)
         if let deadline { setTimer(of: member, to: member.worldTime(deadline)) }
+        if let next = member.values.deadline { setTimer(of: member, to: member.worldTime(next)) }
     }
 
     /// When a member wants to be woken, in the world's time.
     func deadline(of member: SimulatedMember) -> MonotonicTime? {
         guard member.isUp else { return nil }
-        let own = member.process.nextDeadline(at: member.moment(now))
+        var own = member.process.nextDeadline(at: member.moment(now))
+        if let next = member.values.deadline { own = min(next, own ?? next) }
         guard let other = member.nodeCalls?.server?.nextDeadline else {
             return own.map(member.worldTime)
         }
@@ -106,9 +110,12 @@ extension World {
             member.process.take(done, at: moment)
             if case .snapshotFailed = done { member.rules.snapshots.abandoned() }
             finishSnapshotRead(done, member)
+        case .values(let done): machines.finish(done, on: member.position, at: moment)
         case .applied:
             applySlice(member, moment)
-            if !member.applying.isEmpty { planApplying(member) }
+            guard !member.applying.isEmpty else { break }
+            member.values.holdsEntries = waitsForValues(member)
+            if !member.values.holdsEntries { planApplying(member) }
         case .propose(let first, let batch): propose(first, batch, member, moment)
         case .observe(let call, let consistency): observe(call, consistency, member, moment)
         case .withdraw(let call, let number): withdraw(call, number, member, moment)
@@ -202,6 +209,8 @@ extension World {
     /// Has a member apply what is committed: within this turn, or beside it.
     /// - Returns: Whether it has.
     private func applyNext(_ member: SimulatedMember, _ moment: Moment) -> Bool {
+        guard !waitsForValues(member) else { return false }
+        if exchange(&member.values.holdsEntries, with: false) { planApplying(member) }
         if member.applying.isEmpty {
             let (entries, reads) = member.process.takeCommitted()
             for read in reads { submit(read, to: member) }
@@ -216,7 +225,7 @@ extension World {
     /// Has a member write a slice of its snapshot.
     private func capture(_ member: SimulatedMember, _ moment: Moment) {
         if let failure = machines.stateFailure(member.position) {
-            member.process.couldNotApply(failure)
+            failState(of: member, failure)
             _ = carryOut(member, moment)
             return
         }
@@ -247,6 +256,10 @@ extension World {
         swap(&entries, &member.applying)
         var stateHash: UInt64 = 0
         for (place, entry) in entries.enumerated() {
+            if waitsForValues(member) {
+                member.applying = Array(entries[place...])
+                break
+            }
             do throws(RaftError) {
                 let result = try machines.apply(entry, on: member.position, awaiting: stream)
                 guard let result else {
@@ -267,7 +280,7 @@ extension World {
                 acknowledge(result.own, entry, member)
                 reportStatus(of: member, moment)
             } catch {
-                return member.process.couldNotApply(error)
+                return failState(of: member, error)
             }
         }
         member.replica?.hasApplied(for: .milliseconds(20))

@@ -27,6 +27,7 @@ final class World {
     var times: TimeJudge
     var versionJudge: VersionJudge
     var memberships: MembershipChecker
+    var manifests: ManifestChecker
     /// The corruption that a drill has put into a member's state, if any.
     var corruption: StateCorruption?
     /// Nil unless the profile has drills.
@@ -34,6 +35,7 @@ final class World {
     var trace: Trace
     let docket: Docket
     var marks = Array(repeating: 0, count: SimulationMark.allCases.count)
+    var valueMarks = Array(repeating: 0, count: ValueMark.allCases.count)
     var events = 0
     var faultCount = 0
     /// How often somebody wanted another leader.
@@ -94,6 +96,7 @@ final class World {
         times = TimeJudge(docket: docket)
         versionJudge = VersionJudge(docket: docket)
         memberships = MembershipChecker(initialMembers: peers, docket: docket)
+        manifests = ManifestChecker(docket: docket)
         if profile.drills {
             maintenance = Maintenance(profile, random: random.split("maintenance"))
         }
@@ -188,6 +191,8 @@ final class World {
             if let member = alive(member, life) { logLaneDone(member) }
         case .readerDone(let member, let life):
             if let member = alive(member, life) { readerLaneDone(member) }
+        case .valuesDone(let member, let life):
+            if let member = alive(member, life) { finishValueJob(member) }
         case .applied(let member, let life):
             if let member = alive(member, life) { input(.applied, to: member) }
         case .connect(let from, let to, let life):

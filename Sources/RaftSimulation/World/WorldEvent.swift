@@ -12,6 +12,8 @@ enum WorldEvent {
     case logDone(member: Int, life: Int)
     /// The reader lane has done its job.
     case readerDone(member: Int, life: Int)
+    /// A job for the value files may be done.
+    case valuesDone(member: Int, life: Int)
     /// A slice of entries has been applied.
     case applied(member: Int, life: Int)
     /// A member tries to connect to another; where frames keep no order.

@@ -3,6 +3,7 @@
 internal import KVServer
 internal import KVStateMachine
 internal import Raft
+internal import RaftSimulation
 
 /// The shape and the options of one simulated sharded cluster.
 struct ClusterSettings {
@@ -18,6 +19,8 @@ struct ClusterSettings {
     /// The work after which applying an entry pauses.
     var applySteps: Int = 256
     var moves: MoveLimits = MoveLimits()
+    /// Each process draws its memory budget from this, and its replicas share it.
+    var valueFiles: ValueFileProfile = ValueFileProfile()
     /// Whether each process draws its number of I/O threads and its gateway's limits.
     var variesProcesses: Bool = false
 
@@ -37,6 +40,8 @@ struct ClusterSettings {
             settings.moves.byteCount = random.one(of: [2000, 8 << 20])
             settings.moves.chunkBytes = random.one(of: [64, 300, 2000])
         }
+        var values: SplitMix64 = random.split("value files")
+        if values.isOne(in: 2) { settings.valueFiles = .swarm(seed: values.next()) }
         return settings
     }
 

@@ -18,6 +18,10 @@ final class NodeHardware {
     var fullness: FullDisk? {
         didSet { for disk in disks { disk.fill(fullness) } }
     }
+    /// The settings of the current process; nil if it keeps all values in memory.
+    var valueOptions: ValueOptions?
+    /// The value file that a fault has damaged, if any.
+    var damagedValues: (disk: SimulatedDisk, path: String)?
     /// True once the node has left the cluster. It is not started again.
     var isRemoved: Bool = false
     var random: SplitMix64

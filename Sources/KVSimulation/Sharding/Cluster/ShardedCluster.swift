@@ -60,6 +60,11 @@ final class ShardedCluster {
             return
         }
         scheduler.log("node \(id) starts")
+        hardware.valueOptions = settings.valueFiles.drawOptions(
+            hardware.random.split("values", scheduler.now.nanoseconds))
+        if let options = hardware.valueOptions {
+            scheduler.log("node \(id) caches \(options.budget.cacheBytes) bytes of values")
+        }
         network.processes[id] = NodeProcess(on: hardware, in: self)
         network.reviewLinks(after: .milliseconds(2))
     }

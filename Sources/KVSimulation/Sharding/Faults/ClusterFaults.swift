@@ -76,6 +76,10 @@ final class ClusterFaults {
                 .milliseconds(1), .zero, nil
             )
             cluster.resume(node.id)
+            // The final checks read the stores directly, so the damage must have been found by then.
+            guard let (disk, path) = node.damagedValues else { continue }
+            cluster.crash(node.id)
+            disk.markAsSuspect(path)
         }
         cluster.startAll()
     }
@@ -171,7 +175,7 @@ final class ClusterFaults {
             if kind == .lostDirectory {
                 node.replicaDisks[name] = nil
             } else if let disk = node.replicaDisks[name] {
-                damage(disk)
+                damage(disk, of: node)
             }
             return restart
         case .leaderTransfer:
@@ -185,7 +189,7 @@ final class ClusterFaults {
     }
 
     /// Flips a bit near the start of one file.
-    private func damage(_ disk: SimulatedDisk) {
+    private func damage(_ disk: SimulatedDisk, of node: NodeHardware) {
         let names: [String] = (try? disk.list("")) ?? []
         let paths: [String] =
             (names
@@ -195,6 +199,7 @@ final class ClusterFaults {
         let path: String = random.one(of: paths)
         cluster.scheduler.log("damaged \(path)")
         cluster.hasDiskFaults = true
+        if path.hasSuffix(".values") { node.damagedValues = (disk, path) }
         disk.flipBit(path, at: random.number(in: 0...31))
     }
 

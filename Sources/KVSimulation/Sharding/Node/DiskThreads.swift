@@ -4,10 +4,11 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Owns the log thread and the reader thread of one replica. A job takes effect when its time is over.
+/// Owns the threads of one replica for its log, its snapshots and its value files. A job takes effect when its time is over.
 final class DiskThreads {
     var onLog: (LogWriter.Done) -> Void = { _ in }
     var onRead: (LogReader.Done) -> Void = { _ in }
+    var onValues: (ValueJob.Done) -> Void = { _ in }
     var reader: LogReader?
     let disk: SimulatedDisk
 
@@ -16,6 +17,7 @@ final class DiskThreads {
     private var waiting: [LogWriter.Job] = []
     private var writing: [LogWriter.Job] = []
     private var reads: [LogReader.Job] = []
+    private var isClosing: Bool = false
     private var onClosed: ((RaftError?) -> Void)?
 
     init(_ disk: SimulatedDisk, _ writer: consuming LogWriter, _ process: ProcessScheduler) {
@@ -34,9 +36,17 @@ final class DiskThreads {
         if reads.count == 1 { startReading() }
     }
 
-    /// Drops the reads, finishes the writes, and releases the directory.
+    /// Jobs for value files finish in any order. Half of them take effect at once, and only their reports are late.
+    func submit(_ job: ValueJob) {
+        for part in job.split(into: process.hardware.random.number(in: 1...8)) {
+            let done: ValueJob.Done? = process.hardware.random.isOne(in: 2) ? part.run() : nil
+            whenDone { if !$0.isClosing { $0.onValues(done ?? part.run()) } }
+        }
+    }
+
+    /// Drops the reads and the jobs for value files, finishes the writes, and releases the directory.
     func close(then done: @escaping (RaftError?) -> Void) {
-        (reads, reader, onClosed) = ([], nil, done)
+        (reads, reader, onClosed, isClosing) = ([], nil, done, true)
         submit(LogWriter.Job.mark)
     }
 

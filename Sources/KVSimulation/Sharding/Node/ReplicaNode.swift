@@ -11,6 +11,7 @@ final class ReplicaNode {
     enum Input {
         case log(LogWriter.Done)
         case read(LogReader.Done)
+        case values(ValueJob.Done)
         case transport(TransportEvent)
         case closed(RaftError?)
         case stop
@@ -24,6 +25,7 @@ final class ReplicaNode {
 
     private unowned let loop: ReplicaLoop
     private let steps: Int
+    private let values: ValueDirectory
     private let logOptions: WriteAheadLog.Options
     /// The committed entries that are not applied yet. The first may be partly applied.
     private var applying: Queue<LogEntry> = Queue()
@@ -40,6 +42,7 @@ final class ReplicaNode {
         options.windowBytes = configuration.options.windowBytes
         logOptions = options
         let hardware: NodeHardware = loop.scheduler.hardware
+        values = ValueDirectory(disk, options: hardware.valueOptions)
         applier = Applier((), steps: steps)
         member = Member(
             configuration, abilities: Abilities(machine: KVStore.machineVersions),
@@ -47,10 +50,11 @@ final class ReplicaNode {
             random: SplitMix64(seed: hardware.random.next()), secret: hardware.random.next())
         let writer: LogWriter = LogWriter(
             fileSystem: disk, member: configuration.member, group: configuration.options.group,
-            restore: Applier<KVStore>.restoration((), steps: steps))
+            restore: Applier<KVStore>.restoration((), steps: steps, values: values))
         threads = DiskThreads(disk, writer, loop.scheduler)
         threads.onLog = { [weak loop] in loop?.deliver(.log($0)) }
         threads.onRead = { [weak loop] in loop?.deliver(.read($0)) }
+        threads.onValues = { [weak loop] in loop?.deliver(.values($0)) }
     }
 
     var status: NodeStatus {
@@ -73,16 +77,36 @@ final class ReplicaNode {
             carryOut(at: now)
         }
         let hasMoreToCapture: Bool = capture(at: now)
+        let hasLeftovers: Bool = !calls.isReading && applier.clearLeftovers()
+        let valueWork: ValueWork = applier.serveValues(
+            of: &member, isBeingRead: calls.isReading, at: now)
+        for job in valueWork.jobs { threads.submit(job) }
+        if member.hasActions { carryOut(at: now) }
+        let mayApply: Bool = (!applying.isEmpty || member.hasBacklog()) && !applier.waitsForValues
         let isBusy: Bool =
-            calls.isReading || applier.clearLeftovers() || hasMoreToCapture || !applying.isEmpty
-            || member.hasBacklog() || calls.hasQueued
-        return isBusy ? .zero : member.nextDeadline(at: now)
+            calls.isReading || hasLeftovers || hasMoreToCapture || mayApply || valueWork.hasMore
+            || calls.hasQueued
+        return isBusy ? .zero : earliest(member.nextDeadline(at: now), valueWork.deadline)
+    }
+
+    /// Tells the member that it cannot apply an entry or read its state.
+    private func failState(_ error: RaftError) {
+        if applier.stateFailure != nil, member.takesPart,
+            loop.scheduler.hardware.damagedValues == nil
+        {
+            loop.scheduler.world.violations.report(
+                "a value can be read unless its file was damaged",
+                found: "\(loop): \(error.message)",
+                expected: "the value")
+        }
+        member.couldNotApply(error)
     }
 
     private func take(_ input: Input, at now: Moment) {
         switch input {
         case .log(let done): member.take(done, at: now)
         case .read(let done): member.take(done, at: now)
+        case .values(let done): applier.finish(done, at: now)
         case .transport(let event): member.take(event, at: now)
         case .closed(let error): member.closed(because: error)
         case .stop: member.stop(at: now)
@@ -109,7 +133,7 @@ final class ReplicaNode {
         case .read(let job): threads.submit(job)
         case .openReader(let identity):
             threads.reader = LogReader(
-                fileSystem: threads.disk, identity: identity, options: logOptions)
+                fileSystem: threads.disk, identity: identity, options: logOptions, values: values)
         case .begin(let origin, let state): begin(origin, state)
         case .discardState:
             applying.removeAll()
@@ -126,7 +150,10 @@ final class ReplicaNode {
     private func carryOut(_ output: ReplicaOutput) {
         if let peers = output.peers { loop.learn(peers) }
         for frame in output.frames { loop.send(frame) }
-        for job in output.logJobs { threads.submit(.perform(job)) }
+        for job in output.logJobs {
+            threads.submit(.perform(job))
+            applier.preload(job.entries)
+        }
         for job in output.readerJobs { threads.submit(job) }
         for state in output.roleChanges { loop.observe(.roleChanged(state)) }
         calls.finish(output)
@@ -136,6 +163,7 @@ final class ReplicaNode {
         if let state = state as? Restored<KVStore> {
             applier = state.take()
         } else {
+            if values.options != nil { applier = Applier((), steps: steps, values: values) }
             do throws(RaftError) { try applier.begin(at: origin) } catch {
                 return member.fail(error)
             }
@@ -145,6 +173,7 @@ final class ReplicaNode {
 
     /// - Returns: True if there was something to apply.
     private func applySlice(at now: Moment) -> Bool {
+        guard !applier.waitsForValues else { return false }
         if applying.isEmpty {
             let (entries, reads) = member.takeCommitted()
             for read in reads { threads.submit(read) }
@@ -156,10 +185,12 @@ final class ReplicaNode {
         }
         do throws(RaftError) {
             // A long entry takes several iterations.
-            for _ in 0..<8 { try applyNext(awaiting: stream, at: now) }
+            for _ in 0..<8 where !applier.waitsForValues {
+                try applyNext(awaiting: stream, at: now)
+            }
         } catch {
             applying.removeAll()
-            member.couldNotApply(error)
+            failState(error)
             return true
         }
         member.replica?.hasApplied(for: .milliseconds(1))
@@ -184,6 +215,11 @@ final class ReplicaNode {
     /// Writes a part of a snapshot, if one is due.
     /// - Returns: True if more of it can be written.
     private func capture(at now: Moment) -> Bool {
+        if let failure = applier.stateFailure {
+            failState(failure)
+            carryOut(at: now)
+            return false
+        }
         let need: Replica.SnapshotNeed = member.snapshotNeed()
         if need == .nothing, !isCapturing { return false }
         let captured: CapturedPart? = applier.capture(need) { $0 >= 1024 }

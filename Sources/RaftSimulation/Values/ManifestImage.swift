@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// A manifest file, decoded without the member's code.
+struct ManifestImage {
+    private enum Piece {
+        case literal(ArraySlice<UInt8>)
+        case value(ValueAddress, isContent: Bool)
+    }
+
+    /// The first is the snapshot's head, and the last its trailer.
+    private var blocks: [[Piece]] = []
+
+    static func isManifest(_ bytes: [UInt8]) -> Bool {
+        bytes.starts(with: Array("RaftSnap".utf8) + [3, 0, 0, 0])
+    }
+
+    /// - Returns: nil unless the bytes are an intact manifest.
+    init?(_ bytes: [UInt8]) {
+        guard Self.isManifest(bytes), bytes.count > 36, SnapshotFiles.isIntact(bytes) else {
+            return nil
+        }
+        let index: Int = Self.number(bytes, at: bytes.count - 24)
+        var offset: Int = 12
+        for block in 0..<Self.number(bytes, at: index + 4) {
+            let split: Int = offset + Self.number(bytes, at: index + 8 + 20 * block)
+            let end: Int = split + Self.number(bytes, at: index + 12 + 20 * block)
+            blocks.append(Self.pieces(bytes, marks: offset..<split, local: split..<end))
+            offset = end
+        }
+    }
+
+    /// Reads four bytes. No simulated file needs more for an offset.
+    private static func number(_ bytes: [UInt8], at offset: Int) -> Int {
+        bytes[offset..<offset + 4].reversed().reduce(0) { $0 << 8 | Int($1) }
+    }
+
+    private static func pieces(_ bytes: [UInt8], marks: Range<Int>, local: Range<Int>) -> [Piece] {
+        var (mark, next): (Int, Int) = (marks.lowerBound, local.lowerBound)
+        func varint() -> Int {
+            let first: Int = Int(bytes[mark])
+            mark += 1
+            return first < 0x80 ? first : first & 0x7F | varint() << 7
+        }
+        var pieces: [Piece] = []
+        while mark < marks.upperBound {
+            let head: Int = varint()
+            pieces.append(.literal(bytes[next..<next + head >> 2]))
+            next += head >> 2
+            guard head & 3 != 2 else {
+                next += varint()
+                continue
+            }
+            let words: [UInt32] = (0..<4).map { UInt32(number(bytes, at: next + 4 * $0)) }
+            let address: ValueAddress = ValueAddress(
+                file: words[0], offset: words[1], length: words[2], checksum: words[3])
+            pieces.append(.value(address, isContent: head & 3 == 0))
+            next += 16
+        }
+        return pieces + [.literal(bytes[next..<local.upperBound])]
+    }
+
+    /// Every address, as often as the manifest has it.
+    var addresses: [ValueAddress] {
+        blocks.joined().compactMap { if case .value(let address, _) = $0 { address } else { nil } }
+    }
+
+    /// The paths of the value files that it names, sorted.
+    var paths: [String] { Set(addresses.map(\.file)).sorted().map { ValueDirectory.path($0) } }
+
+    /// The snapshot that the manifest stands for, and where its sessions and state machine are.
+    /// - Returns: nil if a value is missing or damaged.
+    func content(on disk: SimulatedDisk) -> (bytes: [UInt8], body: Range<Int>)? {
+        var bytes: [UInt8] = []
+        var ends: [Int] = []
+        for block in blocks {
+            for piece in block {
+                switch piece {
+                case .literal(let literal): bytes += literal
+                case .value(_, isContent: false): break
+                case .value(let address, isContent: true):
+                    guard let value = address.value(in: disk.visibleImage(address.path)) else {
+                        return nil
+                    }
+                    bytes += value
+                }
+            }
+            ends.append(bytes.count)
+        }
+        return (bytes, ends[0]..<ends[ends.count - 2])
+    }
+}
+
+extension ValueAddress {
+    var path: String { ValueDirectory.path(file) }
+
+    var offsets: Range<Int> { Int(offset)..<Int(offset) + Int(length) }
+
+    /// The value in the contents of its file; nil if it is missing or damaged.
+    func value(in image: [UInt8]?) -> ArraySlice<UInt8>? {
+        guard let image, offsets.upperBound <= image.count,
+            CRC32C.checksum(image, in: offsets) == checksum
+        else { return nil }
+        return image[offsets]
+    }
+}
+
+extension SnapshotFiles {
+    /// nil unless the snapshot is an intact manifest.
+    func manifest(at index: LogIndex) -> ManifestImage? {
+        bytes(at: index).flatMap(ManifestImage.init)
+    }
+
+    /// The paths of the value files that the process sees, sorted.
+    var valuePaths: [String] {
+        let names: [String] =
+            disk.state.directories[ValueDirectory.name]?.visible.keys.sorted() ?? []
+        return names.filter { $0.hasSuffix(".values") }.map { "\(ValueDirectory.name)/\($0)" }
+    }
+
+    /// The paths of the value files that the intact manifests name.
+    var namedPaths: Set<String> { Set(indexes.flatMap { manifest(at: $0)?.paths ?? [] }) }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+extension SimulatedCluster where Machine: ~Copyable {
+    /// Requires that idle members free the memory and the disk space that they no longer need.
+    ///
+    /// Only a snapshot frees files, and a transfer that was given up keeps its files for two more.
+    func demandFreedValues(of members: [SimulatedMember]) {
+        guard failure == nil, world.profile.valueFiles.isEnabled else { return }
+        var waiting: [SimulatedMember] = members
+        var found: String = ""
+        for _ in 0..<20 where failure == nil && !waiting.isEmpty {
+            for member in waiting {
+                world.requestSnapshot(on: member)
+                world.plan(member, after: .milliseconds(0))
+            }
+            _ = run(within: .seconds(30)) {
+                waiting.allSatisfy { $0.replica?.isTakingSnapshot != true }
+            }
+            waiting.removeAll { member in
+                guard let excess = excess(of: member) else { return true }
+                found = "\(member.id), after 20 snapshots: \(excess)"
+                return false
+            }
+            if !waiting.isEmpty { run(for: .seconds(1)) }
+        }
+        guard !waiting.isEmpty else { return }
+        world.fail(
+            "an idle member frees the values and files that it does not need", found: found,
+            expected: "a cache within its limit, and files of at most twice the live values")
+    }
+
+    /// What a member that has just taken a snapshot has too much of; nil if nothing.
+    private func excess(of member: SimulatedMember) -> String? {
+        guard member.replica?.isTakingSnapshot == false else {
+            return "its snapshot does not finish"
+        }
+        let files: SnapshotFiles = SnapshotFiles(disk: member.disk)
+        let named: Set<String> = files.namedPaths
+        if let path = files.valuePaths.first(where: { !named.contains($0) }) {
+            return "no manifest names \(path)"
+        }
+        guard member.values.isActive, let options = member.values.directory?.options,
+            let manifest = files.indexes.last.flatMap(files.manifest)
+        else { return nil }
+        let figures: ValueStatistics = options.budget.statistics
+        let referenced: Int = manifest.addresses.reduce(0) { $0 + Int($1.length) }
+        if figures.usage.cachedBytes > min(options.budget.cacheBytes, options.budget.bytes) {
+            return "\(figures.usage.cachedBytes) bytes are cached"
+        }
+        if figures.liveBytes > referenced {
+            return
+                "\(figures.liveBytes) bytes are retained, but its manifest refers to \(referenced)"
+        }
+        guard figures.fileBytes > 2 * (figures.liveBytes + options.fileBytes.upperBound) else {
+            return nil
+        }
+        return "its files have \(figures.fileBytes) bytes, of which \(figures.liveBytes) are live"
+    }
+}

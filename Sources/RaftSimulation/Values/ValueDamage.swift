@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+// Damage to value files. Nobody notices it until the value is read.
+extension SimulatedDisk {
+    /// Corrupts durable bytes of a value file.
+    /// - Returns: The affected files; none if there are no such bytes.
+    func damageValues(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> [String] {
+        let writes: [LogAtlas.Place] = settledNames(in: ValueDirectory.name).flatMap { name in
+            let path: String = "\(ValueDirectory.name)/\(name)"
+            guard let file = durableFile(path) else { return [LogAtlas.Place]() }
+            return (file.vouched + file.synced).filter { $0.upperBound <= file.durable.count }
+                .map { LogAtlas.Place(path: path, range: $0) }
+        }
+        guard let write = random.pick(writes) else { return [] }
+        guard kind == .misdirectedWrite, let target = random.pick(writes.filter { $0 != write })
+        else {
+            return hit(
+                kind == .misdirectedWrite ? .lostWrite : kind, write, in: LogAtlas(self), &random)
+        }
+        misdirectWrite(write.path, write.range, to: (target.path, target.range.lowerBound))
+        return [write.path, target.path]
+    }
+
+    /// Whether a manifest refers to a value that cannot be read.
+    var hasDamagedValues: Bool {
+        let files: SnapshotFiles = SnapshotFiles(disk: self)
+        return files.indexes.contains { index in
+            files.manifest(at: index)?.addresses.contains { address in
+                let file: SimulatedFile? = durableFile(address.path)
+                return address.value(in: file?.durable) == nil
+                    || file?.unreadable.contains(where: address.offsets.overlaps) == true
+            } ?? false
+        }
+    }
+
+    /// Leaves the marker of a failed read beside a value file, so that the next start verifies its values.
+    package func markAsSuspect(_ path: String) {
+        guard visibleImage(path) != nil else { return }
+        let name: String = SimulatedDiskState.split(path).name.prefix(16) + ".suspect"
+        state.files.append(SimulatedFile())
+        let marker: SimulatedDirectory.Target = .file(state.files.count - 1)
+        state.directories[ValueDirectory.name]?.change([(name, marker)])
+    }
+}
+
+extension World {
+    /// Sends two thirds of the scheduled damage to logs and snapshots into value files, if the member has any.
+    /// - Returns: False if the damage is left to hit its own place.
+    func strikeValues(of member: SimulatedMember, _ damage: DiskDamage) -> Bool {
+        var random: SplitMix64 = SplitMix64(seed: damage.choice).split("values")
+        guard profile.valueFiles.isEnabled, damage.place == .log || damage.place == .snapshot,
+            random.below(3) > 0, mayDestroy(member)
+        else { return false }
+        let paths: [String] = member.disk.damageValues(damage.kind, &random)
+        guard !paths.isEmpty else { return false }
+        mark(.valueFileDamaged)
+        member.trouble.damagedValues += paths
+        member.trouble.noteDamage(to: paths)
+        return true
+    }
+}
