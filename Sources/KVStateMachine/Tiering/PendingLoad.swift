@@ -36,6 +36,11 @@ final class PendingLoad {
         return true
     }
 
+    /// The lease that keeps the item once it is in memory; 0 if none waits for it.
+    var leaseID: UInt32 {
+        (waiters.first { $0.lease?.isUrgent == true } ?? waiters.first { $0.lease != nil })?.lease?.id ?? 0
+    }
+
     func markAsMove() {
         if !isMove { cache.moveCount += 1 }
         isMove = true
@@ -53,6 +58,6 @@ final class PendingLoad {
         item.install(bytes)
         // A read uses the value right away. A preloaded one has to survive until its entry is applied.
         item.slot.heat = leases.isEmpty ? 1 : 0
-        item.slot.lease = (leases.first(where: \.isUrgent) ?? leases.first)?.id ?? 0
+        item.slot.lease = leaseID
     }
 }

@@ -120,12 +120,16 @@ internal import Raft
             probe.want(item, at: address)
             return false
         }
-        if let pending = item.pendingLoad {
+        let pending: PendingLoad? = item.pendingLoad
+        if let pending {
             pending.item = nil
             item.pendingLoad = nil
         }
         item.install(files.read(address))
-        return !item.isCold
+        guard !item.isCold else { return false }
+        // Otherwise it could be evicted each time before the command that waits for it runs.
+        item.slot.lease = pending?.leaseID ?? 0
+        return true
     }
 
     /// Starts to load what the last probe has missed.
