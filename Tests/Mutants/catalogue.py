@@ -12,6 +12,7 @@ Each `[[mutant]]` has
     test      only if simulated worlds meet it too rarely: the name of the test that notices it
     fallback  only if simulated worlds take many seeds: a test that is tried when a few have passed
     sharded   true if `raftsim sharded` has to find it
+    profile   only if the default profile of `raftsim run` cannot find it: the one that has to
     change    one or more `[[mutant.change]]`, each with `file`, `original` (occurs exactly once in the
               file), `mutated`, and for a single expression that stands outside any function, or that
               all of a long function is not worth repeating for, `form = "expression"`
@@ -53,6 +54,7 @@ class Mutant:
     fallback: str | None
     changes: tuple[Change, ...]
     is_sharded: bool = False
+    profile: str | None = None
 
     @property
     def is_applicable(self):
@@ -92,7 +94,8 @@ def _number(name):
 
 def _mutant(number, entry):
     name = entry["name"]
-    known = {"name", "title", "breaks", "property", "step", "test", "fallback", "sharded", "change"}
+    known = {"name", "title", "breaks", "property", "step", "test", "fallback", "sharded", "profile",
+             "change"}
     if unknown := set(entry) - known:
         raise CatalogueError(f"{name} has {', '.join(sorted(unknown))}, which nobody knows")
     changes = []
@@ -107,4 +110,4 @@ def _mutant(number, entry):
         raise CatalogueError(f"{name} needs either changes, or the step that it waits for")
     return Mutant(number, name, entry["title"], entry["breaks"], entry["property"],
                   entry.get("step"), entry.get("test"), entry.get("fallback"), tuple(changes),
-                  entry.get("sharded", False))
+                  entry.get("sharded", False), entry.get("profile"))

@@ -36,11 +36,11 @@ def main():
     if not arguments.only and not check_unmutated(program, arguments):
         return 1
     results, unsound = [], []
-    for is_sharded in (False, True):
-        hunter = Hunter(program, arguments.scratch, [] if is_sharded else arguments.options,
-                        limit=arguments.seeds, is_sharded=is_sharded)
-        results += hunt_all(hunter, [mutant for mutant in chosen if mutant.is_sharded == is_sharded],
-                            arguments.jobs, arguments.fallback_seeds)
+    for is_sharded, profile in dict.fromkeys((mutant.is_sharded, mutant.profile) for mutant in chosen):
+        options = ["--profile", profile] if profile else [] if is_sharded else arguments.options
+        hunter = Hunter(program, arguments.scratch, options, limit=arguments.seeds, is_sharded=is_sharded)
+        group = [mutant for mutant in chosen if (mutant.is_sharded, mutant.profile) == (is_sharded, profile)]
+        results += hunt_all(hunter, group, arguments.jobs, arguments.fallback_seeds)
         unsound += hunter.unsound()
     for seed, property, details in unsound:
         print(f"seed {seed} fails without a mutant: {property}\n        {details}")

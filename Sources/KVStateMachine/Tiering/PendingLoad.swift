@@ -38,7 +38,8 @@ final class PendingLoad {
 
     /// The lease that keeps the item once it is in memory; 0 if none waits for it.
     var leaseID: UInt32 {
-        (waiters.first { $0.lease?.isUrgent == true } ?? waiters.first { $0.lease != nil })?.lease?.id ?? 0
+        (waiters.first { $0.lease?.isUrgent == true } ?? waiters.first { $0.lease != nil })?.lease?
+            .id ?? 0
     }
 
     func markAsMove() {

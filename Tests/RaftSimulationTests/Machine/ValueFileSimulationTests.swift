@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+import Testing
+
+@testable import KVSimulation
+@testable import RaftSimulation
+
+@Suite struct `Value files in the simulator` {
+    /// Three members that keep every value on disk.
+    private static var profile: SimulationProfile {
+        var profile: SimulationProfile = SimulationProfile()
+        profile.valueFiles.cacheBytes = [0]
+        profile.valueFiles.withoutBudgetOneIn = 0
+        profile.valueFiles.fileBytes = 1024
+        return profile
+    }
+
+    private func command(_ words: String...) throws -> KVCommand {
+        try KVCommand(words.map { Array($0.utf8) }, database: 0)
+    }
+
+    /// A cluster whose members have one string, which a manifest names.
+    private func clusterWithColdValue() throws -> SimulatedCluster<VersionedStore> {
+        let cluster = SimulatedCluster<VersionedStore>(seed: 1, profile: Self.profile)
+        cluster.start()
+        try #require(cluster.run(within: .seconds(5)) { cluster.isConverged })
+        _ = cluster.propose([try command("SET", "key", "value")], on: cluster.members[0])
+        cluster.run(for: .milliseconds(200))
+        for member in cluster.world.members { cluster.world.requestSnapshot(on: member) }
+        cluster.run(for: .milliseconds(300))
+        return cluster
+    }
+
+    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    func `are written, loaded, compacted and deleted without changing a result`(seed: UInt64) {
+        var profile: SimulationProfile = Self.profile
+        profile.clients.count = 1
+        profile.clients.exceedCaches = true
+        profile.faults.rates = [FaultProfile.Rate(.powerCut, perTenSeconds: 4)]
+        profile.duration = .seconds(5)
+        let report: SimulationReport = Simulation<VersionedStore>(
+            seed: seed, profile: profile, environment: (), workload: .usersAndSessions
+        ).run()
+        #expect(report.failure == nil)
+        for mark in [
+            ValueMark.valuesLoaded, .applyAwaitedLoad, .valuesCompacted, .valueFileDeleted,
+        ] {
+            #expect(report.valueMarks[mark.rawValue] > 0, "\(mark)")
+        }
+    }
+
+    @Test func `count as damaged across a restart, until the member has repaired them`() throws {
+        let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
+        let victim: SimulatedMember = cluster.world.members[1]
+        for choice in 0..<UInt64(20) where victim.trouble.damagedValues.isEmpty {
+            _ = cluster.world.strikeValues(of: victim, DiskDamage(.lostWrite, .log, choice: choice))
+        }
+        cluster.inject(
+            .crash(.member(victim.id), .powerCut(CrashPolicy(.nothing)), downFor: .milliseconds(1)))
+        cluster.run(for: .seconds(1))
+        #expect(victim.isServing && cluster.hitMembers == [victim.id])
+
+        _ = cluster.propose([try command("APPEND", "key", "s")], on: cluster.members[0])
+        cluster.run(for: .seconds(2))
+        #expect(cluster.failure == nil && cluster.isConverged && cluster.hitMembers.isEmpty)
+        #expect(
+            cluster.peek(at: victim.id) { $0.store.query(0, ["GET", "key"]).outline } == "values")
+    }
+
+    @Test func `are reported if a value is lost without a fault`() throws {
+        let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
+        cluster.disk(of: cluster.members[1]).flipBit(ValueDirectory.path(1), at: 0)
+        _ = cluster.propose([try command("APPEND", "key", "s")], on: cluster.members[0])
+        cluster.run(for: .seconds(1))
+        #expect(cluster.failure?.property == "a value can be read unless its file was damaged")
+    }
+
+    @Test func `let a command finish whose value others keep reading meanwhile`() throws {
+        let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
+        // A script that declares no keys pauses in the middle of its entry.
+        let script: KVCommand = try command("EVAL", "return redis.call('APPEND', 'key', 's')", "0")
+        let call: CallID = cluster.propose([script], on: cluster.members[0])[0]
+        let isAnswered: Bool = cluster.run(within: .milliseconds(500)) {
+            if cluster.machines.stations[0].applier.isHalfway {
+                _ = cluster.peek(at: cluster.members[0]) { $0.store.query(0, ["GET", "key"]) }
+            }
+            return cluster.output(of: call) != nil
+        }
+        #expect(isAnswered)
+    }
+}
