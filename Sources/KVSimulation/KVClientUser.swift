@@ -212,7 +212,7 @@ final class KVClientUser: SimulatedUser {
         ear.append(bytes)
         while let reply = try? ear.next() {
             guard case .error(let text) = reply, KeyValueAnswer(reply) == nil else { continue }
-            switch text.prefix(while: { $0 != " " }) {
+            switch text.refusalCode {
             case "BUSY", "CLUSTERDOWN", "INDOUBT", "LOADING", "NOSESSION", "NOSPACE", "OOM":
                 setbacks += 1
             default:

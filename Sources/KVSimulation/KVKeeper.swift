@@ -91,7 +91,7 @@ final class KVKeeper: SimulatedUser {
             return front.blame(keeper: "\(reply) without a request", instead: "no reply")
         }
         if case .error(let text) = reply {
-            switch text.prefix(while: { $0 != " " }) {
+            switch text.refusalCode {
             case "INDOUBT": isInDoubt = true
             case "BUSY", "CLUSTERDOWN", "LOADING", "NOSPACE", "OOM": break
             default: front.blame(keeper: "\(text) to \(deed)", instead: "the collection's contents")

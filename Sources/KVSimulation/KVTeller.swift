@@ -178,7 +178,7 @@ final class KVTeller: SimulatedUser {
             if value != .null { front.blame("\(value) to transaction client \(number)") }
             return end(isAcknowledged: value == .null, &turn)
         }
-        switch text.prefix(while: { $0 != " " }) {
+        switch text.refusalCode {
         case "INDOUBT": isInDoubt = true
         case "BUSY", "CLUSTERDOWN", "EXECABORT", "LOADING", "NOSPACE", "OOM": break
         default: front.blame("\(text) to transaction client \(number)")

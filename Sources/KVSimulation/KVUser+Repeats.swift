@@ -14,7 +14,7 @@ extension KVUser {
             keepForRepeat(call, value)
             return answer(value, to: place, &turn)
         }
-        switch text.prefix(while: { $0 != " " }) {
+        switch text.refusalCode {
         case "NOSESSION":
             guard case .number(let id, _) = call.protection else { fallthrough }
             // No attempt was executed: it may have another number in another session.

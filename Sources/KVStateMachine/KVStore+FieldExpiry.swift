@@ -27,7 +27,10 @@ extension KVStore {
     /// Takes the hashes in the order of (earliest field deadline, key), which is the same on all members.
     private mutating func purgeOwnFields() {
         var budget: Int = Self.purgeBound
-        while budget > 0, let next = shards.expiringHashes.heap.first, next.deadline <= now {
+        // A hash that could not be read has no due field, but stays first in the heap.
+        while budget > 0, let next = shards.expiringHashes.heap.first, next.deadline <= now,
+            !hasFailed
+        {
             let name: [UInt8] = next.entry.key.bytes
             budget -= name.count / Semantics.bytesPerStep
             unsafe name.withUnsafeBytes { purgeFields(of: unsafe Key(ByteView($0)), &budget) }

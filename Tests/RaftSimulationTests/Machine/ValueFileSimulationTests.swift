@@ -69,6 +69,25 @@ import Testing
             cluster.peek(at: victim.id) { $0.store.query(0, ["GET", "key"]).outline } == "values")
     }
 
+    @Test func `are repaired if a hash cannot be read when its field expires`() throws {
+        let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
+        let victim: SimulatedMember = cluster.world.members[1]
+        let commands: [KVCommand] = [
+            try command("HSET", "hash", "lasting", "1", "expiring", "2"),
+            try command("HPEXPIRE", "hash", "1000", "FIELDS", "1", "expiring"),
+        ]
+        _ = cluster.propose(commands, on: cluster.members[0])
+        cluster.run(for: .milliseconds(200))
+        cluster.world.requestSnapshot(on: victim)
+        cluster.run(for: .milliseconds(300))
+        let paths: [String] = SnapshotFiles(disk: victim.disk).valuePaths
+        for path in paths { victim.disk.cut(path, to: 0) }
+        victim.trouble.damagedValues = paths
+        cluster.run(for: .seconds(2))
+        #expect(cluster.failure == nil && cluster.isConverged)
+        #expect(cluster.report.valueMarks[ValueMark.valueDamageRepaired.rawValue] == 1)
+    }
+
     @Test func `are reported if a value is lost without a fault`() throws {
         let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
         cluster.disk(of: cluster.members[1]).flipBit(ValueDirectory.path(1), at: 0)

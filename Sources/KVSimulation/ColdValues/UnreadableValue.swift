@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+
+extension String {
+    /// The code of an error reply. A member that cannot read a value refuses as one that is loading its state.
+    ///
+    /// Any other `TRYAGAIN` is wrong in a cluster that is not sharded.
+    var refusalCode: Substring {
+        utf8.elementsEqual(KVError.valueUnreadable.text) ? "LOADING" : prefix { $0 != " " }
+    }
+}
