@@ -138,8 +138,11 @@ class Bench:
         return self.fill(Server(f"Kvrocks {system.version}", system.port, system.pids[0], folder))
 
     def value_loads(self) -> int:
+        """The number of values that kvd has read for commands, not for compaction."""
         names = ("value_loads", "value_blocking_loads") if self.limit else ()
-        return sum(tiering.statistic(self.member, name) for name in names)
+        loads = sum(tiering.statistic(self.member, name) for name in names)
+        moved = tiering.statistic(self.member, "value_compacted_bytes") if self.limit else 0
+        return loads - moved // self.options.value_bytes
 
     def pipelines(self, numbers: list[int], write_share: float) -> list[Batch]:
         return self.requests.pipelines(numbers, self.options.pipeline, write_share)

@@ -116,15 +116,18 @@ def option_added_and_removed(limit: int) -> None:
 
 
 def restart_reads_little(limit: int) -> None:
-    """A restart reads less than a fifth of the data."""
+    """A restart reads the log and the manifests, and hardly any values."""
     with cold_cluster(limit, data := DataSet(60_000_000), size=1) as cluster:
         member = cluster.members[0]
         member.kill()
+        # The log is read twice: to verify it, and to apply it.
+        others = sum(tiering.disk_bytes(member.data / name) for name in ("wal", "snapshots"))
+        most = min(2 * others + data.total_bytes // 20, data.total_bytes // 2)
         with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
             connection.call("DBSIZE")
         read = usage.io_counters(member.process.pid)["rchar"]
         say(f"  the restart read {read / 1e6:.1f} MB of {data.total_bytes / 1e6:.0f} MB")
-        expect(not limit or read < data.total_bytes / 5, f"the restart read {read:,} bytes")
+        expect(not limit or read < most, f"the restart read {read:,} bytes, over {most:,}")
         verify(data, member)
 
 

@@ -45,7 +45,8 @@ extension KVStore {
         } else if !plan.isEmpty {
             cache.outcomes.hits += 1
         }
-        let result: KVAnswer = found ?? answer(&call)
+        if let found { return found }
+        let result: KVAnswer = answer(&call)
         return cache.files.hasFailed ? .reply(.error(.valueUnreadable)) : result
     }
 

@@ -57,7 +57,7 @@ extension KVStore: TieredStateMachine {
         let hasMore: Bool = cache.evict(steps: 16 * steps) == .more
         guard cache.files.isCompacting, !cache.files.hasFailed else { return hasMore }
         var pass: ValueCompaction = cache.compaction ?? ValueCompaction()
-        let canContinue: Bool? = pass.proceed(in: self, cache, steps: 8 * steps)
+        let canContinue: Bool? = pass.proceed(in: self, cache, steps: 32 * steps)
         cache.compaction = canContinue == nil ? nil : pass
         if canContinue == nil { cache.files.endCompaction() }
         return hasMore || canContinue == true

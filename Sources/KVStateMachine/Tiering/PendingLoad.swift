@@ -30,16 +30,21 @@ final class PendingLoad {
 
     /// - Returns: False if the lease waits for this load already.
     func add(_ lease: ValueLease) -> Bool {
-        guard waiters.last?.lease !== lease else { return false }
-        waiters.append(LeaseReference(lease: lease))
+        guard waiters.last != lease.reference else { return false }
+        waiters.append(lease.reference)
         lease.beginWait()
         return true
     }
 
     /// The lease that keeps the item once it is in memory; 0 if none waits for it.
     var leaseID: UInt32 {
-        (waiters.first { $0.lease?.isUrgent == true } ?? waiters.first { $0.lease != nil })?.lease?
-            .id ?? 0
+        var id: UInt32 = 0
+        for waiter in waiters {
+            guard let lease = cache.leases[waiter] else { continue }
+            if lease.isUrgent { return lease.id }
+            if id == 0 { id = lease.id }
+        }
+        return id
     }
 
     func markAsMove() {
@@ -49,8 +54,7 @@ final class PendingLoad {
 
     private func finish(_ bytes: [UInt8]?, from address: ValueAddress) {
         if isMove { cache.moveCount -= 1 }
-        let leases: [ValueLease] = waiters.compactMap(\.lease)
-        defer { for lease in leases { lease.endWait() } }
+        defer { for waiter in waiters { cache.leases[waiter]?.endWait() } }
         guard let item else { return }
         item.pendingLoad = nil
         guard let bytes else { return }
@@ -58,7 +62,7 @@ final class PendingLoad {
         guard isWanted else { return }
         item.install(bytes)
         // A read uses the value right away. A preloaded one has to survive until its entry is applied.
-        item.slot.heat = leases.isEmpty ? 1 : 0
         item.slot.lease = leaseID
+        item.slot.heat = item.slot.lease == 0 ? 1 : 0
     }
 }

@@ -13,7 +13,7 @@ struct ValueCompaction {
     private var place: KeyPlace = KeyPlace(rawValue: 0)
 
     /// Commands must not queue behind more loads than this.
-    private static var maximumMoves: Int { 128 }
+    private static var maximumMoves: Int { 512 }
 
     /// - Returns: Whether more can be done at once; nil if the pass is complete.
     mutating func proceed(in store: borrowing KVStore, _ cache: ValueCache, steps: Int) -> Bool? {

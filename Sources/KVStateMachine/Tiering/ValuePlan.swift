@@ -29,7 +29,14 @@ struct ValuePlan {
     /// Whether the command holds no pointers into values between its slices, and may go through more than fits in memory.
     let evictsWhilePaused: Bool
 
-    private static let all: [ValuePlan] = CommandID.all.map { command in
+    /// By the command's place. It is never freed, so that a lookup needs no reference counting.
+    @safe nonisolated(unsafe) private static let all: UnsafeMutableBufferPointer<ValuePlan> = {
+        let plans: UnsafeMutableBufferPointer<ValuePlan> = .allocate(capacity: CommandID.all.count)
+        _ = unsafe plans.initialize(fromContentsOf: CommandID.all.map(plan))
+        return unsafe plans
+    }()
+
+    private static func plan(of command: CommandID) -> ValuePlan {
         let streaming: String =
             "lpos lrem linsert xtrim xadd zremrangebyrank zremrangebyscore zremrangebylex"
         return ValuePlan(

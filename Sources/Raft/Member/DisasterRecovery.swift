@@ -135,6 +135,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         try Backup.write(origin, of: identity, in: source.fileSystem) {
             () throws(RaftError) -> [UInt8]? in
             guard need != .nothing else { return nil }
+            try applier.settleValues()
             guard let part = applier.capture(need, until: { $0 >= 1 << 20 }),
                 part.progress != .overrun
             else {

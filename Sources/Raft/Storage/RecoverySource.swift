@@ -67,9 +67,10 @@ final class RecoverySource {
     /// The last entry that the member had made durable; nil if damage hides the end of the log.
     func lastIndex(after origin: Origin) throws(RaftError) -> LogIndex? {
         guard !segments.isEmpty else { return nil }
+        var options: WriteAheadLog.Options = WriteAheadLog.Options()
+        options.windowBytes = 0
         var recovery = LogRecovery(
-            fileSystem: fileSystem, identity: identity, origin: origin,
-            options: WriteAheadLog.Options())
+            fileSystem: fileSystem, identity: identity, origin: origin, options: options)
         recovery.acceptsLegacy = true
         do throws(RaftError) { _ = try recovery.scanAroundDamage(segments) } catch {
             guard error.code == .logDamaged else { throw error }

@@ -25,6 +25,8 @@ package struct Snapshot: Hashable, Sendable {
     package let checksum: UInt32
     /// The size of the manifest, if this member stores the snapshot as one. It is neither compared nor sent.
     package var manifestBytes: Int?
+    /// True if the older snapshots were deleted when this one was finished. It is neither compared nor sent.
+    var isKeptAlone: Bool = false
 
     package init(last: LogEnd, byteCount: Int, checksum: UInt32) {
         self.last = last

@@ -201,7 +201,9 @@ extension SnapshotStore {
             snapshot = Snapshot(
                 last: body.last, byteCount: encoder.contentBytes, checksum: index.checksum)
             snapshot.manifestBytes = body.length + Snapshot.trailerLength
-            if (try? collector.isPreviousCostly()) == true { try? keepOnly(snapshot) }
+            if (try? collector.isPreviousCostly()) == true {
+                snapshot.isKeptAlone = (try? keepOnly(snapshot)) != nil
+            }
         }
         collector.run()
         guard let start = body.stateStart else { return (snapshot, nil) }

@@ -35,7 +35,7 @@ public struct ValueAddress: Hashable, Sendable, BitwiseCopyable {
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(UInt64(offset) << 32 | UInt64(file))
-        writer.write(UInt64(checksum) << 32 | UInt64(length))
+        let low: UInt64 = UInt64(offset) << 32 | UInt64(file)
+        writer.write(UInt128(UInt64(checksum) << 32 | UInt64(length)) << 64 | UInt128(low))
     }
 }

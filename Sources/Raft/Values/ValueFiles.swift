@@ -23,7 +23,9 @@ public final class ValueFiles {
     var pace: CompactionPace
     var statistics: ValueStatistics = ValueStatistics()
     /// Why the state cannot be trusted any more.
-    var failure: RaftError?
+    var failure: RaftError? { didSet { isFailed = failure != nil } }
+    /// Every read checks this, which needs no reference counting.
+    @safe @exclusivity(unchecked) private var isFailed: Bool = false
     /// True from a write that found no space until one succeeds.
     var isDiskFull: Bool = false
     /// True from ``suspendApplying()`` until a job finishes.
@@ -146,7 +148,7 @@ public final class ValueFiles {
     /// The member then discards the outputs of the current entry, and rebuilds its state from an
     /// intact snapshot or from the leader. Finish the current command in any way, and do not answer
     /// reads.
-    public var hasFailed: Bool { failure != nil }
+    public var hasFailed: Bool { isFailed }
 
     /// Asks the member not to continue the paused command until a load or a write has finished.
     ///
@@ -176,7 +178,8 @@ public final class ValueFiles {
 
     /// Whether compaction may start to move another value now. This bounds its rate and memory.
     public var mayMove: Bool {
-        pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < options.bufferBytes / 4 * 3
+        // Above the limit for appends, so that a flood of writes cannot starve compaction.
+        pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < 2 * options.bufferBytes
     }
 
     /// Stores another copy of a value for compaction, and releases the old one.

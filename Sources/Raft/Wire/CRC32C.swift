@@ -63,13 +63,20 @@ public enum CRC32C {
 
     /// Multiplies two polynomials whose highest bit belongs to x⁰.
     private static func multiply(_ a: UInt32, _ b: UInt32) -> UInt32 {
-        var (a, b, product) = (a, b, UInt32(0))
-        while a != 0 {
-            product ^= b & (0 &- a >> 31)
-            a <<= 1
-            b = b >> 1 ^ 0x82F6_3B78 & (0 &- b & 1)
+        // Integer products of every fourth bit have room for their carries between those bits.
+        let mask: UInt64 = 0x1111_1111_1111_1111
+        var wide: UInt64 = 0
+        for sum in 0..<4 {
+            var part: UInt64 = 0
+            for shift in 0..<4 {
+                part ^= (UInt64(a) & mask &<< shift) &* (UInt64(b) & mask &<< ((sum &- shift) & 3))
+            }
+            wide |= part & mask &<< sum
         }
-        return product
+        // The low half has the powers from x³² on, which the tables reduce.
+        let low: Int = Int(UInt32(truncatingIfNeeded: wide &<< 1))
+        return UInt32(truncatingIfNeeded: wide &>> 31) ^ tables[0x300 + low & 0xFF]
+            ^ tables[0x200 + low >> 8 & 0xFF] ^ tables[0x100 + low >> 16 & 0xFF] ^ tables[low >> 24]
     }
 
     private static let isAccelerated = cchecksum_has_crc32c()

@@ -97,6 +97,7 @@ struct PlacementTests {
                 "seed \(seed): \(command)")
         }
         limitScripts()
+        var loads = 0
         for step in 0..<count {
             if step % 200 == 0 { for words in furnishing { apply(try KVCommand(words)) } }
             apply(fuzzer.command())
@@ -118,11 +119,12 @@ struct PlacementTests {
             #expect(try disk.content(of: found) == plainDisk.content(of: expected), "seed \(seed)")
             tiered.store._checkInvariants()
             guard isRestarting else { continue }
+            loads += Int(disk.statistics.loadTimes.count)
             try disk.load(into: tiered)
             try plainDisk.load(into: plain, isTiered: false)
             limitScripts()
         }
-        #expect(disk.statistics.loadTimes.count > 10)
+        #expect(loads > 10)
     }
 
     /// The fuzzer's data, with collections of several runs.

@@ -98,6 +98,7 @@ final class ClientTable {
     func discard() {
         while scheduler.next() != nil {}
         for outbox in outboxes { outbox.discard() }
+        for client in all { client.reads.lease = nil }
     }
 }
 

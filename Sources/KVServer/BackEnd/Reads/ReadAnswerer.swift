@@ -176,7 +176,8 @@ final class ReadAnswerer {
     /// Has the client resumed when the values of its first held read have arrived.
     @inline(never)
     private func wait(for lease: ValueLease?, _ client: Client) -> Bool {
-        lease?.onReady = { [weak client] in client?.schedule() }
+        // A weak reference would slow all reference counting of the client. Closing it ends the cycle.
+        lease?.onReady = { client.schedule() }
         client.reads.lease = lease
         return false
     }

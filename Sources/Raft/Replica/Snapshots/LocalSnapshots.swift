@@ -125,7 +125,8 @@ extension LocalSnapshots {
 
     /// At least the size of the newest snapshot, so that snapshots never write more than the log does.
     private func logThreshold(_ rank: Int) -> Int {
-        let bytes = max(minimumLogBytes, newestBytes)
+        // A manifest costs more time per byte than the log does, so it waits longer if the disk space hardly matters.
+        let bytes = max(minimumLogBytes, newestBytes, min(2 * newestBytes, contentBytes / 8))
         return max(bytes + bytes / 8 * rank, retryLogBytes)
     }
 
@@ -165,6 +166,7 @@ extension LocalSnapshots {
         // A snapshot of the same entry replaces the other's file, and the one before both remains.
         let before = newest?.last ?? .zero
         if before != snapshot.last { previous = before }
+        if snapshot.isKeptAlone { previous = snapshot.last }
         newest = snapshot
         (isNewestDamaged, needsReplacement) = (false, false)
         inProgress = nil

@@ -133,6 +133,8 @@ package final class ValueDirectory: Sendable {
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func read(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
         if let bytes = try? readOnce(address) { return bytes }
+        // The process may have run out of file descriptors.
+        closeIdleHandles()
         do throws(RaftError) { return try readOnce(address) } catch {
             suspect(address.file)
             throw error

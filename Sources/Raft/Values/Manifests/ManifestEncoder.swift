@@ -5,8 +5,8 @@
 /// It reads no value: the snapshot's checksum follows from the checksums in the addresses.
 struct ManifestEncoder: Sendable {
     private var blocks: [Manifest.Block] = []
-    /// For each value file, where the last value that is named ends.
-    private var fileEnds: [UInt32: Int] = [:]
+    /// For each value file, where the last value that is named ends. Sorted by number.
+    private var fileEnds: [(number: UInt32, end: Int)] = []
     private var fileBytes: Int = Manifest.headerLength
     private(set) var contentBytes: Int = 0
     private(set) var contentChecksum: UInt32 = 0
@@ -29,8 +29,7 @@ struct ManifestEncoder: Sendable {
                     checksum = CRC32C.checksum(bytes, in: range, continuing: checksum)
                     count += range.count
                 case .value(let address, let isContent):
-                    let end: Int = address.range.upperBound
-                    if end > fileEnds[address.file] ?? 0 { fileEnds[address.file] = end }
+                    noteEnd(of: address)
                     guard isContent else { break }
                     checksum = CRC32C.checksum(
                         checksum, followedBy: address.checksum, count: Int(address.length))
@@ -52,6 +51,19 @@ struct ManifestEncoder: Sendable {
         return encoded
     }
 
+    private mutating func noteEnd(of address: ValueAddress) {
+        var (low, count): (Int, Int) = (0, fileEnds.count)
+        while count > 0 {
+            let half: Int = count / 2
+            low += fileEnds[low + half].number < address.file ? count - half : 0
+            count = half
+        }
+        if low == fileEnds.count || fileEnds[low].number != address.file {
+            fileEnds.insert((address.file, 0), at: low)
+        }
+        fileEnds[low].end = max(fileEnds[low].end, address.range.upperBound)
+    }
+
     /// Returns the rest of the file, except for the trailer that every snapshot file has.
     /// - Returns: Also the checksum at the end of the content.
     mutating func finish() -> (bytes: [UInt8], checksum: UInt32) {
@@ -66,7 +78,7 @@ struct ManifestEncoder: Sendable {
         writer.write(UInt32(blocks.count))
         for block in blocks { block.write(to: &writer) }
         writer.write(UInt32(fileEnds.count))
-        for (number, end) in fileEnds.sorted(by: { $0.key < $1.key }) {
+        for (number, end) in fileEnds {
             writer.write(number)
             writer.write(UInt32(end))
         }

@@ -7,9 +7,9 @@
 /// each reference replaced by its value. Those bytes must be the same on all members.
 public final class ManifestWriter {
     /// The marks of the part that is being written: see ``ManifestMark``.
-    private var marks: [UInt8] = []
+    @safe @exclusivity(unchecked) private var marks: [UInt8] = []
     /// Where in that part the last mark ends.
-    private var end: Int = 0
+    @safe @exclusivity(unchecked) private var end: Int = 0
 
     /// Writes the address of a value. Other members get the value instead.
     /// - Parameters:
