@@ -14,6 +14,12 @@ import Testing
         )
     }
 
+    @Test func `reaches the nodes of a local cluster`() throws {
+        let cluster = try LocalClusterOptions(["--resident-memory", "1gi", "--value-cache", "0"])
+        let given = try #require(cluster.residentMemory)
+        #expect(try options(given.flags.joined(separator: " ")).residentMemory == given)
+    }
+
     @Test(arguments: ["", "--resident-memory 0"])
     func `is not limited by default`(flags: String) throws {
         let options: ServerOptions = try options(flags)

@@ -51,6 +51,31 @@ extension CommandSpec {
     }
 }
 
+extension KVStore {
+    /// Reaches, during a probe, for the values that the patterns of a `SORT` name. The sorted key must be in memory.
+    func probePatterns(ofSort call: CommandCall) {
+        var rest: CommandCall = call
+        rest.position = 0
+        let key: Key = rest.key()
+        guard let cache = allocator.cache, let options = try? SortOptions(&rest, storing: true),
+            let type = peek(key, at: now)?.type, [.list, .set, .sortedSet].contains(type),
+            let elements = try? elements(of: key, type), options.namesKeys,
+            elements.count * options.results.count <= CollectionPlan.maximumLookups,
+            // A probe is not sliced.
+            elements.byteCount + elements.count * call.arguments.count <= 4 << 20
+        else { return }
+        elements.visit(0..<elements.count) {
+            _ = options.weight?.value(for: $0.name, in: self)
+            return true
+        }
+        // Which results are needed depends on the order.
+        guard cache.probe.missCount == 0 else { return }
+        var steps: Int = 64 * CollectionPlan.maximumLookups
+        var sorted: SortedElements? = try? SortedElements(of: key, options, for: call, in: self)
+        _ = try? sorted?.proceed(&steps, in: self)
+    }
+}
+
 /// `[BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]`
 private struct SortOptions {
     private(set) var weight: SortPattern?
@@ -88,6 +113,10 @@ private struct SortOptions {
             }
         }
         if results.isEmpty { results = [SortPattern.element] }
+    }
+
+    var namesKeys: Bool {
+        (results + [weight ?? .constant]).contains { if case .key = $0 { true } else { false } }
     }
 
     /// Which of so many elements are asked for.

@@ -14,6 +14,8 @@ struct ValuePlan {
         case trial
         /// It uses all of every key that it reads.
         case wholeKeys
+        /// The same, and the keys that its patterns name.
+        case sort
         /// It changes a key but not its value. Watchers are sent short strings.
         case metadata
         /// `SET`, whose options may need the old value.
@@ -49,6 +51,7 @@ struct ValuePlan {
         switch command.name {
         case "exec": return .transaction
         case "set": return .set
+        case "sort", "sort_ro": return .sort
         case "del", "unlink", "setnx", "setex", "psetex", "mset", "msetnx", "msetex", "restore",
             "exists", "type", "touch", "ttl", "pttl", "expiretime", "pexpiretime", "strlen",
             "memory",
@@ -57,7 +60,7 @@ struct ValuePlan {
         case "expire", "pexpire", "expireat", "pexpireat", "persist", "rename", "renamenx", "copy",
             "move":
             return .metadata
-        case "dump", "sort_ro", "lcs", "pfcount", "bitcount", "bitpos", "digest", "sinter",
+        case "dump", "lcs", "pfcount", "bitcount", "bitpos", "digest", "sinter",
             "sunion",
             "sdiff", "sintercard", "zinter", "zunion", "zdiff", "zintercard":
             return .wholeKeys
@@ -79,7 +82,7 @@ struct ValuePlan {
     var isEmpty: Bool {
         switch rule {
         case .nothing, .script: true
-        case .trial, .wholeKeys, .metadata, .set, .transaction, .collection: false
+        case .trial, .wholeKeys, .sort, .metadata, .set, .transaction, .collection: false
         }
     }
 
@@ -97,6 +100,14 @@ struct ValuePlan {
             store.lookups.counters = counters
         case .wholeKeys:
             Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAll() }
+        case .sort:
+            Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAll() }
+            guard store.allocator.cache?.probe.missCount == 0 else { return }
+            store.withDatabase(call.command.database) { store in
+                let counters: KVStore.Lookups.Counters = store.lookups.counters
+                store.probePatterns(ofSort: call)
+                store.lookups.counters = counters
+            }
         case .metadata:
             Self.visitKeys(of: call, in: store) { entry in
                 if entry.isString, entry.valueLength <= Change.mostValueBytes { entry.requireAll() }

@@ -48,7 +48,8 @@ final class LocalNode {
                 "--client-address", clientAddress, "--cluster-secret-file", options.secretFile,
                 "--http-address", "127.0.0.1:\(options.httpPort(ofNode: number))",
                 "--io-threads", options.ioThreads.map { "\($0)" } ?? "auto",
-            ] + options.shardingFlags(ofNode: number) + (options.tls?.flags ?? []),
+            ] + options.shardingFlags(ofNode: number) + (options.tls?.flags ?? [])
+                + (options.residentMemory?.flags ?? []),
             environment: environment, inheriting: [lifeline.childEnd], standardOutput: .pipe,
             standardError: .descriptor(log), newGroup: true)
     }

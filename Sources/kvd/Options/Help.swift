@@ -14,6 +14,7 @@ enum Help {
           kvd local-cluster [--nodes 3] [--data-dir .kvd] [--client-port 6379]
                             [--peer-port 7379] [--http-port 8080] [--io-threads auto]
                             [--groups 1] [--replicas 3] [--proxy-port 6479]
+                            [--resident-memory BYTES] [--value-cache BYTES]
                             [TLS options]
               Run a cluster on this machine to try kvd. Node i uses port + i - 1.
               Ctrl-C stops the cluster and keeps its data. Takes only these flags,

@@ -13,6 +13,7 @@ struct LocalClusterOptions: Equatable {
     var httpPort: Int?
     /// nil for `auto`.
     var ioThreads: Int?
+    var residentMemory: ResidentMemoryOptions?
     var groups: Int
     var replicas: Int?
     /// nil for no proxy ports.
@@ -30,7 +31,7 @@ struct LocalClusterOptions: Equatable {
             "nodes", "data-dir", "client-port", "peer-port", "http-port", "io-threads", "groups",
             "replicas", "proxy-port",
         ]
-        + TLSSettings.names
+        + ResidentMemoryOptions.names + TLSSettings.names
 
     /// Reads and checks everything that was given; only flags count.
     init(_ arguments: [String]) throws(OptionsError) {
@@ -44,6 +45,7 @@ struct LocalClusterOptions: Equatable {
         peerPort = try settings["peer-port"]?.integer(in: ports) ?? 7379
         httpPort = try settings["http-port"]?.integer(in: ports)
         ioThreads = try settings["io-threads"]?.integerOrAuto(in: 0...64)
+        residentMemory = try ResidentMemoryOptions(settings)
         (groups, replicas) = try ShardingOptions.layout(settings, nodeCount: nodes)
         proxyPort = try settings["proxy-port"]?.integer(in: ports)
         if groups > 1, proxyPort == nil, ports.contains(clientPort + 100) {

@@ -30,6 +30,11 @@ struct ResidentMemoryOptions: Equatable {
         cacheBytes = try settings["value-cache"]?.bytes(in: 0...limit)
     }
 
+    /// The flags that give another process the same options.
+    var flags: [String] {
+        ["--resident-memory", "\(limit)"] + (cacheBytes.map { ["--value-cache", "\($0)"] } ?? [])
+    }
+
     /// Reduces a gateway's buffers, and sets its limit on keys.
     func fit(_ gateway: inout GatewayOptions) {
         gateway.maximumInFlightBytes = min(gateway.maximumInFlightBytes, limit / 32)

@@ -9,9 +9,6 @@ import Testing
 
 /// A store whose values are cold behaves like one that has them all in memory.
 struct PlacementTests {
-    /// Commands that find some of their values only as they run.
-    private static let mayBlock = ["SORT set BY", "SORT_RO set ALPHA GET"]
-
     @Test(arguments: CommandScenarios.groups)
     func `every command gives the same reply, state and events, and waits for its values`(
         group: String
@@ -39,9 +36,7 @@ struct PlacementTests {
             #expect(found.reply == expected.reply, "\(line)")
             #expect(
                 found.stateHash == expected.stateHash && found.events == expected.events, "\(line)")
-            if !Self.mayBlock.contains(where: line.hasPrefix) {
-                #expect(disk.statistics.blockingLoads == blockingLoads, "\(line)")
-            }
+            #expect(disk.statistics.blockingLoads == blockingLoads, "\(line)")
             tiered.bench.store._checkInvariants()
         }
     }
