@@ -72,6 +72,20 @@ struct PlacementTests {
         #expect(failures > 50)
     }
 
+    @Test func `the purge of hash fields ends when their values cannot be read`() throws {
+        let disk = ValueDisk()
+        let bench = StoreBench(on: disk)
+        let pairs = (0..<300).map { "field\($0) \(String(repeating: "v", count: 50))" }
+        try bench.run("HSET h kept 1")
+        try bench.run("HSETEX h PX 100 FIELDS 300 \(pairs.joined(separator: " "))")
+        try bench.takeSnapshot(to: disk, steps: 256)
+        try disk.load(into: bench)
+        for name in disk.fileNames { disk.disk.makeUnreadable("values/\(name)", 0..<1 << 20) }
+        bench.now += 1000
+        _ = bench.apply(try KVCommand("SET k v".words))
+        #expect(disk.files.hasFailed)
+    }
+
     private static func compareRandomRuns(cacheBytes: Int, seed: UInt64, count: Int) throws {
         let (disk, plainDisk) = (ValueDisk(cacheBytes: cacheBytes), ValueDisk())
         let (plain, tiered) = (StoreBench(), StoreBench(on: disk))
