@@ -2,6 +2,7 @@
 """The checks of cold_values.py that damage value files."""
 
 import os
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -10,7 +11,7 @@ import tiering
 
 # isort: split
 import wire
-from cluster import Cluster, Member, expect, wait_until
+from cluster import Cluster, Member, binary, expect, wait_until
 from mixed_data_client import DataSet
 
 TIMEOUT = 30
@@ -187,6 +188,24 @@ def damaged_only_member(limit: int) -> None:
         verify(data, cluster.start(TIMEOUT).leader())
 
 
+def recovery_leaves_out_damage(limit: int) -> None:
+    """kvd recover names the key of a damaged value, and keeps all other data."""
+    with cold_cluster(limit, data := small_data(), size=1) as cluster:
+        member = cluster.members[0]
+        damage = Damage(data, member)
+        damage.flip()
+        expect(not damage.is_readable(), "the log still holds the value")
+        member.wait(TIMEOUT)
+        command = [binary("kvd"), "recover", "--data-dir", member.data, "--yes"]
+        output = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
+        lost = [line for line in output.stdout.splitlines() if line.startswith("Lost: ")]
+        expected = f'Lost: database 0, key "{damage.key.decode()}"'
+        expect(lost == [expected], f"kvd recover printed {lost}")
+        with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
+            expect(connection.call("SET", damage.key, damage.value, "NX"), "the key still exists")
+        verify(data, member)
+
+
 CHECKS = [
     damaged_follower,
     damaged_leader,
@@ -195,4 +214,5 @@ CHECKS = [
     truncated_file,
     missing_file,
     damaged_only_member,
+    recovery_leaves_out_damage,
 ]

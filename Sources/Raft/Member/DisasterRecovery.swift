@@ -33,6 +33,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     public var members: [Peer] { origin.members }
     /// The entries that damage has made unreadable, or `nil` if there are none.
     public let loss: Loss?
+    /// What the state machine has removed because its values are damaged. The entries after the
+    /// snapshot were applied without it. See ``TieredStateMachine/removeUnreadableValues()``.
+    public let lostValues: [String]
 
     let identity: Identity
     let origin: Origin
@@ -63,14 +66,51 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     public init(
         in fileSystem: any FileSystem, environment: Machine.Environment, memoryBudget: MemoryBudget?
     ) throws(RaftError) {
-        let source = try RecoverySource(fileSystem)
-        var options: ValueOptions? = memoryBudget.map(ValueOptions.init)
-        options?.writesManifests = false
-        let values: ValueDirectory = ValueDirectory(fileSystem, options: options)
+        let source: RecoverySource = try RecoverySource(fileSystem)
+        let replay: Replay = try Self.read(source, environment, memoryBudget)
+        (origin, loss, lostValues) = (replay.origin, replay.loss, replay.lostValues)
+        identity = source.identity
+        self.source = source
+        applier = replay.applier
+    }
+
+    /// The state after the last readable entry.
+    private struct Replay: ~Copyable {
+        var applier: Applier<Machine>
+        let origin: Origin
+        let loss: Loss?
+        let lostValues: [String]
+    }
+
+    /// Gives up damaged values only if there is no other way.
+    private static func read(
+        _ source: RecoverySource, _ environment: Machine.Environment, _ budget: MemoryBudget?
+    ) throws(RaftError) -> Replay {
+        var options: ValueOptions = ValueOptions(budget ?? MemoryBudget(bytes: 1 << 30))
+        options.writesManifests = false
+        do throws(RaftError) {
+            return try replay(source, environment, budget == nil ? nil : options)
+        } catch {
+            guard error.code == .logDamaged, Machine._tiering != nil else { throw error }
+            options.toleratesDamage = true
+            let salvaged: Replay = try replay(source, environment, options)
+            guard !salvaged.lostValues.isEmpty else { throw error }
+            return salvaged
+        }
+    }
+
+    private static func replay(
+        _ source: RecoverySource, _ environment: Machine.Environment, _ options: ValueOptions?
+    ) throws(RaftError) -> Replay {
+        let values: ValueDirectory = ValueDirectory(source.fileSystem, options: options)
         try reporting { () throws(FileError) in try values.open() }
         let restoration = Applier<Machine>.restoration(environment, values: values)
         let (saved, base) = try source.newestState(values)
         var applier = try Self.applier(from: saved, at: base, restoration, environment)
+        var lostValues: [String] = []
+        if options?.toleratesDamage == true, let tiering = Machine._tiering {
+            lostValues = tiering.removeUnreadableValues(&applier.machine)
+        }
         var members = base.step
         let log = try source.log(commands: restoration.migrateCommand)
         let last = try log.replay(after: base.last) { entry throws(RaftError) in
@@ -92,13 +132,10 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
                 end > last.index ? .through(end) : nil
             } else { .unknown }
         guard last != .zero || loss == nil else { throw source.nothingReadable }
-        self.loss = loss
-        origin = Origin(
+        let origin: Origin = Origin(
             last: last, time: applier.now, configuration: members.configuration,
             configuredAt: members.index, versions: applier.versions)
-        identity = source.identity
-        self.source = source
-        self.applier = applier
+        return Replay(applier: applier, origin: origin, loss: loss, lostValues: lostValues)
     }
 
     private static func applier(
@@ -176,10 +213,12 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     ) throws(RaftError) -> Backup {
         if try resume(in: fileSystem) == nil {
             var recovery = try Self(in: fileSystem, environment: environment)
-            if recovery.loss != nil, !acceptingLoss {
+            if recovery.loss != nil || !recovery.lostValues.isEmpty, !acceptingLoss {
+                let lost: String =
+                    recovery.loss == nil ? "some values" : "entries after \(recovery.index)"
                 throw RaftError(
                     .logDamaged,
-                    "\(fileSystem.location) is damaged: entries after \(recovery.index) cannot be read. No file "
+                    "\(fileSystem.location) is damaged: \(lost) cannot be read. No file "
                         + "was changed. Recover another member's directory, or pass acceptingLoss: true"
                 )
             }

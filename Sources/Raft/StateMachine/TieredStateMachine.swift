@@ -43,11 +43,21 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// - Parameter steps: The approximate step budget. See ``ApplyContext/steps``.
     /// - Returns: Whether more work can be done at once, without waiting for the disk.
     mutating func maintain(_ steps: Int) -> Bool
+
+    /// Removes everything that refers to a value for which ``ValueFiles/isReadable(_:)`` is `false`.
+    ///
+    /// Only ``DisasterRecovery`` calls this method, if every snapshot has a damaged value. It does
+    /// so before it applies the log.
+    /// - Returns: A description of each removed item, for an operator.
+    mutating func removeUnreadableValues() -> [String]
 }
 
 extension TieredStateMachine where Self: ~Copyable {
     /// Does nothing, so each command loads its values when it is applied.
     public func preload(_ commands: UpcomingCommands, at now: ClusterTime) {}
+
+    /// Removes nothing, so a directory with a damaged value cannot be recovered.
+    public mutating func removeUnreadableValues() -> [String] { [] }
 
     /// The hooks through which the library calls a tiered state machine.
     public static var _tiering: _TieringSupport<Self>? {
@@ -57,7 +67,8 @@ extension TieredStateMachine where Self: ~Copyable {
                 try Self(restoring: &reader, isManifest: isManifest, files: files, environment)
             },
             preload: { machine, commands, now in machine.preload(commands, at: now) },
-            maintain: { machine, steps in machine.maintain(steps) })
+            maintain: { machine, steps in machine.maintain(steps) },
+            removeUnreadableValues: { machine in machine.removeUnreadableValues() })
     }
 }
 
@@ -71,16 +82,19 @@ public struct _TieringSupport<Machine: StateMachine & ~Copyable>: Sendable {
     package let restore: Restore
     package let preload: @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void
     package let maintain: @Sendable (inout Machine, Int) -> Bool
+    package let removeUnreadableValues: @Sendable (inout Machine) -> [String]
 
     package init(
         create: @escaping @Sendable (ValueFiles, Machine.Environment) -> Machine,
         restore: @escaping Restore,
         preload: @escaping @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void,
-        maintain: @escaping @Sendable (inout Machine, Int) -> Bool
+        maintain: @escaping @Sendable (inout Machine, Int) -> Bool,
+        removeUnreadableValues: @escaping @Sendable (inout Machine) -> [String]
     ) {
         self.create = create
         self.restore = restore
         self.preload = preload
         self.maintain = maintain
+        self.removeUnreadableValues = removeUnreadableValues
     }
 }

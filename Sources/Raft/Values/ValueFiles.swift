@@ -143,6 +143,11 @@ public final class ValueFiles {
         }
     }
 
+    /// Reads a value at once, only to verify it. Damage does not set ``hasFailed``.
+    public func isReadable(_ address: ValueAddress) -> Bool {
+        buffer.bytes(at: address) != nil || (try? owner.directory.read(address)) != nil
+    }
+
     /// Whether a value could not be read.
     ///
     /// The member then discards the outputs of the current entry, and rebuilds its state from an

@@ -13,6 +13,8 @@ package struct ValueOptions: Sendable {
     package var compactionBytesPerSecond: Int = 16 << 20
     /// False if snapshots must hold their values themselves, as a backup does.
     var writesManifests: Bool = true
+    /// True if a manifest is loaded even though its value files are damaged or missing.
+    var toleratesDamage: Bool = false
 
     package init(_ budget: MemoryBudget) {
         self.budget = budget

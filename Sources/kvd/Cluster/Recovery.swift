@@ -25,6 +25,7 @@ enum Recovery {
                 var recovery = try DisasterRecovery<KVStore>(
                     in: files, environment: (), memoryBudget: budget)
                 say(summary(recovery, options.dataDirectory) + (try groups.summary()))
+                say(describe(lostKeys: recovery.lostValues))
                 say(damage(recovery.loss, after: recovery.index) + (groups.warning ?? warning))
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "recovery was not confirmed; nothing was changed")
@@ -68,6 +69,17 @@ enum Recovery {
             "THE END OF THE LOG IS DAMAGED: entries after \(last), if any, are lost.\n\n"
         case nil: ""
         }
+    }
+
+    /// - Returns: An empty text if no key is lost.
+    static func describe(lostKeys: [String]) -> String {
+        guard !lostKeys.isEmpty else { return "" }
+        return lostKeys.map { "Lost: \($0)\n" }.joined() + """
+            THE VALUES OF THESE KEYS ARE DAMAGED (\(lostKeys.count) in all). They are left out, and
+            the last writes are applied as if these keys had not existed.
+
+
+            """
     }
 
     private static let warning = """

@@ -51,6 +51,8 @@ struct ShardedRecovery {
             let state: String = try recover(path) { recovery in
                 "term \(recovery.term), index \(recovery.index)"
                     + (recovery.loss == nil ? "" : "; DAMAGED: later entries are lost")
+                    + (recovery.lostValues.isEmpty
+                        ? "" : "\n" + Recovery.describe(lostKeys: recovery.lostValues).dropLast())
             }
             let name: String = "Group \(group)"
             text += name + String(repeating: " ", count: 16 - name.count) + state + "\n"

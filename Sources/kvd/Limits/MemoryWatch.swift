@@ -17,7 +17,9 @@ final class MemoryWatch: TurnTaker, @unchecked Sendable {
         loop = try EventLoop(name: "kvd-memory")
         ProcessMemory.limitIdleMemory(
             to: min(64 << 20, max(2 << 20, limit / 64)), arenas: max(2, min(64, limit >> 27)))
-        governor = MemoryGovernor(limit: limit, baseBytes: ProcessMemory.residentBytes)
+        // Memory can grow by several MiB between two measurements.
+        governor = MemoryGovernor(
+            limit: limit - max(8 << 20, limit / 20), baseBytes: ProcessMemory.residentBytes)
         memory = ResidentMemory(
             limit: limit,
             budget: MemoryBudget(bytes: governor.budget, cacheBytes: options.cacheBytes ?? .max))

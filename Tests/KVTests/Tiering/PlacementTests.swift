@@ -86,6 +86,25 @@ struct PlacementTests {
         #expect(disk.files.hasFailed)
     }
 
+    @Test func `the keys of unreadable values can be removed, and only those`() throws {
+        let disk = ValueDisk()
+        let (bench, plain) = (StoreBench(on: disk), StoreBench())
+        let members = (0..<400).map { "\($0) member\($0)" }.joined(separator: " ")
+        try bench.run("ZADD set\u{1B} \(members)")
+        try bench.run("SET string value")
+        try bench.takeSnapshot(to: disk, steps: 256)
+        let damaged = disk.fileNames
+        for bench in [bench, plain] { try bench.run("RPUSH kept \(members)") }
+        try bench.takeSnapshot(to: disk, steps: 256)
+        for name in damaged { disk.disk.makeUnreadable("values/\(name)", 0..<1 << 20) }
+        #expect(
+            bench.store.removeUnreadableValues().sorted() == [
+                #"database 0, key "set\x1b""#, #"database 0, key "string""#,
+            ])
+        #expect(bench.store.count == 1 && !disk.files.hasFailed)
+        #expect(try bench.read("LRANGE kept 0 -1".words) == plain.read("LRANGE kept 0 -1".words))
+    }
+
     private static func compareRandomRuns(cacheBytes: Int, seed: UInt64, count: Int) throws {
         let (disk, plainDisk) = (ValueDisk(cacheBytes: cacheBytes), ValueDisk())
         let (plain, tiered) = (StoreBench(), StoreBench(on: disk))

@@ -223,6 +223,7 @@ final class Manifest: Sendable {
     /// - Returns: The files with their real sizes.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func checkFiles() throws(RaftError) -> [File] {
+        guard values.options?.toleratesDamage != true else { return files }
         var found: [File] = []
         for file in files {
             let size: Int = try values.size(of: file.number)

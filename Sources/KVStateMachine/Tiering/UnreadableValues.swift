@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+extension KVStore {
+    /// Removes each key whose value, or a part of it, cannot be read.
+    /// - Returns: The database and the name of each such key.
+    public mutating func removeUnreadableValues() -> [String] {
+        guard let files = allocator.cache?.files else { return [] }
+        var lost: [(database: UInt8, name: [UInt8])] = []
+        for database in 0..<UInt8(max(1, databases.count)) {
+            withDatabase(database) { store in
+                store.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
+                    if !entry.isReadable(from: files) { lost.append((database, entry.key.bytes)) }
+                    return true
+                }
+            }
+        }
+        for (database, name) in lost {
+            changeDatabase(database) { store in
+                unsafe name.withUnsafeBytes { bytes in
+                    let key: Key = unsafe Key(ByteView(bytes))
+                    if let position = store.find(key) { store.remove(key, at: position) }
+                }
+            }
+        }
+        return lost.map { "database \($0.database), key \(Self.quoted($0.name))" }
+    }
+
+    /// As redis-cli reads and prints a key.
+    private static func quoted(_ name: [UInt8]) -> String {
+        let characters: [String] = name.map { byte in
+            let isPlain: Bool = 0x20...0x7E ~= byte && !#"\""#.utf8.contains(byte)
+            return isPlain
+                ? String(Unicode.Scalar(byte))
+                : (byte < 16 ? #"\x0"# : #"\x"#) + String(byte, radix: 16)
+        }
+        return "\"" + characters.joined() + "\""
+    }
+}
+
+extension Entry {
+    fileprivate func isReadable(from files: ValueFiles) -> Bool {
+        guard let tree else { return !isEvictable || cell.address.map(files.isReadable) ?? true }
+        var isReadable: Bool = true
+        for elements in [tree.elements, tree.secondary?.elements] {
+            elements?.visitRuns(0..<Int.max) { node, _ in
+                if let address = node.run?.address, !files.isReadable(address) {
+                    isReadable = false
+                }
+                return isReadable
+            }
+        }
+        return isReadable
+    }
+}
