@@ -73,7 +73,11 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
         guard damage(victim, random.next(below: 4) == 0 ? .snapshot : .log) else { return }
         world.bringLossesToLight()
-        if victim !== leader { _ = damage(leader, .snapshot) }
+        // With value files, the leader often has no earlier snapshot to fall back on. The others must then repair it too.
+        let mayDamageLeader =
+            !world.profile.valueFiles.isEnabled || leader.ownSnapshots > 1
+            || world.logs.decides(members.filter { $0 !== victim && $0 !== leader }.map(\.id))
+        if victim !== leader, mayDamageLeader { _ = damage(leader, .snapshot) }
         _ = run(within: .seconds(5)) { !world.isLossHidden }
         let others = members.filter { !$0.isLost }
         demand("a damaged member is mended though nobody writes", of: others, time)

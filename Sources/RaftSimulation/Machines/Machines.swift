@@ -296,7 +296,9 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func stateHash(_ member: Int) -> UInt64 {
-        stateHash(of: stations[member], at: LogIndex(0))
+        // Within an entry there is no hash, and writing the state would load every value.
+        if hasValueFiles(member), stations[member].applier.isHalfway { return 0 }
+        return stateHash(of: stations[member], at: LogIndex(0))
     }
 
     func draw(_ client: Int, firstCall: Int, random: SplitMix64) -> DrawnCall {

@@ -25,9 +25,12 @@ extension World {
             for part in job.split(into: 1 << member.values.random.below(5)) { begin(part, member) }
         }
         member.values.deadline = work.deadline
-        member.nodeCalls?.awaitsValues = work.hasMore || !member.values.jobs.isEmpty
         if work.hasMore { plan(member, after: pace.turn.draw(&member.random)) }
         if member.hasActions { _ = carryOut(member, moment) }
+        // A member that takes no part starts no loads. They end with its state or its process.
+        member.nodeCalls?.awaitsValues =
+            work.hasMore || !member.values.jobs.isEmpty
+            || member.values.isActive && !member.takesPart
     }
 
     private func begin(_ job: ValueJob, _ member: SimulatedMember) {
