@@ -10,6 +10,7 @@ import shutil
 from pathlib import Path
 
 import environment  # isort: skip (it switches to the tests' virtual environment)
+import tiering
 import wire
 from cluster import Cluster, expect, free_ports
 from playwright.sync_api import expect as see
@@ -277,6 +278,13 @@ def check_looks(ui, pictures):
                 ui.page.screenshot(path=f"{pictures}/{key}-{width}.png", full_page=True)
 
 
+def check_cold_values(ui):
+    """Only the member with a memory limit has a row, and it shows reads that went to disk."""
+    rows = ui.page.locator("#resident-table tbody tr")
+    see(rows).to_have_count(1)
+    see(rows).to_contain_text(re.compile(r"Member 1.*\d %.*\d ms"))
+
+
 def check_refusals(ui):
     ui.call("ACL", "SETUSER", "default", "-hpttl", "-hsetex", "-slowlog", "-client|kill")
     ui.page.get_by_label("Prefix").fill("hash")
@@ -301,6 +309,7 @@ def body(options):
     with Cluster() as cluster, sync_playwright() as playwright:
         for member, port in zip(cluster.members, free_ports(3), strict=True):
             member.http_port = port
+        tiering.configure(cluster.members[0], 256 * tiering.MIB, cache=0)
         cluster.start()
         browser = playwright.chromium.launch(
             executable_path=shutil.which("chromium"), args=["--no-sandbox", "--disable-gpu"]
@@ -317,6 +326,7 @@ def body(options):
             ui.select(3)
             for check in (check_string, check_hash, check_other_types):
                 check(ui)
+            check_cold_values(ui)
             say("editing: keys of six types were created, changed and deleted in database 3")
             check_conflicts(ui)
             say("conflicts: no change of another client was overwritten without a warning")
