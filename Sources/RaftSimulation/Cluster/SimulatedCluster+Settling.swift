@@ -232,8 +232,9 @@ extension SimulatedCluster where Machine: ~Copyable {
         guard failure == nil else { return }
         // A wish for another leader may have been on its way for long.
         if world.logs.successorsTold > successorsTold { return demandPeace(of: core) }
+        // So may a request to remove a member.
         if let leader = world.leader, leader.standing?.term == term,
-            isFollowed(leader, by: core)
+            isFollowed(leader, by: staying(core))
         {
             return
         }

@@ -55,6 +55,8 @@ final class ReadBatcher {
     private let inFlight: InFlightLimit
     private var gathering: [Batch] = []
     private var pending = RoundQueue<Batch>()
+    /// No stale batch below this number is pending.
+    private var firstStale: UInt64 = 1
     private var spare: [Batch] = []
     private var wantsStatus = false
     private var hasAnswered = false
@@ -200,6 +202,7 @@ final class ReadBatcher {
         let batch = gathering.remove(
             at: gathering.firstIndex { $0.consistency != .linearizable } ?? 0)
         let number = pending.nextNumber
+        if pending.isEmpty { firstStale = number }
         pending.append(batch)
         member.statistics.readRounds += 1
         let read = NodeRead(
@@ -214,13 +217,22 @@ final class ReadBatcher {
     /// Answers a batch, or continues its long read.
     ///
     /// A linearizable batch also answers all earlier batches, because its state is recent enough for them too. So no
-    /// connection sees an older state after a newer one, in whatever order the node answers.
+    /// connection sees an older state after a newer one, in whatever order the node answers. A stale batch does the same for
+    /// earlier stale ones: the node may answer it at once, just after the end of an entry that they have waited for.
     /// - Returns: False if it has to be called again with the same state.
     private func answer(_ number: UInt64, from store: borrowing KVStore) -> Bool {
         hasAnswered = true
         guard let batch = pending[number] else { return answerer.continueLongRead(from: store) }
         if batch.consistency == .linearizable {
             while let earlier = pending.takeFirst(through: number) { answer(earlier, from: store) }
+        } else if batch.consistency == .stale {
+            while firstStale <= number {
+                firstStale += 1
+                guard pending[firstStale - 1]?.consistency == .stale,
+                    let earlier = pending.take(firstStale - 1)
+                else { continue }
+                answer(earlier, from: store)
+            }
         } else if let batch = pending.take(number) {
             answer(batch, from: store)
         }
@@ -265,6 +277,6 @@ final class ReadBatcher {
     /// Drops all reads, whose closures refer to the objects that added them.
     func discard() {
         gathering = []
-        pending = RoundQueue()
+        (pending, firstStale) = (RoundQueue(), 1)
     }
 }
