@@ -21,6 +21,8 @@ final class KVFront: SimulatedFront<VersionedStore> {
     var nonsense: String?
     /// The first thing that a user was told and must never be.
     var wrongAnswer: SimulationFailure?
+    /// The first wrong answer to a write that was sent again under a token. As with ``repeats``, a leap of time excuses it.
+    var wrongAnswerToRetry: SimulationFailure?
     /// What tellers have done.
     var transfers: [Int: KVTransfers] = [:]
     /// What heralds have heard.
@@ -173,6 +175,8 @@ final class KVFront: SimulatedFront<VersionedStore> {
                 expected: "a valid reply to the command")
         }
         if let wrongAnswer { return wrongAnswer }
+        let hasTimeLeapt: Bool = timeBounds.early >= .seconds(3)
+        if let wrongAnswerToRetry, !hasTimeLeapt { return wrongAnswerToRetry }
         if let violation = workloads.verdict() ?? coldValues.violations.first { return violation }
         if let caching {
             reportCoverage(caching.coverage.counts)
@@ -180,7 +184,7 @@ final class KVFront: SimulatedFront<VersionedStore> {
             if let violation = caching.violations.first { return violation }
         }
         for twin in repeats {
-            if timeBounds.early >= .seconds(3) {
+            if hasTimeLeapt {
                 history.returnUnknown(twin)
             } else {
                 history.certainlyNotExecuted(twin)

@@ -102,7 +102,9 @@ final class KVKeeper: SimulatedUser {
         let expected = belongings.carryOut(deed, told: found)
         if found != expected {
             front.blame(
-                keeper: "\(found) to \(deed) from collection client \(number)", instead: expected)
+                keeper: "\(found) to \(deed) from collection client \(number)", instead: expected,
+                isRetry: isInDoubt)
+            belongings = belongings.successor(number)
         }
         end(isAcknowledged: true, &turn)
     }
@@ -135,11 +137,14 @@ final class KVKeeper: SimulatedUser {
 }
 
 extension KVFront {
-    fileprivate func blame(keeper found: String, instead expected: String) {
-        wrongAnswer =
-            wrongAnswer
-            ?? SimulationFailure(
-                property: "a collection has what its only user has put into it", found: found,
-                expected: expected)
+    fileprivate func blame(keeper found: String, instead expected: String, isRetry: Bool = false) {
+        let failure = SimulationFailure(
+            property: "a collection has what its only user has put into it", found: found,
+            expected: expected)
+        if isRetry {
+            wrongAnswerToRetry = wrongAnswerToRetry ?? failure
+        } else {
+            wrongAnswer = wrongAnswer ?? failure
+        }
     }
 }
