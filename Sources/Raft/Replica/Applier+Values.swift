@@ -7,6 +7,9 @@ extension Applier where Machine: ~Copyable {
 
     package var hasValueFiles: Bool { values != nil }
 
+    /// Whether large value files can be deleted as soon as snapshots no longer name them.
+    var hasFilesToFree: Bool { values?.awaitsSnapshot ?? false }
+
     /// Starts to load the values for entries that are being appended to the log.
     package func preload(_ entries: [LogEntry]) {
         guard let values, let tiering else { return }

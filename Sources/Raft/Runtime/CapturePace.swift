@@ -29,6 +29,8 @@ struct CapturePace {
     private static let shortestSlice = Interval(nanoseconds: 250_000)
     private static let longestSlice = Interval(nanoseconds: 750_000)
     private static let hurriedSlice = Interval.milliseconds(2)
+    /// Under a flood of writes, the directory keeps growing until the snapshot is done.
+    private static let freeingSlice: Interval = .milliseconds(10)
     /// A loop does not sleep for less: it would spin, and never have been idle.
     private static let shortestRest = Interval(nanoseconds: 100_000)
     /// How many times as long as a slice the rest before it is.
@@ -81,8 +83,12 @@ struct CapturePace {
     /// - Parameters:
     ///   - idle: For how long in all the loop has had nothing to do.
     ///   - isUrgent: Whether the machine is short of room for what it keeps, or the disk for the log.
-    func step(at now: MonotonicTime, idle: Interval, isUrgent: Bool) -> Step {
+    ///   - freesFiles: Whether large value files wait for a snapshot to be deleted.
+    func step(
+        at now: MonotonicTime, idle: Interval, isUrgent: Bool, freesFiles: Bool = false
+    ) -> Step {
         let tolerated = Self.toleratedBytes + writtenBytes / 2
+        if freesFiles, appliedBytes > Self.toleratedBytes / 4 { return .work(Self.freeingSlice) }
         if isUrgent || hurriedCaptures > 0 || appliedBytes > tolerated {
             return .work(Self.hurriedSlice)
         }

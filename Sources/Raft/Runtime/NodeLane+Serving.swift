@@ -271,7 +271,9 @@ extension NodeLane where Machine: ~Copyable {
         var end = monotonicTime
         if need == .part {
             let isUrgent = applier.machine.isCaptureUrgent || member.isShortOfRoom
-            switch capturePace.step(at: end, idle: idleTime, isUrgent: isUrgent) {
+            switch capturePace.step(
+                at: end, idle: idleTime, isUrgent: isUrgent, freesFiles: applier.hasFilesToFree)
+            {
             case .rest(let until): return until
             case .work(let slice): end = end + slice
             }

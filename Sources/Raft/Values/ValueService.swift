@@ -20,6 +20,8 @@ final class ValueService {
     private var preloads: Queue<(index: LogIndex, end: UInt64)> = Queue()
     /// The number of appended bytes that the manifest in progress waits for; nil while parts are being written.
     private var manifestEnd: Int?
+    /// The size of the files that the snapshot in progress no longer names.
+    private var releasedBytes: Int = 0
     private var retryAt: MonotonicTime = .zero
     /// The outcome of the last write, until the member has been told.
     private var writeOutcome: FileError??
@@ -159,11 +161,19 @@ final class ValueService {
     /// Lets go of the files that neither the state nor this snapshot can refer to.
     /// - Parameter isIncremental: Whether the state machine writes the snapshot in parts, as a manifest needs.
     func beginSnapshot(isIncremental: Bool) {
+        let before: Int = files.ledger.fileBytes
         files.owner.directory.stopUsing(
             files.ledger.removeEmptyFiles(except: files.buffer.isUnfinished))
+        releasedBytes = before - files.ledger.fileBytes
         needsManifest = false
         manifestEnd = nil
         if isIncremental, files.options.writesManifests { files.manifest = ManifestWriter() }
+    }
+
+    /// Whether much disk space waits for the snapshot in progress, or for the next one.
+    var awaitsSnapshot: Bool {
+        releasedBytes + files.ledger.emptyFileBytes
+            > max(files.ledger.liveBytes / 4, files.options.fileBytes.upperBound)
     }
 
     /// Seals the last file that the manifest can name.

@@ -16,7 +16,7 @@ final class MemoryWatch: TurnTaker, @unchecked Sendable {
         let limit: Int = options.limit
         loop = try EventLoop(name: "kvd-memory")
         ProcessMemory.limitIdleMemory(
-            to: min(64 << 20, max(2 << 20, limit / 64)), arenas: max(2, min(64, limit >> 27)))
+            to: min(64 << 20, limit / 16), arenas: max(2, min(64, limit >> 27)))
         // Memory can grow by several MiB between two measurements.
         governor = MemoryGovernor(
             limit: limit - max(8 << 20, limit / 20), baseBytes: ProcessMemory.residentBytes)

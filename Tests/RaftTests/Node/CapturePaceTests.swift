@@ -44,6 +44,17 @@ import Testing
         #expect(step(at: 50_000, idle: 40_000) == .work(span(750)))
     }
 
+    @Test mutating func `takes long slices to free value files, but only in a flood of writes`() {
+        func step() -> CapturePace.Step {
+            pace.step(at: time(3000), idle: span(6500), isUrgent: false, freesFiles: true)
+        }
+        write(isFirst: true)
+        pace.applied(1 << 20, at: time(0))
+        #expect(step() == .work(span(500)))
+        pace.applied(8 << 20, at: time(0))
+        #expect(step() == .work(.milliseconds(10)))
+    }
+
     @Test mutating func `asks for no rest that is too short to sleep in`() {
         write(isFirst: true)
         pace.applied(100, at: time(0))

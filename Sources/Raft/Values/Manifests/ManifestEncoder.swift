@@ -7,6 +7,8 @@ struct ManifestEncoder: Sendable {
     private var blocks: [Manifest.Block] = []
     /// For each value file, where the last value that is named ends. Sorted by number.
     private var fileEnds: [(number: UInt32, end: Int)] = []
+    /// By the low bits of a file's number, where in `fileEnds` it was last found.
+    private var positions: [Int] = Array(repeating: 0, count: 1024)
     private var fileBytes: Int = Manifest.headerLength
     private(set) var contentBytes: Int = 0
     private(set) var contentChecksum: UInt32 = 0
@@ -52,16 +54,26 @@ struct ManifestEncoder: Sendable {
     }
 
     private mutating func noteEnd(of address: ValueAddress) {
-        var (low, count): (Int, Int) = (0, fileEnds.count)
-        while count > 0 {
-            let half: Int = count / 2
-            low += fileEnds[low + half].number < address.file ? count - half : 0
-            count = half
+        let slot: Int = Int(address.file & 1023)
+        var position: Int = positions[slot]
+        if position >= fileEnds.count || fileEnds[position].number != address.file {
+            var end: Int = fileEnds.count
+            position = 0
+            while position < end {
+                let middle: Int = (position + end) / 2
+                if fileEnds[middle].number < address.file {
+                    position = middle + 1
+                } else {
+                    end = middle
+                }
+            }
+            if position == fileEnds.count || fileEnds[position].number != address.file {
+                fileEnds.insert((address.file, 0), at: position)
+            }
+            positions[slot] = position
         }
-        if low == fileEnds.count || fileEnds[low].number != address.file {
-            fileEnds.insert((address.file, 0), at: low)
-        }
-        fileEnds[low].end = max(fileEnds[low].end, address.range.upperBound)
+        let end: Int = address.range.upperBound
+        if end > fileEnds[position].end { fileEnds[position].end = end }
     }
 
     /// Returns the rest of the file, except for the trailer that every snapshot file has.
