@@ -88,8 +88,6 @@ extension KVStore {
                     return subject.found(in: nil)
                 }
                 if case .delivery = subject, entry.isString { return subject.found(in: nil) }
-                // A collection is never empty, and whoever takes an element looks again.
-                if subject == .element, entry.isCold { return (entry.type, 1) }
                 return entry.isString ? (.string, 1) : subject.found(in: entry.elements)
             }
         }

@@ -88,6 +88,16 @@ import Testing
         #expect(cluster.report.valueMarks[ValueMark.valueDamageRepaired.rawValue] == 1)
     }
 
+    @Test func `offer blocked clients every element of a cold list`() throws {
+        let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
+        _ = cluster.propose([try command("RPUSH", "list", "a", "b", "c")], on: cluster.members[0])
+        cluster.run(for: .milliseconds(200))
+        let count: Int = cluster.peek(at: cluster.members[0]) {
+            $0.store.lookOut(for: .element, under: Array("list".utf8), in: 0).count
+        }
+        #expect(count == 3)
+    }
+
     @Test func `are reported if a value is lost without a fault`() throws {
         let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
         cluster.disk(of: cluster.members[1]).flipBit(ValueDirectory.path(1), at: 0)
