@@ -11,7 +11,8 @@ final class PendingLoad {
     var isWanted: Bool = false
     /// Whether compaction waits for it.
     private(set) var isMove: Bool = false
-    private var waiters: [LeaseReference] = []
+    /// The ids of the leases that wait for it.
+    private var waiters: [UInt32] = []
 
     /// Returns the load of a cold item, which is started unless it is in progress.
     static func of(_ item: Evictable, in cache: ValueCache) -> PendingLoad {
@@ -30,8 +31,8 @@ final class PendingLoad {
 
     /// - Returns: False if the lease waits for this load already.
     func add(_ lease: ValueLease) -> Bool {
-        guard waiters.last != lease.reference else { return false }
-        waiters.append(lease.reference)
+        guard waiters.last != lease.id else { return false }
+        waiters.append(lease.id)
         lease.beginWait()
         return true
     }

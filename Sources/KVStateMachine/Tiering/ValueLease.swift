@@ -4,7 +4,8 @@
 package final class ValueLease {
     /// Called when the command should be tried again. It must not use the store.
     package var onReady: (() -> Void)?
-    let reference: LeaseReference
+    /// Refers to the lease without keeping it from ending, and costs less than a weak reference. It is never 0.
+    let id: UInt32
     /// Whether its loads start however much other leases hold, because they would wait for it.
     let isUrgent: Bool
     /// The seed of a read's random choices, which must be the same in each attempt.
@@ -15,15 +16,13 @@ package final class ValueLease {
     private let table: LeaseTable
 
     init(in table: LeaseTable, isUrgent: Bool) {
-        reference = table.reserve()
+        id = table.takeID()
         self.table = table
         self.isUrgent = isUrgent
         table.open(self)
     }
 
-    deinit { table.close(reference, byteCount: byteCount) }
-
-    var id: UInt32 { reference.id }
+    deinit { table.close(id, byteCount: byteCount) }
 
     /// True until the loads have finished, or until other leases have made room for them.
     package var isWaiting: Bool { waitCount > 0 }
@@ -36,60 +35,51 @@ package final class ValueLease {
     }
 }
 
-/// A reference that does not keep a lease from ending. It costs less than a weak one.
-struct LeaseReference: Equatable {
-    fileprivate let index: Int
-    /// How often the table's slot has been used.
-    fileprivate let generation: UInt64
-
-    /// A short form that is never 0. A later lease may have the same, which only delays an eviction.
-    var id: UInt32 { UInt32(truncatingIfNeeded: generation) << 24 | UInt32(index + 1) }
-}
-
 /// Knows which leases exist, and bounds the memory that they hold together.
 @safe final class LeaseTable {
     @safe private struct Slot {
-        var reference: LeaseReference
+        /// 0 if the slot is free.
+        var id: UInt32 = 0
         var lease: Unmanaged<ValueLease>?
     }
 
     private let limit: Int
-    @safe @exclusivity(unchecked) private var slots: [Slot] = []
-    @safe @exclusivity(unchecked) private var freeSlots: [Int] = []
+    /// Indexed by the low bits of an id. At most half of the slots are in use.
+    @safe @exclusivity(unchecked) private var slots: [Slot] = Array(repeating: Slot(), count: 64)
+    @safe @exclusivity(unchecked) private var count: Int = 0
+    @safe @exclusivity(unchecked) private var lastID: UInt32 = 0
     @safe @exclusivity(unchecked) private var byteCount: Int = 0
     /// The leases that wait for others to end, oldest first.
-    @safe @exclusivity(unchecked) private var deferred: [LeaseReference] = []
+    @safe @exclusivity(unchecked) private var deferred: [UInt32] = []
 
     init(limit: Int) { self.limit = limit }
 
     /// The lease, unless it has ended.
-    subscript(reference: LeaseReference) -> ValueLease? {
-        let slot: Slot = slots[reference.index]
-        return unsafe slot.reference == reference ? slot.lease?.takeUnretainedValue() : nil
+    subscript(id: UInt32) -> ValueLease? {
+        unsafe isActive(id) ? slots[index(of: id)].lease?.takeUnretainedValue() : nil
     }
 
-    func isActive(_ id: UInt32) -> Bool {
-        let slot: Slot = slots[Int(id & 0xFF_FFFF) - 1]
-        return unsafe slot.lease != nil && slot.reference.id == id
-    }
+    func isActive(_ id: UInt32) -> Bool { slots[index(of: id)].id == id }
 
-    fileprivate func reserve() -> LeaseReference {
-        if let index = freeSlots.popLast() {
-            return LeaseReference(index: index, generation: slots[index].reference.generation + 1)
+    private func index(of id: UInt32) -> Int { Int(id) & (slots.count - 1) }
+
+    fileprivate func takeID() -> UInt32 {
+        if 2 * count >= slots.count {
+            let old: [Slot] = exchange(&slots, with: Array(repeating: Slot(), count: 4 * count))
+            for slot in old where slot.id != 0 { slots[index(of: slot.id)] = slot }
         }
-        let reference: LeaseReference = LeaseReference(index: slots.count, generation: 0)
-        unsafe slots.append(Slot(reference: reference, lease: nil))
-        return reference
+        repeat { lastID &+= 1 } while lastID == 0 || slots[index(of: lastID)].id != 0
+        return lastID
     }
 
     fileprivate func open(_ lease: ValueLease) {
-        slots[lease.reference.index] = unsafe Slot(
-            reference: lease.reference, lease: .passUnretained(lease))
+        slots[index(of: lease.id)] = unsafe Slot(id: lease.id, lease: .passUnretained(lease))
+        count += 1
     }
 
-    fileprivate func close(_ reference: LeaseReference, byteCount bytes: Int) {
-        unsafe slots[reference.index].lease = nil
-        freeSlots.append(reference.index)
+    fileprivate func close(_ id: UInt32, byteCount bytes: Int) {
+        slots[index(of: id)] = Slot()
+        count -= 1
         byteCount -= bytes
         guard byteCount < limit, !deferred.isEmpty else { return }
         for waiting in exchange(&deferred, with: []) { self[waiting]?.endWait() }
@@ -101,7 +91,7 @@ struct LeaseReference: Equatable {
     func admits(_ lease: ValueLease) -> Bool {
         if lease.isUrgent || lease.byteCount > 0 || byteCount < limit { return true }
         lease.beginWait()
-        deferred.append(lease.reference)
+        deferred.append(lease.id)
         return false
     }
 
