@@ -112,7 +112,7 @@ import Testing
     /// Values of every type that fields have, two where one may be the ordinary one.
     private static var values: [JSON] {
         [
-            true.json, false.json, 5.json, 6.json, "3ms".json, ["3ms", "4ms"].json,
+            true.json, false.json, 5.json, 6.json, "3ms".json, ["3ms", "4ms"].json, [5, 6].json,
             [FaultProfile.Rate(.kill, perTenSeconds: 1)].json,
             Delay(.milliseconds(3), .milliseconds(4)).json,
         ] + FaultBudget.named.map(\.json)
