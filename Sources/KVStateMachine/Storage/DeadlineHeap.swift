@@ -36,12 +36,14 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
     }
 
     private var items: [Item] = []
+    /// The capacity that was asked for. The real one depends on malloc, and would make simulations unrepeatable.
+    private var reservedCount: Int = 0
 
     /// The number of keys with a deadline.
     var count: Int { items.count }
 
     /// Bytes of memory.
-    var allocatedBytes: Int { items.capacity * MemoryLayout<Item>.stride }
+    var allocatedBytes: Int { reservedCount * MemoryLayout<Item>.stride }
 
     /// The next deadline.
     var first: (deadline: Int64, entry: Entry)? { items.first.map { ($0.deadline, $0.entry) } }
@@ -55,6 +57,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         Slot.setDeadline(deadline, of: entry)
         let item = Item(deadline: deadline, entry: entry)
         guard let position = Slot.position(of: entry) else {
+            if items.count == reservedCount { reserve(max(1, 2 * reservedCount)) }
             items.append(item)
             siftUp(item, from: items.count - 1)
             return
@@ -75,7 +78,7 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         guard let position = Slot.position(of: entry) else { return }
         guard let last = items.popLast() else { return }
         if position < items.count { place(last, at: position) }
-        if items.count < items.capacity / 4, items.capacity > 64 { shrink() }
+        if items.count < reservedCount / 4, reservedCount > 64 { reserve(2 * items.count) }
     }
 
     /// Lets another entry with the same key take the place of `entry`.
@@ -157,11 +160,11 @@ struct DeadlineHeap<Slot: DeadlineSlot> {
         Slot.setPosition(position, of: item.entry)
     }
 
-    private mutating func shrink() {
-        var smaller: [Item] = []
-        smaller.reserveCapacity(2 * items.count)
-        smaller.append(contentsOf: items)
-        items = smaller
+    private mutating func reserve(_ count: Int) {
+        var resized: [Item] = []
+        resized.reserveCapacity(count)
+        resized.append(contentsOf: items)
+        (items, reservedCount) = (resized, count)
     }
 
     /// Stops the process if the order, or what an entry knows of its place, is wrong.
