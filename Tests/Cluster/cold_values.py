@@ -3,12 +3,15 @@
 
 import argparse
 import itertools
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import tiering
 
 # isort: split
 import full_disks
 import power
+import power_cut
 import usage
 import value_damage
 import wire
@@ -160,35 +163,66 @@ def space_is_reclaimed(limit: int) -> None:
                 wait_for_size("after FLUSHALL", keys * size // 2)
 
 
-def full_disk(limit: int) -> None:
-    """On a full disk, new keys are refused, reads and DEL continue, and service resumes."""
+def has_loop_devices() -> bool:
     try:
         power.enter_namespace()
         power.require_loop_device()
     except Skipped as reason:
         say(f"  not checked: {reason}")
-        return
-    books = full_disks.Books()
+        return False
+    return True
+
+
+@contextmanager
+def member_on_own_disk(
+    limit: int, cache: int | None, megabytes: int
+) -> Iterator[tuple[Cluster, power.Disk]]:
     with Cluster(1) as cluster:
-        member = cluster.members[0]
-        disk = power.Disk(cluster.folder, "disk", megabytes=256)
+        disk = power.Disk(cluster.folder, "disk", megabytes=megabytes)
         try:
             disk.mount()
-            member.data = disk.mountpoint / "data"
-            tiering.configure(member, limit, cache=0)
-            cluster.start()
-            expect(books.write(member, 5000) == 0, "an empty disk refused writes")
-            full_disks.fill(disk)
-            full_disks.write_until_full(member, books)
-            full_disks.expect_service(cluster, books)
-            books.check(member)
-            full_disks.free(disk)
-            full_disks.wait_for_writes(cluster, books, full_disks.ROOM_SECONDS)
-            member.kill()
-            books.check(cluster.start(TIMEOUT).leader())
+            cluster.members[0].data = disk.mountpoint / "data"
+            tiering.configure(cluster.members[0], limit, cache)
+            yield cluster.start(), disk
         finally:
             cluster.end()
             disk.unmount()
+
+
+def full_disk(limit: int) -> None:
+    """On a full disk, new keys are refused, reads and DEL continue, and service resumes."""
+    if not has_loop_devices():
+        return
+    books = full_disks.Books()
+    with member_on_own_disk(limit, cache=0, megabytes=256) as (cluster, disk):
+        member = cluster.members[0]
+        expect(books.write(member, 5000) == 0, "an empty disk refused writes")
+        full_disks.fill(disk)
+        full_disks.write_until_full(member, books)
+        full_disks.expect_service(cluster, books)
+        books.check(member)
+        full_disks.free(disk)
+        full_disks.wait_for_writes(cluster, books, full_disks.ROOM_SECONDS)
+        member.kill()
+        books.check(cluster.start(TIMEOUT).leader())
+
+
+def bulk_writes(limit: int) -> None:
+    """Large writes go to log segments that were not filled with zeros, and survive a power cut."""
+    if not has_loop_devices():
+        return
+    count, size = 500, 200_000
+    with member_on_own_disk(limit, cache=None, megabytes=1024) as (cluster, disk):
+        member = cluster.members[0]
+        disk.plant()
+        with member.connect(TIMEOUT) as connection:
+            for number in range(count):
+                connection.call("SET", "key", b"%0*d" % (size, number))
+        ratio = usage.io_counters(member.process.pid)["wchar"] / (count * size)
+        power_cut.cut(cluster, [disk], [0])
+        expect(ratio < 1.5, f"the member wrote {ratio:.2f} bytes for each byte of its log")
+        with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
+            expect_reply(connection, "GET key", b"%0*d" % (size, count - 1))
 
 
 def long_key(number: int) -> bytes:
@@ -300,7 +334,7 @@ def recovery(limit: int) -> None:
         peaks.check()
 
 
-NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit]
+NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, bulk_writes]
 CHECKS = [
     different_limits,
     option_added_and_removed,

@@ -16,7 +16,8 @@ extension Member {
             // Not earlier: whatever is written next would wait for the mark, on a slow disk for long.
             if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
             if takesPart { replica?.logJobsDone(done, at: now) }
-        case .needsSpare(let part): if takesPart { replica?.prepareSegment(part) }
+        case .needsSpare(let part, let isForBulk):
+            if takesPart { replica?.prepareSegment(part, isForBulk: isForBulk) }
         case .needsRoom: lacksRoom(for: .log, at: now)
         case .foundRoom: hasRoom(for: .log)
         case .failed(let error): fail(error)

@@ -66,7 +66,7 @@ public final class POSIXFileSystem: FileSystem {
         let bytes = try attempt("read", file) { fd throws(SystemError) in
             try Files.pread(fd, count: count, at: offset)
         }
-        buffer.append(contentsOf: bytes)
+        if buffer.isEmpty { buffer = bytes } else { buffer.append(contentsOf: bytes) }
         readCount.withLock { $0 += bytes.count }
         return bytes.count
     }
@@ -190,5 +190,12 @@ extension SystemError {
         case "EROFS": return .readOnly
         default: return isPermissionDenied ? .permissionDenied : .other(errno)
         }
+    }
+}
+
+extension POSIXFileSystem: PreallocatingFileSystem {
+    func preallocate(_ file: FileHandle, _ part: Range<Int>) -> Bool {
+        let descriptor: FileDescriptor = FileDescriptor(rawValue: file.rawValue)
+        return (try? Files.fallocate(descriptor, offset: part.lowerBound, count: part.count)) != nil
     }
 }

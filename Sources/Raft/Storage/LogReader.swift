@@ -9,7 +9,7 @@ package struct LogReader: Sendable {
     package enum Job: Sendable {
         case read(ReplicaLogRead)
         /// Make these bytes of a spare segment, if so many are left beside all of it.
-        case prepareSegment(Range<Int>, reserve: Int)
+        case prepareSegment(Range<Int>, reserve: Int, isForBulk: Bool)
         /// Remove segments before this one: nobody needs what they hold.
         case removeSegments(before: UInt64)
         /// Say when all is done that was asked for before.
@@ -86,6 +86,8 @@ package struct LogReader: Sendable {
     private let identity: Identity
     private let options: WriteAheadLog.Options
     private var snapshots: SnapshotStore
+    /// Value files compete with the log for the disk, so it then goes without zeros under bulk writes.
+    private let hasValueFiles: Bool
 
     /// Touches nothing yet.
     package init(
@@ -95,6 +97,7 @@ package struct LogReader: Sendable {
         self.fileSystem = fileSystem
         self.identity = identity
         self.options = options
+        hasValueFiles = values?.options != nil
         snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: values)
     }
 
@@ -109,10 +112,11 @@ package struct LogReader: Sendable {
             } catch {
                 return .failed(error)
             }
-        case .prepareSegment(let part, let reserve):
+        case .prepareSegment(let part, let reserve, let isForBulk):
             do throws(FileError) {
                 try WriteAheadLog.prepareSegment(
-                    part, in: fileSystem, options: options, reserve: reserve)
+                    part, in: fileSystem, options: options, reserve: reserve,
+                    writesZeros: !(isForBulk && hasValueFiles))
                 guard part.upperBound == options.segmentBytes else { return .preparedPartOfSegment }
                 return .preparedSegment(free: fileSystem.space()?.freeBytes)
             } catch {

@@ -37,7 +37,7 @@ package struct LogWriter: Sendable {
         case stored
         case performed(LogJobsDone)
         /// These bytes of a spare segment should be made.
-        case needsSpare(Range<Int>)
+        case needsSpare(Range<Int>, isForBulk: Bool)
         /// There is no room for what is to be written.
         case needsRoom
         /// What there was no room for is written.
@@ -121,7 +121,9 @@ package struct LogWriter: Sendable {
                 try runAll(jobs, together: false, report)
                 if waiting.isEmpty { report(.foundRoom) }
             }
-            if let part = orderSpare() { report(.needsSpare(part)) }
+            if let part = orderSpare() {
+                report(.needsSpare(part, isForBulk: log?.hasBulkWrites ?? false))
+            }
         } catch {
             failure = error
             report(.failed(error))

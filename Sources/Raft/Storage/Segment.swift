@@ -56,8 +56,10 @@ extension WriteAheadLog {
     /// - Parameters:
     ///   - part: Which bytes; those before them were made by earlier calls. Nil for all.
     ///   - reserve: How many bytes are to be left for others beside all of it, as far as anybody can tell.
+    ///   - writesZeros: If false, the space is only reserved where that is possible: see ``hasBulkWrites``.
     package static func prepareSegment(
-        _ part: Range<Int>? = nil, in fileSystem: any FileSystem, options: Options, reserve: Int = 0
+        _ part: Range<Int>? = nil, in fileSystem: any FileSystem, options: Options,
+        reserve: Int = 0, writesZeros: Bool = true
     ) throws(FileError) {
         let part = part ?? 0..<options.segmentBytes
         let path = Storage.sparePath
@@ -71,7 +73,11 @@ extension WriteAheadLog {
                 part.lowerBound == 0
                 ? try fileSystem.replace(path) : try fileSystem.open(path, .update)
             defer { fileSystem.close(file) }
-            try fileSystem.fill(file, part, isBesideLog: true)
+            if writesZeros
+                || (fileSystem as? any PreallocatingFileSystem)?.preallocate(file, part) != true
+            {
+                try fileSystem.fill(file, part, isBesideLog: true)
+            }
             try fileSystem.sync(file)
         } catch {
             // A part of it must not take what room is left.
@@ -79,6 +85,9 @@ extension WriteAheadLog {
             throw error
         }
     }
+
+    /// Whether recent writes are so large that zeros cost more than the metadata updates that they save.
+    var hasBulkWrites: Bool { averageWriteBytes >= 128 << 10 }
 
     /// Whether a spare segment should be made now.
     package var needsSpare: Bool {

@@ -42,6 +42,8 @@ package struct WriteAheadLog: Sendable {
     var hasSpare = false
     /// How many bytes the last sync of jobs has brought.
     private(set) var lastWriteBytes = 0
+    /// A moving average of that, in which one very large write counts little.
+    private(set) var averageWriteBytes: Int = 0
     /// Whether nothing is known of what stands in the segment after ``lastSync``: that is written anew into another.
     var isSegmentSpent = false
     /// Why the log is fenced, if it is.
@@ -98,6 +100,7 @@ package struct WriteAheadLog: Sendable {
         }
         isMarked = false
         lastWriteBytes = bytes
+        averageWriteBytes += (min(bytes, 1 << 20) - averageWriteBytes) / 16
         return LogJobsDone(through: jobs[jobs.count - 1].sequence, placements: placements)
     }
 
