@@ -27,9 +27,8 @@ import Testing
         return (1...100).filter(ledger.isBeingCompacted)
     }
 
-    @Test mutating func `only suspect files are chosen until dead bytes exceed half the live ones`()
-    {
-        add(live: [70, 70, 70, 70])
+    @Test mutating func `only suspect files are chosen until dead bytes exceed 35 percent`() {
+        add(live: [75, 75, 75, 75, 75])
         #expect(chosen() == [])
         #expect(chosen(required: [3]) == [3])
     }
