@@ -91,7 +91,10 @@ extension KVStore {
 
     /// Why no copy is made of an answer, which may hold one long value any number of times; nil if there is room for one.
     mutating func refusal(of answer: KVAnswer, isInTransaction: Bool) -> KVError? {
-        guard isInTransaction else { return answerRoom.take(answer) ? nil : .noRoomForAnswer }
+        guard isInTransaction else {
+            if isTooLong(answer) { return .replyTooLarge }
+            return answerRoom.take(answer) ? nil : .noRoomForAnswer
+        }
         return answer.valueBytes > Self.maximumReplyBytes ? .replyTooLarge : nil
     }
 
@@ -109,7 +112,10 @@ extension KVStore {
     mutating func proceed(_ work: any LongWork, _ steps: Int) -> KVReply {
         var work = work
         var left = steps
-        if let reply = work.proceed(&left, on: &self) {
+        // A script begins its commands with no steps, which must happen on all members alike.
+        let mayLackValues: Bool =
+            isTiered && steps > 0 && steps < .max && allocator.cache?.gate.isPartlyLoaded == true
+        if !mayLackValues || isReady(for: work, steps), let reply = work.proceed(&left, on: &self) {
             // Many commands in a row that each fit one slice do not fit one together.
             lookups.handledBytes &+= (steps - left) &* Semantics.bytesPerStep
             return reply

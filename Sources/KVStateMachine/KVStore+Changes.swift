@@ -14,6 +14,10 @@ struct NotedWork: LongWork {
         self.keys = keys.map { unsafe (Array($0.key.bytes.buffer), $0.before) }
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        work.isReady(for: steps, in: store)
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard let reply = work.proceed(&steps, on: &store) else { return nil }
         for (bytes, before) in keys {

@@ -134,6 +134,10 @@ private struct WorkElsewhere: LongWork {
     let database: UInt8
     var work: any LongWork
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.withDatabase(database) { work.isReady(for: steps, in: $0) }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         store.changeDatabase(database) { work.proceed(&steps, on: &$0) }
     }

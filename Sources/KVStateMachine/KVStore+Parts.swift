@@ -48,7 +48,7 @@ extension KVStore {
     }
 
     private mutating func continueCommand(_ steps: Int) -> KVReply? {
-        guard freeSome(steps), begun == nil || isReadyToContinue, var command = begun.take() else {
+        guard freeSome(steps), var command = begun.take() else {
             return nil
         }
         guard let reply = command.carryOutPart(steps, on: &self) else {
@@ -66,6 +66,14 @@ package protocol LongWork {
     /// - Parameter steps: About how much; then how much of that is left over.
     /// - Returns: The answer, when all is done.
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply?
+
+    /// Has the cold values of the next slice loaded: see ``KVStore/prepareSlice(keeping:_:)``.
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool
+}
+
+extension LongWork {
+    /// By default, all values were loaded before the command began, and stay in memory until it ends.
+    func isReady(for _: Int, in _: borrowing KVStore) -> Bool { true }
 }
 
 /// What was done at once by a command that may take longer.
@@ -149,7 +157,7 @@ struct BegunCommand {
             return reply
         case .work(var work):
             var left = steps
-            let reply = work.proceed(&left, on: &store)
+            let reply = store.isReady(for: work, steps) ? work.proceed(&left, on: &store) : nil
             progress = .work(work)
             return reply
         case .underWay: preconditionFailure("a command in the middle of itself")

@@ -19,6 +19,9 @@ final class AnswerWriting {
     /// The stack of unfinished aggregates. The innermost is last.
     private var rests: [Rest] = []
     private(set) var bytes: [UInt8] = []
+    private let pinned: PinnedValues
+    /// How many of the next elements of a collection with cold parts are known to be in memory.
+    private var loadedCount: Int = 0
 
     /// The approximate number of values that one slice encodes.
     private static let partsAtOnce = 16 << 10
@@ -40,7 +43,20 @@ final class AnswerWriting {
 
     init(_ answer: KVAnswer, _ writer: ReplyWriter) {
         self.writer = writer
+        pinned = PinnedValues(answer)
+        // Growing step by step would need up to three times the memory of the reply.
+        bytes.reserveCapacity(answer.byteCount / 4 * 5)
         begin(answer)
+    }
+
+    /// Has the cold elements of the next slice loaded.
+    func isReady(in store: borrowing KVStore) -> Bool {
+        guard case .elements(let elements, let next) = rests.last else { return true }
+        // The store does not probe if nothing is cold.
+        loadedCount = Self.partsAtOnce / elements.partsEach
+        return store.prepareSlice(keeping: pinned) {
+            loadedCount = elements.require(next..<next + loadedCount, steps: 1024)
+        }
     }
 
     /// Encodes the next slice.
@@ -60,15 +76,17 @@ final class AnswerWriting {
                 writer.beginPair(next, grouping, to: &bytes)
                 begin(replies[next])
             case .elements(let elements, let next):
-                let end = min(next + left / elements.partsEach + 1, elements.elementCount)
+                var end = min(next + left / elements.partsEach + 1, elements.elementCount)
+                let loaded: Int = exchange(&loadedCount, with: 0)
+                if elements.mayBeCold, next + loaded < end { (end, left) = (next + loaded, 0) }
                 writer.append(elements, next..<end, to: &bytes)
                 left -= (end - next) * elements.partsEach
                 if end < elements.elementCount { rests.append(.elements(elements, next: end)) }
-            case .streams(let streams, var next):
-                let isDone = writer.append(
-                    streams, from: &next, most: left / 16 + 1, to: &bytes)
-                left = 0
-                if !isDone { rests.append(.streams(streams, next: next)) }
+            case .streams(let streams, let next):
+                guard next < streams.count else { continue }
+                rests.append(.streams(streams, next: next + 1))
+                writer.begin(streams[next], to: &bytes)
+                begin(.elements(streams[next].entries))
             }
         }
         return rests.isEmpty

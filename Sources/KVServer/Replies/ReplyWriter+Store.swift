@@ -103,8 +103,10 @@ extension ReplyWriter {
             append(elements, to: &out)
         case .streams(let streams):
             begin(streams, to: &out)
-            var place = 0
-            _ = append(streams, from: &place, most: .max, to: &out)
+            for stream in streams {
+                begin(stream, to: &out)
+                append(.elements(stream.entries), to: &out)
+            }
         case .later: preconditionFailure("an answer that is not found yet")
         case .reply(let reply): append(reply, to: &out)
         }
@@ -135,33 +137,10 @@ extension ReplyWriter {
         beginGroup(2 * streams.count, .keyed, to: &out)
     }
 
-    /// Appends stream entries, each stream's key and header before its first entry.
-    /// - Parameters:
-    ///   - place: The number of entries already written. The call adds those that it writes.
-    ///   - most: The maximum number of entries to write.
-    /// - Returns: True if all entries have been written.
-    func append(
-        _ streams: [StreamAnswer], from place: inout Int, most: Int, to out: inout [UInt8]
-    ) -> Bool {
-        var start = 0
-        var left = most
-        for stream in streams {
-            let count = stream.entries.elementCount
-            if left > 0, place < start + count {
-                if place == start {
-                    beginPair(0, .keyed, to: &out)
-                    bulk(stream.key, to: &out)
-                    begin(stream.entries, to: &out)
-                }
-                let first = place - start
-                let written = min(left, count - first)
-                append(stream.entries, first..<first + written, to: &out)
-                place += written
-                left -= written
-            }
-            start += count
-        }
-        return place == start
+    /// Appends what precedes the entries of one stream.
+    func begin(_ stream: StreamAnswer, to out: inout [UInt8]) {
+        beginPair(0, .keyed, to: &out)
+        bulk(stream.key, to: &out)
     }
 }
 

@@ -42,6 +42,11 @@ struct Elements {
 
     var byteCount: Int { root?.extent.bytes ?? page.count }
 
+    /// Where a small collection is in memory; nil for a large or an empty one.
+    var pageAddress: UInt? {
+        page.count == 0 ? nil : unsafe UInt(bitPattern: page.buffer.baseAddress)
+    }
+
     /// Whether the elements of a hash are within the limits of ``SmallHash``. A lone page always is.
     @inline(__always)
     var isSmallHash: Bool {

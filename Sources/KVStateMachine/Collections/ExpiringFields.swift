@@ -80,6 +80,18 @@ struct ExpiringFields {
 // MARK: - Changes
 
 extension ExpiringFields {
+    /// Reaches, during a probe, for what a change of a field's deadline uses.
+    func probe(_ name: ByteView, expiringAt new: Int64?) {
+        // Once an element is removed, a search for it ends at the next one.
+        func probe(_ key: ByteView) {
+            elements.require(elements.search(elements.type.key(of: key)).place + 1)
+        }
+        Self.withNameKey(name, probe)
+        for case let deadline? in [deadline(of: name), new] where deadline > 0 {
+            Self.withDeadlineKey(deadline, name, probe)
+        }
+    }
+
     /// Adds a field that is not in the tree.
     /// - Parameters:
     ///   - name: Must not lie in the tree, like the value.

@@ -72,7 +72,7 @@ extension PackedTree {
         remove(StreamSubelement.idleIndex.name(group))
     }
 
-    private static func idleName(of id: EntryID, in group: UInt64, at time: Int64) -> [UInt8] {
+    static func idleName(of id: EntryID, in group: UInt64, at time: Int64) -> [UInt8] {
         StreamSubelement.idleEntry.name(group, time.inNameOrder, id.milliseconds, id.sequence)
     }
 }

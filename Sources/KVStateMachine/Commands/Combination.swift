@@ -76,6 +76,11 @@ struct Combination {
     private var place = 0
     private var probe = 1
     private var score = 0.0
+    private let pinned: PinnedValues
+    /// See ``Elements/firstSliceSteps(for:)``.
+    private let firstSteps: Int?
+    /// True in a copy that only tells a probe what the original will use.
+    private var isTrial: Bool = false
 
     /// - Throws: If the inputs are so large that other clients would wait for too long.
     init(
@@ -108,12 +113,31 @@ struct Combination {
         changeWeight = call.command.kind == .read ? 8 : 1
         (self.operation, self.aggregate) = (operation, aggregate)
         (self.inputs, self.semantics) = (inputs, semantics)
+        pinned = allocator.isTiered ? PinnedValues(inputs.lazy.map(\.elements)) : .all
+        firstSteps = inputs.lazy.compactMap { $0.elements.firstSliceSteps(for: call) }.first
+    }
+
+    /// See ``LongWork/isReady(for:in:)``.
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(keeping: pinned) { probeSlice(steps) }
+    }
+
+    private func probeSlice(_ steps: Int) {
+        var (trial, left): (Combination, Int) = (self, steps)
+        trial.isTrial = true
+        guard trial.proceed(&left) else { return }
+        // The same slice stores the result, or begins to copy it.
+        result.elements.probeChange()
+        result.elements.require(0..<result.count, from: .first, steps: steps)
     }
 
     /// - Returns: Whether all is done.
     mutating func proceed(_ steps: inout Int) -> Bool {
         while source < (method == .filter ? 1 : inputs.count) {
             let input = inputs[source]
+            if isTrial {
+                input.elements.require(place..<place + steps + 1, from: .first, steps: steps)
+            }
             input.elements.visit(place..<Int.max) { member in
                 guard steps > 0, !isFull, take(member, of: input, &steps) else { return false }
                 (place, probe) = (place + 1, 1)
@@ -148,7 +172,11 @@ struct Combination {
             probe += 1
         }
         steps -= price * changeWeight
-        if method == .subtract, source > 0 {
+        if isTrial, result.type == .set {
+            _ = result.elements.find(name)
+        } else if isTrial {
+            result.elements.probeMember(name) { $0.map { aggregate.combine($0, score) } ?? score }
+        } else if method == .subtract, source > 0 {
             result.remove(name)
         } else if result.type == .set {
             result.put(name)
@@ -166,9 +194,8 @@ struct Combination {
     func count(upTo limit: Int, in store: borrowing KVStore) -> KVAnswer {
         var combination = self
         if limit > 0 { combination.limit = limit }
-        return .inParts(in: store) { _, steps in
-            guard combination.proceed(&steps) else { return nil }
-            return .reply(.integer(Int64(min(combination.limit, combination.result.count))))
+        return combination.answer(in: store) {
+            .reply(.integer(Int64(min($0.limit, $0.result.count))))
         }
     }
 
@@ -176,12 +203,25 @@ struct Combination {
     func answer(
         _ part: ElementAnswer.Part, as grouping: KVGrouping?, in store: borrowing KVStore
     ) -> KVAnswer {
-        var combination = self
-        return .inParts(in: store) { _, steps in
-            guard combination.proceed(&steps) else { return nil }
+        answer(in: store) { combination in
             let elements: Elements = combination.result.elements
             if grouping == .set { return .members(of: elements, combination.semantics) }
             return .elements(ElementAnswer(elements, part, as: grouping))
+        }
+    }
+
+    private func answer(in store: borrowing KVStore, _ finish: @escaping (Combination) -> KVAnswer)
+        -> KVAnswer
+    {
+        var combination = self
+        return .inParts(in: store, firstSteps: firstSteps) { store, steps in
+            if store.isTiered, store.allocator.cache?.probe.isActive == true {
+                combination.probeSlice(steps)
+                return .reply(.null)
+            }
+            return combination.proceed(&steps) ? finish(combination) : nil
+        } isReady: {
+            combination.isReady(for: $1, in: $0)
         }
     }
 }
@@ -190,6 +230,10 @@ struct Combination {
 struct StoredCombination: LongWork {
     let target: [UInt8]
     var combination: Combination
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        combination.isReady(for: steps, in: store)
+    }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard combination.proceed(&steps) else { return nil }

@@ -13,7 +13,11 @@ extension CommandSpec {
         ) { store, call throws(KVError) in
             guard let entry = store.entry(of: call.key()) else { return .reply(.null) }
             let payload: PayloadEncoder = try PayloadEncoder(entry, at: call.now)
-            return .inParts(in: store) { _, steps in payload.proceed(&steps).map(KVAnswer.reply) }
+            return .inParts(in: store) { _, steps in
+                payload.proceed(&steps).map(KVAnswer.reply)
+            } isReady: {
+                payload.isReady(for: $1, in: $0)
+            }
         },
         .longWrite(
             521, "restore", -4, [.denyoom, .expands, .dangerous], .generic, since: "2.6.0",

@@ -49,6 +49,28 @@ struct FieldUpdate: LongWork {
             request.operation.returnsValues || !request.conditions.isDisjoint(with: [.fnx, .fxx])
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        var deadline: Int64?
+        if case .at(let time) = request.expiry { deadline = time }
+        return store.prepareSlice(changing: key) { hash in
+            var rest: KeptArguments = arguments
+            func probe(_ count: Int) {
+                rest.take { call in
+                    for _ in 0..<count {
+                        hash.probeField(call.next(), expiringAt: deadline)
+                        if request.operation == .set { _ = call.next() }
+                    }
+                }
+            }
+            hash.probeHash(at: now)
+            let changes: Int = steps / Self.stepsPerChange + 1
+            probe(min(left, isChecking ? steps : changes))
+            guard isChecking, left < steps else { return }
+            rest.rewind()
+            probe(min(request.fieldCount, changes))
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard steps > 0 else { return nil }
         let name: [UInt8] = key

@@ -165,6 +165,8 @@ extension CommandSpec {
                     replies.append(place.reply(to: search))
                 }
                 return .reply(.array(replies))
+            } isReady: {
+                found.isReady(for: $1, in: $0)
             }
         }
     }
@@ -244,6 +246,17 @@ private struct PlacesFound {
 
     private var isEnough: Bool { search.takesAny && found.items.count >= search.limit ?? .max }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        isEnough
+            || store.prepareSlice(keeping: .all) {
+                var count: Int = steps / stepsEach + 1
+                for range in left.reversed() where count > 0 && !range.isEmpty {
+                    members.require(range.prefix(count))
+                    count -= range.count
+                }
+            }
+    }
+
     /// - Returns: Whether ``result`` is complete.
     mutating func proceed(_ steps: inout Int) -> Bool {
         (steps, setupSteps) = (steps - setupSteps, 0)
@@ -298,6 +311,10 @@ private struct StoredPlaces: LongWork {
         result = PackedTree(.sortedSet, in: allocator)
         self.target = target
         self.found = found
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        found.isReady(for: steps, in: store)
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

@@ -90,6 +90,47 @@ struct GroupRead: LongWork {
         claim = newClaim
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(keeping: .nothing) {
+            var (left, skipped): (Int, Int) = (steps, measuredCount)
+            for (key, id) in unmeasured.suffix(steps).reversed() where left > 0 {
+                left -= probe(
+                    (key, id), skipping: exchange(&skipped, with: 0), nil, left, in: store)
+            }
+            var claim: IdleEntryClaim? = claim
+            for stream in streams.suffix(steps).reversed() where left > 0 {
+                left -= probe(
+                    stream, skipping: 0, exchange(&claim, with: newClaim), left, in: store)
+            }
+        }
+    }
+
+    /// Reaches for the next entries of one stream.
+    /// - Returns: The fewest steps that they take.
+    private func probe(
+        _ stream: Stream, skipping skipped: Int, _ claim: IdleEntryClaim?, _ steps: Int,
+        in store: borrowing KVStore
+    ) -> Int {
+        var places: Range<Int> = 0..<0
+        store.probeStream(stream.key) { elements, probe in
+            guard let group = withMember({ elements.group($0.group) }) else { return }
+            let owner: UInt64 = probe.number(ofConsumer: consumer, of: group.number)
+            probe.ends(of: group.number)
+            if let id = stream.id {
+                places = elements.pending(of: owner, in: group.number, from: id.next ?? id).prefix(
+                    count
+                ).dropFirst(skipped).prefix(steps)
+                probe.entries(probe.ids(at: places), of: group.number)
+            } else {
+                // The read looks at one entry more than it delivers.
+                places = probe.undelivered(to: owner, of: group).prefix(min(steps, count) + 1)
+                elements.require(places, from: .first, steps: 2 * steps)
+                claim?.probe(for: owner, of: group.number, elements, probe, steps)
+            }
+        }
+        return max(1, min(places.count, count - entries.count))
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         while let (key, id) = unmeasured.last {
             guard steps > 0 else { return nil }

@@ -54,6 +54,23 @@ struct GroupReferences {
         return true
     }
 
+    /// Reaches for what the next slice of the survey uses.
+    /// - Returns: The references as they will be after that survey.
+    func probeSurvey(_ elements: Elements, _ steps: Int) -> GroupReferences {
+        var (trial, left): (GroupReferences, Int) = (self, steps)
+        _ = trial.survey(elements, &left)
+        return trial
+    }
+
+    /// Reaches for the records of the entries that the next slice may delete.
+    func probe(_ ids: some Sequence<EntryID>, _ stream: StreamProbe, _ steps: Int) {
+        var (left, first): (Int, Int) = (4 * steps, next)
+        for id in ids where left > 0 {
+            for group in groups.dropFirst(first).prefix(left) { stream.delivery(of: id, to: group) }
+            (left, first) = (left - groups.count + first, 0)
+        }
+    }
+
     /// Prepares the deletion of an entry.
     /// - Returns: Whether the entry may be deleted; nil if the call has to be repeated with more steps.
     mutating func prepareToDelete(_ id: EntryID, in tree: PackedTree, _ steps: inout Int) -> Bool? {

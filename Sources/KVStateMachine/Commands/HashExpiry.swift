@@ -112,6 +112,13 @@ extension KVStore {
                 }
             }
             return names.isEmpty ? .reply(.array(replies)) : nil
+        } isReady: { store, steps in
+            store.prepareSlice(reading: fields.persistent) {
+                var next: KeptArguments = names
+                next.take { call in
+                    for _ in 0...steps / 4 where !call.isEmpty { _ = fields.find(call.next()) }
+                }
+            }
         }
     }
 }

@@ -19,6 +19,27 @@ struct IdleEntryClaim {
         self.count = count
     }
 
+    /// Reaches for what the next slice will use.
+    func probe(
+        for consumer: UInt64, of group: UInt64, _ elements: Elements, _ stream: StreamProbe,
+        _ steps: Int
+    ) {
+        stream.ends(of: group)
+        var ids: [EntryID] = Array(selected.dropFirst(replies.count).prefix(steps))
+        if !elements.hasIdleIndex(group) {
+            let next: Range<Int> = elements.deliveries(of: group).dropFirst(indexed)
+            for id in stream.ids(at: next.prefix(steps)) { stream.delivery(of: id, to: group) }
+            guard next.count < steps else { return }
+            ids += stream.ids(at: next)
+        }
+        if !isSelected {
+            let next: Range<Int> = elements.idleEntries(of: group).prefix(count).dropFirst(
+                selected.count)
+            ids += stream.ids(at: next.prefix(steps))
+        }
+        stream.entries(ids, of: group, owner: consumer)
+    }
+
     /// - Returns: Whether all entries have been transferred.
     mutating func proceed(
         for member: StreamMember, in tree: PackedTree, at now: Int64, _ room: inout EntryRoom,

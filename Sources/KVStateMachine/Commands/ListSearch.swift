@@ -26,13 +26,23 @@ struct ListSearch {
         (self.looksPerStep, self.semantics) = (looksPerStep, semantics)
     }
 
+    /// Reaches for the elements of the next slice.
+    /// - Returns: Whether the search may end in that slice.
+    @discardableResult
+    func probe(_ elements: Elements, _ steps: Int) -> Bool {
+        guard places.count < most else { return true }
+        let next: Range<Int> =
+            end == .first
+            ? unseen.prefix(steps * looksPerStep) : unseen.suffix(steps * looksPerStep)
+        // An insertion goes behind the previous element.
+        elements.require(max(0, next.lowerBound - 1)..<next.upperBound)
+        return next == unseen || most - UInt64(places.count) <= next.count
+    }
+
     /// - Returns: Whether the search has ended.
     mutating func proceed(in elements: Elements, _ steps: inout Int) -> Bool {
         while !unseen.isEmpty, places.count < most {
-            guard steps > 0 else {
-                elements.readAhead(unseen, from: end)
-                return false
-            }
+            guard steps > 0 else { return false }
             look(at: elements, &steps)
         }
         return true
@@ -83,6 +93,17 @@ struct RemovedValues: LongWork {
             most: most == 0 ? .max : most.magnitude, semantics)
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changing: key) { elements in
+            guard search.probe(elements, steps) else { return }
+            let next: ArraySlice<Int> =
+                isFromEnd
+                ? search.places.dropFirst(removedCount).prefix(steps)
+                : search.places.dropLast(removedCount).suffix(steps)
+            for place in next { elements.require(place) }
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         if isEmpty { return .integer(0) }
         return store.changeAgain(key, .list) { tree in
@@ -105,6 +126,10 @@ struct InsertedValue: LongWork {
     let value: [UInt8]
     let isBefore: Bool
     var search: ListSearch
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changing: key) { search.probe($0, steps) }
+    }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         store.changeAgain(key, .list) { tree in

@@ -348,6 +348,8 @@ private struct PositionOptions {
         }
         var steps = Int.max
         if semantics.isLegacy, let answer = part(store, &steps) { return answer }
-        return .inParts(in: store, part)
+        return .inParts(in: store, part) { store, steps in
+            store.prepareSlice(reading: elements) { search.probe(elements, steps) }
+        }
     }
 }

@@ -34,6 +34,14 @@ struct PoppedElements: LongWork {
         self.finish = finish
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        if let elements, elements.root == nil { return true }
+        return store.prepareSlice(changing: key) { all in
+            if !unread.isEmpty { all.requireSlice(of: unread, at: end, steps, store.semantics) }
+            if unread.count <= steps { all.probeRemoval(of: places, steps, store.semantics) }
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         if let elements {
             let (part, byteSteps) = store.semantics.slice(

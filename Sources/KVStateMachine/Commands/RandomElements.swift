@@ -77,7 +77,7 @@ extension KVStore {
         var replies: [KVReply] = []
         var bytes = 0
         let semantics = semantics(of: call)
-        return .inParts(in: self) { _, steps in
+        return .inParts(in: self, firstSteps: elements.firstSliceSteps(for: call)) { _, steps in
             while steps > 0 {
                 guard let place = places.next() else {
                     return .reply(options.hasValues ? .grouped(replies, .pairs) : .array(replies))
@@ -92,6 +92,10 @@ extension KVStore {
                     type == .sortedSet ? .double(element.score) : .bytes(element.value.bytes))
             }
             return nil
+        } isReady: { store, steps in
+            store.prepareSlice(reading: elements) {
+                for place in places.upcoming(steps) { _ = element(at: place) }
+            }
         }
     }
 }
@@ -114,6 +118,20 @@ struct RandomPlaces: IteratorProtocol {
         self.bound = bound
         self.mayRepeat = mayRepeat
         self.random = random
+    }
+
+    /// The next places, without taking them.
+    func upcoming(_ count: Int) -> [Int] {
+        var random: SplitMix64 = random
+        var added: Set<Int> = []
+        return (0..<min(count, left)).map { number in
+            if mayRepeat { return random.place(below: bound) }
+            let last: Int = bound - left + number
+            let drawn: Int = random.place(below: last + 1)
+            let place: Int = isTaken.contains(drawn) || added.contains(drawn) ? last : drawn
+            added.insert(place)
+            return place
+        }
     }
 
     mutating func next() -> Int? {

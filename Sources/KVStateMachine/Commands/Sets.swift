@@ -168,6 +168,18 @@ private struct PoppedMembers: LongWork {
         self.places = places
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        if let elements, elements.root == nil { return true }
+        return store.prepareSlice(changing: key) { set in
+            let next: [Int] = places.upcoming(steps)
+            // The search for a member may pass through the one before it.
+            for place in next { set.require(max(0, place - 1)..<place) }
+            for member in members.dropFirst(removedCount).prefix(steps - next.count) {
+                _ = set.find(member)
+            }
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         let semantics = store.semantics
         while let elements {

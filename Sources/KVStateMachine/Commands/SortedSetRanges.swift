@@ -322,6 +322,10 @@ private struct RemovedMembers: LongWork {
         count = places.count
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changing: key) { $0.probeRemoval(of: places, steps, store.semantics) }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard !places.isEmpty else { return .integer(0) }
         return store.removeElements(of: key, .sortedSet, &places, &steps)
@@ -342,6 +346,16 @@ private struct StoredMembers: LongWork {
         self.target = target
         self.elements = elements
         self.places = places
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(reading: elements) {
+            elements.visit(elements.requireSlice(of: places, at: .first, steps, store.semantics)) {
+                member in
+                result.elements.probeMember(member.name) { _ in member.score }
+                return true
+            }
+        }
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

@@ -36,6 +36,8 @@ extension CommandSpec {
                 } catch {
                     return .reply(.error(error))
                 }
+            } isReady: {
+                sorted.isReady(for: $1, in: $0)
             }
         },
     ]
@@ -73,101 +75,6 @@ extension KVStore {
         var steps: Int = 64 * CollectionPlan.maximumLookups
         var sorted: SortedElements? = try? SortedElements(of: key, options, for: call, in: self)
         _ = try? sorted?.proceed(&steps, in: self)
-    }
-}
-
-/// `[BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]`
-private struct SortOptions {
-    private(set) var weight: SortPattern?
-    private(set) var results: [SortPattern] = []
-    private(set) var isReversed = false
-    private(set) var isAlphabetic = false
-    private(set) var target: [UInt8]?
-    private var offset: Int64 = 0
-    private var limit: Int64 = -1
-
-    /// - Parameter storing: Whether `STORE` is one of the options.
-    init(_ call: inout CommandCall, storing: Bool) throws(KVError) {
-        while !call.isEmpty {
-            if call.take("ASC") {
-                isReversed = false
-            } else if call.take("DESC") {
-                isReversed = true
-            } else if call.take("ALPHA") {
-                isAlphabetic = true
-            } else if call.take("LIMIT") {
-                guard call.has(2) else { throw .syntax }
-                (offset, limit) = (try call.integer(), try call.integer())
-            } else if call.take("BY"), !call.isEmpty {
-                weight = SortPattern(call.next())
-            } else if call.take("GET"), !call.isEmpty {
-                results.append(SortPattern(call.next()))
-            } else if storing, call.take("STORE"), !call.isEmpty {
-                let key = call.next()
-                guard key.count <= KVStore.maximumKeyBytes else {
-                    throw .tooLarge(limit: KVStore.maximumKeyBytes)
-                }
-                target = key.bytes
-            } else {
-                throw .syntax
-            }
-        }
-        if results.isEmpty { results = [SortPattern.element] }
-    }
-
-    var namesKeys: Bool {
-        (results + [weight ?? .constant]).contains { if case .key = $0 { true } else { false } }
-    }
-
-    /// Which of so many elements are asked for.
-    func places(of count: Int) -> Range<Int> {
-        let start = Int(max(0, min(offset, Int64(count))))
-        return start..<(limit < 0 ? count : start + min(Int(limit), count - start))
-    }
-}
-
-/// Finds a value by an element: `#` is the element itself, `weight_*` a key, `object_*->weight` a field.
-private enum SortPattern {
-    case element
-    /// The same whatever the element is: there is nothing.
-    case constant
-    case key(before: [UInt8], after: [UInt8], field: [UInt8]?)
-
-    init(_ text: ByteView) {
-        let bytes = text.bytes
-        guard let star = bytes.firstIndex(of: UInt8(ascii: "*")) else {
-            self = bytes == [UInt8(ascii: "#")] ? .element : .constant
-            return
-        }
-        let (before, rest) = (Array(bytes[..<star]), bytes[(star + 1)...])
-        let arrow = rest.indices.dropLast(2).first {
-            rest[$0] == UInt8(ascii: "-") && rest[$0 + 1] == UInt8(ascii: ">")
-        }
-        self = .key(
-            before: before, after: Array(rest[..<(arrow ?? rest.endIndex)]),
-            field: arrow.map { Array(rest[($0 + 2)...]) })
-    }
-
-    /// How many bytes are copied and hashed to find the value of an element.
-    func byteCount(for element: ByteView) -> Int {
-        guard case .key(let before, let after, let field) = self else { return 0 }
-        return before.count + element.count + after.count + (field?.count ?? 0)
-    }
-
-    func value(for element: ByteView, in store: borrowing KVStore) -> ByteView? {
-        switch self {
-        case .element: return element
-        case .constant: return nil
-        case .key(let before, let after, let field):
-            let key = before + element.bytes + after
-            let entry = unsafe key.withUnsafeBytes { unsafe store.entry(of: Key(ByteView($0))) }
-            guard let entry else { return nil }
-            guard let field else { return entry.isString ? entry.value : nil }
-            guard entry.type == .hash else { return nil }
-            return unsafe field.withUnsafeBytes {
-                unsafe entry.fields(at: store.now).find(ByteView($0))?.value
-            }
-        }
     }
 }
 
@@ -217,6 +124,41 @@ private struct SortedElements {
         }
     }
 
+    /// Without an order of its own, a sorted set is read from its end.
+    private var isReadBackwards: Bool {
+        !isSorted && options.isReversed && elements.type == .sortedSet
+    }
+
+    private func nextPlaces(_ count: Int) -> Range<Int> {
+        let (all, done): (Range<Int>, Int) = (0..<elements.count, sort.items.count)
+        return isReadBackwards
+            ? all.dropLast(done).suffix(count) : all.dropFirst(done).prefix(count)
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(keeping: .all) {
+            var left: Int = steps
+            func probe(_ pattern: SortPattern, for element: ByteView) -> Bool {
+                _ = pattern.value(for: element, in: store)
+                left -= 1 + Semantics.current.steps(forBytes: 4 * pattern.byteCount(for: element))
+                return left > 0
+            }
+            let next: Range<Int> = nextPlaces(steps)
+            elements.require(next)
+            if let weight, isSorted, elements.isCertain {
+                elements.visit(next) { probe(weight, for: $0.name) }
+            }
+            // Which results are needed is known only when the order is.
+            guard !results.isEmpty else { return }
+            let (places, patterns) = (options.places(of: sort.items.count), options.results)
+            for number in results.count..<places.count * patterns.count {
+                let element: ByteView = sort.items[places.lowerBound + number / patterns.count]
+                    .element
+                guard probe(patterns[number % patterns.count], for: element) else { return }
+            }
+        }
+    }
+
     /// - Returns: Whether all is done.
     /// - Throws: If there is no order.
     mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) -> Bool {
@@ -238,15 +180,11 @@ private struct SortedElements {
 
     private mutating func gather(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) {
         let all = 0..<elements.count
-        // Without an order of its own, a sorted set is read from its end.
-        let isReversed = !isSorted && options.isReversed && elements.type == .sortedSet
         while sort.items.count < all.count {
             guard steps > 0 else { return }
-            let done = sort.items.count
-            let part =
-                isReversed ? all.dropLast(done).suffix(steps) : all.dropFirst(done).prefix(steps)
+            let part: Range<Int> = nextPlaces(steps)
             var found: [ByteView] = []
-            elements.visit(part, isReversed: isReversed) {
+            elements.visit(part, isReversed: isReadBackwards) {
                 found.append($0.name)
                 return true
             }
@@ -341,6 +279,10 @@ private struct SortedReply: LongWork {
         list = PackedTree(.list, in: allocator)
         self.sorted = sorted
         self.command = command
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        sorted.isReady(for: steps, in: store)
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

@@ -176,6 +176,12 @@ private struct Claim {
         return idle <= 0 || old.isReleased || now - old.time >= idle
     }
 
+    /// Reaches for what taking some entries will use.
+    func probe(_ ids: some Sequence<EntryID>, _ stream: StreamProbe) {
+        stream.ends(of: group)
+        stream.entries(ids, of: group, owner: stream.number(ofConsumer: consumer, of: group))
+    }
+
     mutating func take(_ id: EntryID, from tree: PackedTree, _ steps: inout Int) -> Outcome {
         steps -= 1
         let old = tree.elements.delivery(of: id, to: group)
@@ -231,6 +237,13 @@ private struct ClaimedEntries: LongWork {
         (self.claim, self.room) = (claim, room)
         (ids, group, lastID) = (request.ids, request.group.bytes, request.lastID)
         measuredCount = claim.semantics.isLegacy || claim.onlyIDs ? ids.count : 0
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changingStream: claim.key) { _, stream in
+            let measured: ArraySlice<EntryID> = ids[measuredCount...].prefix(steps)
+            claim.probe(measured + ids[next...].prefix(steps - measured.count), stream)
+        }
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
@@ -300,6 +313,13 @@ private struct ClaimedRange: LongWork {
         next = first
         self.count = count
         attempts = 10 * count
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changingStream: claim.key) { elements, stream in
+            let places: Range<Int> = elements.deliveries(of: claim.group, from: next ?? .greatest)
+            claim.probe(stream.ids(at: places.prefix(min(steps, attempts))), stream)
+        }
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

@@ -118,6 +118,17 @@ private struct DeletedEntries: LongWork {
         references = GroupReferences(request.policy)
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changingStream: key) { elements, stream in
+            let next: ArraySlice<EntryID> = ids.dropFirst(replies.count).prefix(steps)
+            for id in next {
+                _ = elements.entry(id)
+                if let group { stream.delivery(of: id, to: group) }
+            }
+            references.probeSurvey(elements, steps).probe(next, stream, steps)
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         store.changeAgain(key, .stream) { tree in
             guard references.survey(tree.elements, &steps) else { return }

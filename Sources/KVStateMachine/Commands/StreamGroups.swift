@@ -229,6 +229,15 @@ private struct RemovedConsumer: LongWork {
         self.number = number
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changingStream: key) { elements, stream in
+            stream.ends(of: group)
+            for id in stream.ids(at: elements.pending(of: number, in: group).prefix(steps)) {
+                stream.delivery(of: id, to: group)
+            }
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard steps > 0 else { return nil }
         let most = steps

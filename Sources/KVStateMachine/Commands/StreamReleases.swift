@@ -82,6 +82,13 @@ private struct ReleasedEntries: LongWork {
         ids = try list.parse()[...]
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(changingStream: key) { _, stream in
+            stream.ends(of: group)
+            stream.entries(ids.prefix(steps), of: group, owner: Delivery.noConsumer)
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         store.changeAgain(key, .stream) { tree in
             while steps > 0, let id = ids.popFirst() {

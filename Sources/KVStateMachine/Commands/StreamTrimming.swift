@@ -136,6 +136,22 @@ struct TrimmingByReference: LongWork {
         references = GroupReferences(policy)
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        // The command's plan has loaded what the addition needs.
+        store.prepareSlice(keeping: addition == nil ? .nothing : .all) {
+            store.probeStream(key) { elements, stream in
+                var trial: TrimmingByReference = self
+                trial.references = references.probeSurvey(elements, steps)
+                let places: Range<Int> = trial.candidates(in: elements)
+                guard stream.isCertain else { return }
+                elements.requireEnds(of: places)
+                guard trial.references.hasPendingEntries, let next else { return }
+                let ids: [EntryID] = stream.ids(at: elements.entries(from: next).prefix(steps))
+                trial.references.probe(ids, stream, steps)
+            }
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard steps > 0 else { return nil }
         let isDone: Bool = store.changeAgain(key, .stream) { tree in

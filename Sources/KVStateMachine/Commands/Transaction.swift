@@ -194,7 +194,7 @@ struct TransactionProgress {
     ) -> KVReply? {
         if var work = work.take() {
             var left = steps
-            let reply = work.proceed(&left, on: &store)
+            let reply = store.isReady(for: work, steps) ? work.proceed(&left, on: &store) : nil
             if reply == nil { self.work = work }
             return reply
         }
@@ -234,6 +234,10 @@ private struct TransactionReading {
 
     init(_ items: KeptArguments) { self.items = items }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.pinningAllValues { rest?.isReady(for: steps, in: store) ?? true }
+    }
+
     mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
         while true {
             if let rest {
@@ -259,7 +263,9 @@ private struct TransactionReading {
             switch answer {
             case nil: break
             case .reply(.unmet): return .reply(.unmet)
-            case .later(let more): rest = more
+            case .later(let more):
+                rest = more
+                if store.isTiered { return nil }
             case let answer?: add(answer)
             }
         }
@@ -285,7 +291,11 @@ extension KVStore {
     /// Answers a transaction that only reads, beside the log.
     func answerTransaction(_ call: inout CommandCall) -> KVAnswer {
         var reading = TransactionReading(KeptArguments(call))
-        return .inParts(in: self) { reading.proceed(&$1, in: $0) }
+        return .inParts(in: self) {
+            reading.proceed(&$1, in: $0)
+        } isReady: {
+            reading.isReady(for: $1, in: $0)
+        }
     }
 
     /// Which entry of the log has changed a key last, so that two states of it can be told apart; 0 if there is none.

@@ -25,6 +25,16 @@ final class PayloadEncoder {
         collection = (layout.encoder(of: nil, at: now), elements)
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        guard let (encoder, elements) = collection, case .element(let next) = encoder.need else {
+            return true
+        }
+        // Encoders go back to earlier elements within a slice.
+        return store.prepareSlice(keeping: .all) {
+            elements.require(next.index..<next.index + steps, from: .first, steps: 2 * steps)
+        }
+    }
+
     /// - Returns: The reply, once it is complete.
     func proceed(_ steps: inout Int) -> KVReply? {
         while let (encoder, elements) = collection {

@@ -14,7 +14,7 @@ package final class ElementAnswer {
         case entry
     }
 
-    private let elements: Elements
+    let elements: Elements
     private let places: Range<Int>
     private let isReversed: Bool
     private let part: Part
@@ -56,10 +56,29 @@ package final class ElementAnswer {
             + (expiring.map { $0.fields.elements.byteCount(of: $0.live) } ?? 0)
     }
 
-    /// Tells a probe that all of the elements will be needed.
+    /// Whether the elements are those of a large collection in a store with value files.
+    package var mayBeCold: Bool { elements.root?.allocator.isTiered ?? false }
+
+    /// Tells a probe that all of the elements will be needed: see ``Elements/requireIfFew(_:)``.
     func require() {
-        elements.require(places)
-        if let (fields, live) = expiring { fields.elements.require(live) }
+        elements.requireIfFew(places)
+        if let (fields, live) = expiring { fields.elements.requireIfFew(live) }
+    }
+
+    /// Tells a probe that the elements with some numbers will be needed, as far as `steps` pay for their bytes.
+    /// - Returns: How many elements that covers: at least one, if there are any.
+    @discardableResult
+    package func require(_ numbers: Range<Int>, steps: Int = 1 << 32) -> Int {
+        if let (fields, live) = expiring, numbers.lowerBound < live.count {
+            let next: Range<Int> = live.dropFirst(numbers.lowerBound).prefix(numbers.count)
+            return fields.elements.require(next, from: .first, steps: steps)
+        }
+        let first: Int = numbers.lowerBound - expiringCount
+        return isReversed
+            ? elements.require(
+                places.dropLast(first).suffix(numbers.count), from: .last, steps: steps)
+            : elements.require(
+                places.dropFirst(first).prefix(numbers.count), from: .first, steps: steps)
     }
 
     /// How many of the elements from a number on can be copied next, and what their bytes cost.

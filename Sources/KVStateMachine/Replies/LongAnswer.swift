@@ -3,12 +3,25 @@
 /// An answer that takes long to find: worked on in parts, while the store stays as it is.
 package final class LongAnswer {
     typealias Part = (borrowing KVStore, inout Int) -> KVAnswer?
+    typealias Preparation = (borrowing KVStore, _ steps: Int) -> Bool
 
     private let part: Part
+    private let preparation: Preparation?
     /// Whose keys it is about.
     var database: UInt8 = 0
 
-    fileprivate init(_ part: @escaping Part) { self.part = part }
+    fileprivate init(_ part: @escaping Part, _ preparation: Preparation?) {
+        self.part = part
+        self.preparation = preparation
+    }
+
+    /// False if all of its values have to be loaded before it begins.
+    var preparesSlices: Bool { preparation != nil }
+
+    /// See ``LongWork/isReady(for:in:)``.
+    package func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.withDatabase(database) { preparation?($0, steps) ?? true }
+    }
 
     /// Does some more.
     /// - Parameter steps: About how much; then how much of that is left over.
@@ -20,13 +33,18 @@ package final class LongAnswer {
 
 extension KVAnswer {
     /// What `part` answers in the end, called as often as it takes.
-    static func inParts(in store: borrowing KVStore, _ part: @escaping LongAnswer.Part) -> KVAnswer
-    {
-        let stepsAtOnce = store.lookups.stepsAtOnce
+    /// - Parameters:
+    ///   - firstSteps: Shortens the first slice of a read beside the log.
+    ///   - isReady: Prepares each later slice: see ``LongWork/isReady(for:in:)``.
+    static func inParts(
+        in store: borrowing KVStore, firstSteps: Int? = nil, _ part: @escaping LongAnswer.Part,
+        isReady: LongAnswer.Preparation? = nil
+    ) -> KVAnswer {
+        let stepsAtOnce = min(store.lookups.stepsAtOnce, firstSteps ?? .max)
         var steps = stepsAtOnce
         let answer = part(store, &steps)
         store.lookups.pass(stepsAtOnce - steps)
-        return answer ?? .later(LongAnswer(part))
+        return answer ?? .later(LongAnswer(part, isReady))
     }
 
     /// The list of what `body` makes of elements one after the other.
@@ -63,6 +81,17 @@ extension KVAnswer {
                 left = next..<left.upperBound
             }
             return .reply(finish(found))
+        } isReady: { store, steps in
+            store.prepareSlice(reading: elements) {
+                let next: Range<Int> = left.prefix(steps / stepsEach + 1)
+                elements.require(next)
+                guard elements.isCertain else { return }
+                var bytes: Int = 0
+                elements.visit(next) {
+                    bytes += body($0)?.valueBytes ?? 0
+                    return bytes < 2 * steps * Semantics.bytesPerStep
+                }
+            }
         }
     }
 
@@ -106,7 +135,14 @@ struct LoggedAnswer: LongWork {
         self.semantics = semantics
     }
 
-    private static let bytesCopiedAtOnce = 8 << 10
+    static let bytesCopiedAtOnce = 8 << 10
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        switch progress {
+        case .finding(let answer): answer.isReady(for: steps, in: store)
+        case .copying(let builder): builder.isReady(for: steps, in: store)
+        }
+    }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         switch progress {
@@ -121,6 +157,8 @@ struct LoggedAnswer: LongWork {
             case .value, .reply, .later: return KVReply(found)
             }
             progress = .copying(ReplyBuilder(.answer(found), semantics))
+            // The copying may need other values. In a script, a pause would change what it is charged.
+            if store.isTiered, !isInTransaction, steps < 1 << 32 { return nil }
             return proceed(&steps, on: &store)
         case .copying(let builder): return builder.proceed(&steps)
         }

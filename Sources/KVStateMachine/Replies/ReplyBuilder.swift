@@ -28,12 +28,32 @@ final class ReplyBuilder {
     private var result: KVReply?
     /// How many more bytes the reply may have.
     private var room: Int
+    /// The answer that is being copied; nil for a list.
+    private var answer: KVAnswer?
+    private lazy var pinned: PinnedValues = answer.map(PinnedValues.init) ?? .all
+    /// True for a builder that only tells a probe which elements another one will copy.
+    private var isProbe: Bool = false
 
     /// - Parameter limit: The result is an error if the reply would have more bytes.
     init(_ part: Part, _ semantics: Semantics, limit: Int = .max) {
         self.semantics = semantics
         room = limit
+        if case .answer(let answer) = part { self.answer = answer }
         _ = begin(part)
+    }
+
+    private init(probing other: ReplyBuilder) {
+        (semantics, room, isProbe) = (other.semantics, other.room, true)
+        levels = other.levels.map { Level(source: $0.source, grouping: $0.grouping, next: $0.next) }
+    }
+
+    /// See ``LongWork/isReady(for:in:)``.
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        guard case .pages = pinned else { return true }
+        return store.prepareSlice(keeping: pinned) {
+            var left: Int = steps
+            _ = ReplyBuilder(probing: self).proceed(&left)
+        }
     }
 
     /// Builds a reply in one piece.
@@ -60,8 +80,12 @@ final class ReplyBuilder {
                 let weight = semantics.isLegacy ? 1 : elements.partsEach
                 let wanted = max(1, min(steps, 1 << 40) * 8 / weight)
                 let slice = elements.slice(wanted, from: next, steps: steps, semantics)
-                elements.forEach(next..<next + slice.count) {
-                    levels[level].replies.append(KVReply($0))
+                if isProbe {
+                    elements.require(next..<next + slice.count)
+                } else {
+                    elements.forEach(next..<next + slice.count) {
+                        levels[level].replies.append(KVReply($0))
+                    }
                 }
                 steps -= slice.count * weight / 8 + 1 + slice.byteSteps
                 levels[level].next += slice.count

@@ -177,6 +177,7 @@ struct ScriptRun: LongWork {
                 steps -= 1 + (before - machine.lua.stepsLeft) / Self.stepsOfMicrosecond
                 continue
             }
+            if let work, !store.isReady(for: work, Self.stepsOfPart) { return nil }
             if var work = work.take() {
                 // What it is charged must not depend on how much is done at once here.
                 var left = Self.stepsOfPart

@@ -15,6 +15,11 @@ extension Entry {
         guard isString else { return writeElements(part, to: &writer) }
         let bytes = value[part]
         guard part.lowerBound == 0 else { return unsafe writer.write(raw: bytes.buffer) }
+        writeString(beginningWith: bytes, to: &writer)
+    }
+
+    @inline(__always)
+    private func writeString(beginningWith bytes: ByteView, to writer: inout ByteWriter) {
         let (key, deadline) = (key, hasDeadline ? deadline : nil)
         // At most as many bytes are neither the key's nor the value's.
         unsafe writer.write(upTo: 21 + key.count + bytes.count) { free in
@@ -36,12 +41,12 @@ extension Entry {
 
     /// Writes all that precedes the value in a capture. This never needs the disk.
     func writeHead(to writer: inout ByteWriter) {
-        let first: UInt8 = isString ? 0 : type.rawValue << 1 | hashFlags.rawValue
+        guard !isString else { return writeString(beginningWith: .empty, to: &writer) }
+        let first: UInt8 = type.rawValue << 1 | hashFlags.rawValue
         writer.write(first | (hasDeadline ? 1 : 0))
         if hasDeadline { writer.write(deadline) }
         writer.write(revision)
         unsafe writer.write(counted: key.buffer)
-        guard !isString else { return writer.write(UInt32(valueLength)) }
         writer.write(UInt64(tree?.elements.byteCount ?? valueLength))
         if let expiring = tree?.elements.expiringFields {
             writer.write(UInt64(expiring.elements.byteCount))

@@ -10,18 +10,17 @@ struct ApplyGate {
     var lease: ValueLease?
     /// Whether that command has yet to begin.
     var isWaiting: Bool = false
-    /// Whether the running command holds no pointers into values between its slices.
-    var evictsWhilePaused: Bool = false
-    /// The lease for the next slice of a search through a list.
-    var readAhead: ValueLease?
+    /// True if only some of its values were loaded in advance, so that its first slice has to be prepared too.
+    var isPartlyLoaded: Bool = false
+    var slice: SliceGate = SliceGate()
     /// The number of commands since the last report to the budget.
     var unreportedCount: Int = 0
 
     /// Releases what was held for the last command.
     mutating func reset() {
         if lease != nil { lease = nil }
-        if readAhead != nil { readAhead = nil }
-        (isWaiting, evictsWhilePaused) = (false, false)
+        slice.reset()
+        (isWaiting, isPartlyLoaded) = (false, false)
     }
 }
 
@@ -47,7 +46,7 @@ extension KVStore {
             let isReady: Bool = cache.isReady(&lease, isUrgent: true) {
                 plan.probe(logged, in: self)
             }
-            cache.gate.lease = lease
+            (cache.gate.lease, cache.gate.isPartlyLoaded) = (lease, cache.probe.isPartial)
             guard isReady else {
                 cache.gate.isWaiting = true
                 cache.files.suspendApplying()
@@ -59,54 +58,26 @@ extension KVStore {
         } else if !plan.isEmpty {
             cache.outcomes.hits += 1
         }
-        (cache.gate.isWaiting, cache.gate.evictsWhilePaused) = (false, plan.evictsWhilePaused)
+        cache.gate.isWaiting = false
         return true
     }
 
     /// The same before the next slice of a command that has begun.
     @inline(__always)
-    var isReadyToContinue: Bool { !allocator.isTiered || prepareToContinue() }
-
-    private func prepareToContinue() -> Bool {
-        guard let cache = allocator.cache, cache.gate.evictsWhilePaused else { return true }
-        guard cache.makeRoom() else { return false }
-        return
-            !(cache.gate.mayWait && cache.gate.readAhead?.isWaiting == true
-            && cache.files.suspendApplying())
+    func isReady(for work: any LongWork, _ steps: Int) -> Bool {
+        !allocator.isTiered || work.isReady(for: min(steps, 1 << 20), in: self)
     }
 }
 
 extension ValueCache {
-    /// Evicts for a command of the log.
+    /// Evicts for a command, or for its next slice.
     /// - Returns: False if the command has to pause first, so that writes cannot outrun the disk.
-    fileprivate func makeRoom() -> Bool {
-        switch evict(steps: gate.mayWait ? 4096 : .max) {
+    func makeRoom(keeping pages: Set<UInt> = []) -> Bool {
+        switch evict(steps: gate.mayWait ? 4096 : .max, keeping: pages) {
         case .relieved: true
         case .more: false
         case .backedUp: !(gate.mayWait && files.suspendApplying())
         }
-    }
-}
-
-extension Elements {
-    /// Announces where a search through a list continues, so that the next slice finds its elements in memory.
-    /// - Parameter places: What has not been looked at.
-    func readAhead(_ places: Range<Int>, from end: ListEnd) {
-        guard let cache = root?.allocator.cache else { return }
-        let window: Range<Int> = end == .first ? places.prefix(4096) : places.suffix(4096)
-        func visit(_ body: (TreeNode) -> Void) {
-            var bytes: Int = 0
-            visitRuns(window, isReversed: end == .last) { node, _ in
-                body(node)
-                bytes += node.extent.bytes
-                return bytes < 8 << 20
-            }
-        }
-        guard !cache.probe.isActive else { return visit { $0.use() } }
-        var lease: ValueLease? = ValueLease(in: cache.leases, isUrgent: true)
-        let id: UInt32 = lease?.id ?? 0
-        _ = cache.isReady(&lease) { visit { if $0.use() { $0.run?.slot.lease = id } } }
-        cache.gate.readAhead = lease
     }
 }
 
@@ -116,6 +87,10 @@ struct WaitingCommand: LongWork {
     private var rest: (any LongWork)?
 
     init(_ command: KVCommand) { self.command = command }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        rest?.isReady(for: steps, in: store) ?? true
+    }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         if var work = rest.take() {

@@ -50,18 +50,40 @@ extension KVStore {
         return cache.files.hasFailed ? .reply(.error(.valueUnreadable)) : result
     }
 
-    /// Whether the values of a read are in memory.
-    /// - Parameter part: The next slice of a read of many keys or elements; nil for the whole command.
-    package borrowing func isLoaded(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer,
-        part: (start: Int, steps: Int)? = nil,
-        lease: inout ValueLease?
-    ) -> Bool {
-        guard let cache = allocator.cache, cache.coldBytes > 0 else { return true }
-        // Other reads wait for one that has begun, so it cannot wait for them.
-        return cache.isReady(&lease, isUrgent: part != nil) {
-            unsafe probe(command, arguments, part)
+    /// Whether the last answer has elements that have to be loaded slice by slice.
+    package var isAnswerPartlyLoaded: Bool { allocator.cache?.probe.isPartial ?? false }
+
+    /// Whether a read has loaded so much that it should load the rest slice by slice, if it can.
+    package func hasLoadedEnough(_ lease: ValueLease?) -> Bool {
+        guard let lease, !lease.isWaiting, let cache = allocator.cache else { return false }
+        return lease.byteCount >= cache.commandBytes
+    }
+
+    /// The most steps of one slice of a long read.
+    package var maximumReadSteps: Int {
+        allocator.cache.flatMap { $0.coldBytes > 0 ? $0.scatteredSteps : nil } ?? .max
+    }
+
+    /// Whether an answer is refused because a reply has to fit in memory, unlike the collection that it comes from.
+    package func isTooLong(_ answer: KVAnswer) -> Bool {
+        switch answer {
+        case .elements, .streams: isTiered && answer.byteCount > Self.maximumReplyBytes
+        case .value, .array, .reply, .later: false
         }
+    }
+
+    /// Whether all values of a read are in memory.
+    package borrowing func isLoaded(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, lease: inout ValueLease?
+    ) -> Bool {
+        isLoaded(lease: &lease) { unsafe probe(command, arguments, nil) }
+    }
+
+    /// ``prepareSlice(keeping:_:)`` for ``answerPart(_:_:from:steps:at:)``.
+    package borrowing func preparePart(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, from start: Int, steps: Int
+    ) -> Bool {
+        prepareSlice(keeping: .nothing) { unsafe probe(command, arguments, (start, steps)) }
     }
 
     /// Starts to load the values of a read that waits for earlier ones, if there is room.
@@ -82,15 +104,6 @@ extension KVStore {
         call.withPart(from: &start, steps: part.steps, .current) {
             ValuePlan(of: command).probe($0, in: self)
         }
-    }
-
-    /// Evicts values between two slices of a long answer, if its command holds no pointers into them.
-    /// - Returns: False while the next slice would have to wait for the disk.
-    package borrowing func prepareSlice(of command: CommandID) -> Bool {
-        guard let cache = allocator.cache, ValuePlan(of: command).evictsWhilePaused
-        else { return true }
-        _ = cache.evict(steps: 4096)
-        return cache.gate.readAhead?.isWaiting != true
     }
 
     /// Whether `body` finds everything in memory that it reads. It is called once, and its results are discarded.

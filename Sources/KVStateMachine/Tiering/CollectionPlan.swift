@@ -58,6 +58,8 @@ struct CollectionPlan {
 
     /// The most elements of one command that are looked up in advance. A probe is not sliced.
     static var maximumLookups: Int { 4096 }
+    /// The same for a command that prepares its later slices itself.
+    static var lookupsPerSlice: Int { 256 }
 
     private let rule: Rule
     private let call: CommandCall
@@ -90,8 +92,12 @@ struct CollectionPlan {
                 for edge in [kept.lowerBound, kept.upperBound] { probeAround(edge) }
             }
         case .listSearch:
-            let isFromEnd: Bool = ((try? rest.integer()) ?? 0) < 0
-            elements.readAhead(0..<elements.count, from: isFromEnd ? .last : .first)
+            let (all, isFromEnd): (Range<Int>, Bool) = (
+                0..<elements.count, ((try? rest.integer()) ?? 0) < 0
+            )
+            elements.requireIfFew(
+                isFromEnd ? all.suffix(Self.maximumLookups) : all.prefix(Self.maximumLookups))
+            cache.probe.isPartial = true
         case .setMembers: forEach(&rest) { _ = elements.find($0.next()) }
         case .setPop:
             let count: Int? = try? rest.popCount()
@@ -100,7 +106,7 @@ struct CollectionPlan {
             }
             var places: RandomPlaces = RandomPlaces(
                 min(count ?? 1, elements.count), below: elements.count, random)
-            for _ in 0..<Self.maximumLookups {
+            for _ in 0..<Self.lookupsPerSlice {
                 guard let place = places.next() else { break }
                 probeAround(place)
             }
@@ -139,16 +145,17 @@ struct CollectionPlan {
             guard rest.next() == key,
                 let range = try? MemberRange(&rest, .init(), [.order, .limit])
             else { return }
-            elements.require(range.places(in: elements))
+            elements.requireIfFew(range.places(in: elements))
         case .stream: StreamPlan(call, key: key, elements, cache).probe()
         }
     }
 
     /// Calls `body` while enough arguments are left for it to take.
     private func forEach(
-        _ rest: inout CommandCall, of count: Int = 1, _ body: (inout CommandCall) -> Void
+        _ rest: inout CommandCall, of count: Int = 1, limit: Int = maximumLookups,
+        _ body: (inout CommandCall) -> Void
     ) {
-        var left: Int = Self.maximumLookups
+        var left: Int = limit
         while left > 0, rest.has(count) {
             body(&rest)
             left -= 1
@@ -177,29 +184,26 @@ struct CollectionPlan {
     private func probeEnds(_ end: ListEnd?) {
         let all: Range<Int> = 0..<elements.count
         let count: Int = call.command.makesDataGrow ? 1 : popCount
-        if end != .last { elements.require(all.prefix(count)) }
-        if end != .first { elements.require(all.suffix(count)) }
+        func require(_ places: Range<Int>) {
+            count > Self.lookupsPerSlice ? elements.requireIfFew(places) : elements.require(places)
+        }
+        if end != .last { require(all.prefix(count)) }
+        if end != .first { require(all.suffix(count)) }
     }
 
     private func probeFields(_ rest: inout CommandCall, at now: Int64) {
-        if elements.isSmallHash { elements.require(0..<elements.count) }
-        if let expiring = elements.expiringFields {
-            // The first and the last deadline, and where most new ones go.
-            expiring.elements.require(0)
-            expiring.elements.require(expiring.count - 1..<expiring.count)
-            _ = expiring.liveIndexes(at: now)
-        }
+        elements.probeHash(at: now)
+        var limit: Int = Self.maximumLookups
         var step: Int = call.command.spec.keys.argumentsPerElement
         if step == 0, call.command.spec.syntax.description.utf8.contains(UInt8(ascii: "F")) {
             while !rest.isEmpty, !rest.take("FIELDS") { _ = rest.next() }
             if !rest.isEmpty { _ = rest.next() }
             step = call.command.name == "hsetex" ? 2 : 1
+            limit = Self.lookupsPerSlice
         }
         // The other commands have one field and one more argument.
-        forEach(&rest, of: step == 0 ? 2 : step) { rest in
-            let name: ByteView = rest.next()
-            _ = elements.find(name)
-            _ = elements.expiringFields?.find(name, at: -1)
+        forEach(&rest, of: step == 0 ? 2 : step, limit: limit) { rest in
+            elements.probeField(rest.next())
             if step != 1 { _ = rest.next() }
         }
     }
@@ -209,25 +213,19 @@ struct CollectionPlan {
         _ name: ByteView, to score: Double?, adding: Bool = false, _ cache: ValueCache
     ) {
         let misses: Int = cache.probe.missCount
-        let old: Double? = elements.score(of: name)
-        guard cache.probe.missCount == misses || !adding else { return }
-        for score in [old, score.map { adding ? $0 + (old ?? 0) : $0 }] {
-            guard let score, !score.isNaN else { continue }
-            _ = elements.search(ElementKey(score: ElementKey.ordered(score), name))
+        elements.probeMember(name) { old in
+            guard adding else { return score }
+            return cache.probe.missCount == misses ? score.map { $0 + (old ?? 0) } : nil
         }
     }
 
     /// Reaches for members of a sorted set that are about to be removed, and for their scores in the index.
     private func probeRemoval(_ places: Range<Int>, _ cache: ValueCache) {
-        let misses: Int = cache.probe.missCount
-        elements.require(places)
+        let (misses, isLong): (Int, Bool) = (
+            cache.probe.missCount, places.count > Self.lookupsPerSlice
+        )
+        if isLong { elements.requireEnds(of: places) } else { elements.require(places) }
         guard cache.probe.missCount == misses else { return }
-        guard places.count <= Self.maximumLookups else {
-            return elements.byHash?.requireAll() ?? ()
-        }
-        elements.visit(places) { member in
-            _ = elements.score(of: member.name)
-            return true
-        }
+        elements.probeScores(at: isLong ? places.suffix(1) : places)
     }
 }

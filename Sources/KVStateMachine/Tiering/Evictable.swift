@@ -10,9 +10,13 @@ struct CacheSlot: BitwiseCopyable {
     var lease: UInt32 = 0
     /// How many more times the ring's hand passes the item before it is evicted.
     var heat: UInt8 = 1
+    /// True until the use for which the item was loaded. That use earns no heat, so items that are read once go first.
+    var awaitsFirstUse: Bool = false
 
     @inline(__always)
-    mutating func noteUse() { if heat < 3 { heat &+= 1 } }
+    mutating func noteUse() {
+        if awaitsFirstUse { awaitsFirstUse = false } else if heat < 7 { heat &+= 1 }
+    }
 }
 
 /// An item that can move between memory and the value files. The reference does not keep it alive.
@@ -54,6 +58,11 @@ struct CacheSlot: BitwiseCopyable {
 
     /// Whether a client is being sent the item from where it lies.
     var isLent: Bool { match({ $0.entry.isLent }, { _ in false }) }
+
+    /// Whether an item that is in memory is one of some ``PinnedValues``.
+    func isAmong(_ pages: Set<UInt>) -> Bool {
+        match({ pages.contains($0.pageAddress) }, { _ in false })
+    }
 
     /// Appends an item that is in memory to the value files, unless they have it.
     @discardableResult

@@ -31,9 +31,13 @@ enum ManifestEntry {
             let cell: ValueCell = entry.cell
             if cell.address == nil { steps -= entry.valueLength / CommandCall.bytesPerStep }
             let address: ValueAddress = cell.store()
-            manifest.note(in: &writer) {
-                $0.write(Form.cell.rawValue)
-                unsafe $0.write(entry.header.pointee.digest.rawValue)
+            let digest: UInt64 = unsafe entry.header.pointee.digest.rawValue.littleEndian
+            manifest.note(in: &writer) { writer in
+                unsafe writer.write(upTo: 9) { free in
+                    unsafe free[0] = Form.cell.rawValue
+                    unsafe free.storeBytes(of: digest, toByteOffset: 1, as: UInt64.self)
+                    return 9
+                }
             }
             entry.writeHead(to: &writer)
             manifest.reference(address, in: &writer)

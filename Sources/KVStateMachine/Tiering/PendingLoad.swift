@@ -62,8 +62,6 @@ final class PendingLoad {
         if isMove { item.address = cache.files.move(address, bytes) }
         guard isWanted else { return }
         item.install(bytes)
-        // A read uses the value right away. A preloaded one has to survive until its entry is applied.
-        item.slot.lease = leaseID
-        item.slot.heat = item.slot.lease == 0 ? 1 : 0
+        item.slot = CacheSlot(index: item.slot.index, lease: leaseID, heat: 0, awaitsFirstUse: true)
     }
 }

@@ -6,23 +6,19 @@ struct StreamPlan {
     private let key: ByteView
     private let elements: Elements
     private let cache: ValueCache
-    private let initialMisses: Int
-
-    /// Groups, consumers and pending entries are loaded as a whole while they are fewer elements than this.
-    private static var maximumWholeCount: Int { 32 << 10 }
+    private let stream: StreamProbe
 
     init(_ call: CommandCall, key: ByteView, _ elements: Elements, _ cache: ValueCache) {
         (self.call, self.key, self.elements, self.cache) = (call, key, elements, cache)
-        initialMisses = cache.probe.missCount
+        stream = StreamProbe(elements)
     }
 
-    /// Whether all lookups so far have had their true results.
-    private var isCertain: Bool { cache.probe.missCount == initialMisses }
+    private var isCertain: Bool { stream.isCertain }
+
+    /// Has the first slice prepared like the others, because only the command knows all that it will use.
+    private func leaveRestToSlices() { cache.probe.isPartial = true }
 
     func probe() {
-        // The head is first, and new entries go last.
-        elements.require(0)
-        elements.require(elements.count - 1)
         var rest: CommandCall = call
         rest.position = 0
         switch call.command.name {
@@ -30,18 +26,18 @@ struct StreamPlan {
             _ = rest.next()
             let options: StreamOptions? = try? StreamOptions(
                 &rest, ofAddition: call.command.makesDataGrow, isRedis8: call.isRedis8)
-            if options?.idempotency != nil || options?.groupPolicy != nil { probeGroups() }
+            if options?.idempotency != nil || options?.groupPolicy != nil { stream.groups() }
             if let trimming = options?.trimming {
                 probe(trimming, looksAtEntries: options?.groupPolicy != nil)
             }
         case "xreadgroup":
             guard let request = try? StreamRequest(&rest) else { return }
-            probeGroups()
+            stream.groups()
             for stream in request.streams where stream.key == key {
                 probe(request, from: stream.start)
             }
         case "xautoclaim":
-            probeGroups()
+            stream.groups()
             _ = rest.next()
             guard let group = elements.group(rest.next()), isCertain else { return }
             (_, _) = (rest.next(), rest.next())
@@ -55,23 +51,28 @@ struct StreamPlan {
             probePending(
                 elements.deliveries(of: group.number, from: start).prefix(10 * count + 1), of: group
             )
+        case "xgroup":
+            stream.groups()
+            leaveRestToSlices()
+            guard rest.has(3) else { return }
+            (_, _) = (rest.next(), rest.next())
+            if let group = elements.group(rest.next()) { stream.ends(of: group.number) }
         case let name:
-            if name != "xdel", name != "xsetid" { probeGroups() }
+            if name != "xdel", name != "xsetid" { stream.groups() }
             _ = elements.entries()
             _ = rest.next()
             let group: StreamGroup? = rest.isEmpty ? nil : elements.group(rest.peek())
-            for _ in 0..<CollectionPlan.maximumLookups where !rest.isEmpty {
+            let hasSlices: Bool = name != "xdel" && name != "xack"
+            if hasSlices { leaveRestToSlices() }
+            var left: Int =
+                hasSlices ? CollectionPlan.lookupsPerSlice : CollectionPlan.maximumLookups
+            while left > 0, !rest.isEmpty {
+                left -= 1
                 guard let id = EntryID(rest.next()) else { continue }
                 if name != "xack" { _ = elements.entry(id) }
-                if let group { probeDelivery(of: id, to: group) }
+                if let group { stream.delivery(of: id, to: group.number) }
             }
         }
-    }
-
-    private func probeGroups() {
-        let first: Int = elements.entries().lowerBound
-        guard isCertain else { return }
-        if first <= Self.maximumWholeCount { elements.require(0..<first) }
     }
 
     private func probe(_ trimming: Trimming, looksAtEntries: Bool) {
@@ -87,7 +88,8 @@ struct StreamPlan {
         }
         // Rough trimming stops up to 100 entries early.
         let start: Int = looksAtEntries ? entries.lowerBound : end - (trimming.isRough ? 100 : 1)
-        elements.require(min(max(entries.lowerBound, start), end)..<end + 1)
+        let places: Range<Int> = min(max(entries.lowerBound, start), end)..<end + 1
+        if looksAtEntries { elements.requireEnds(of: places) } else { elements.require(places) }
     }
 
     private func probe(_ request: StreamRequest, from start: StreamRequest.Start) {
@@ -95,15 +97,8 @@ struct StreamPlan {
         let consumer: StreamConsumer? = elements.consumer(request.consumer, of: group.number)
         switch start {
         case .undelivered:
-            let places: Range<Int> = elements.entries(after: group.last).prefix(
-                request.count ?? .max)
-            // Where the new deliveries go.
-            _ = elements.delivery(of: group.last.next ?? .greatest, to: group.number)
-            if let consumer {
-                _ = elements.pending(of: consumer.number, in: group.number, from: group.last)
-            }
-            guard isCertain else { return }
-            elements.require(places)
+            let places: Range<Int> = stream.undelivered(to: consumer?.number ?? .max - 1, of: group)
+            elements.requireIfFew(places.prefix(request.count ?? .max))
             guard request.minimumIdle != nil else { return }
             probePending(elements.deliveries(of: group.number), of: group)
         case .entries(let id):
@@ -117,20 +112,9 @@ struct StreamPlan {
 
     /// Reaches for elements whose names end with the id of a pending entry, and for those entries.
     private func probePending(_ places: Range<Int>, of group: StreamGroup) {
-        guard isCertain else { return }
-        let places: Range<Int> = places.prefix(CollectionPlan.maximumLookups)
-        elements.require(places)
-        guard isCertain else { return }
-        elements.visit(places) { pending in
-            _ = elements.entry(pending.entryID)
-            probeDelivery(of: pending.entryID, to: group)
-            return !cache.probe.isFull
-        }
-    }
-
-    private func probeDelivery(of id: EntryID, to group: StreamGroup) {
-        guard let delivery = elements.delivery(of: id, to: group.number) else { return }
-        _ = elements.find(StreamElement.pending.name(group.number, delivery.consumer, id: id))
+        leaveRestToSlices()
+        stream.entries(
+            stream.ids(at: places.prefix(CollectionPlan.lookupsPerSlice)), of: group.number)
     }
 }
 

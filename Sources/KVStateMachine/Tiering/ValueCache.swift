@@ -8,7 +8,7 @@ internal import Raft
 /// that from blocking, each command is first *probed*: see ``ValuePlan``.
 ///
 /// Eviction uses CLOCK with a counter of uses (GCLOCK). It invalidates pointers into values, so it runs only between commands,
-/// and between the slices of those that hold none.
+/// and between their slices: see ``PinnedValues``.
 @safe final class ValueCache {
     /// What is left after some eviction.
     enum Pressure {
@@ -50,6 +50,13 @@ internal import Raft
 
     /// The memory that loads for commands may take, besides the allowance.
     let loadBytes: Int
+    /// The most that is loaded in advance for a command that can load the rest slice by slice.
+    let commandBytes: Int
+    /// The bytes that evictions have written.
+    @safe @exclusivity(unchecked) private(set) var spilledBytes: Int = 0
+
+    /// The steps of one slice of a read, if each step may need another run.
+    var scatteredSteps: Int { min(1024, max(32, 2 * commandBytes / runBytes)) }
 
     init(_ files: ValueFiles, _ allocator: SlabAllocator) {
         self.files = files
@@ -58,6 +65,7 @@ internal import Raft
         let isTiny: Bool = files.budget.cacheBytes < 4096
         (smallestValue, runBytes) = isTiny ? (1, 4 << 10) : (33, 64 << 10)
         loadBytes = isTiny ? 16 << 10 : min(16 << 20, max(1 << 20, files.budget.bytes / 64))
+        commandBytes = isTiny ? loadBytes : 4 * loadBytes
         leases = LeaseTable(limit: loadBytes)
     }
 
@@ -67,7 +75,8 @@ internal import Raft
     /// Tells the budget how much memory the store takes, which updates the allowance.
     func report() {
         var usage: ValueUsage = ValueUsage()
-        let ringBytes: Int = (ring.capacity + runs.capacity) * MemoryLayout<Evictable>.stride
+        // An estimate: the real capacities depend on malloc, and would make simulations unrepeatable.
+        let ringBytes: Int = 2 * (ring.count + runs.count) * MemoryLayout<Evictable>.stride
         usage.fixedBytes = max(0, allocator.usedBytes - cachedBytes) + indexBytes + ringBytes
         (usage.cachedBytes, usage.coldBytes) = (cachedBytes, coldBytes)
         (usage.hits, usage.misses) = outcomes
@@ -154,9 +163,9 @@ internal import Raft
 
     var isOverAllowance: Bool { cachedBytes > files.allowance }
 
-    /// Evicts items until the rest fits. No pointer into a value may be in use.
+    /// Evicts items until the rest fits. No pointer into a value may be in use, except into `pages`.
     /// - Parameter steps: The number of items to look at.
-    func evict(steps: Int) -> Pressure {
+    func evict(steps: Int, keeping pages: Set<UInt> = []) -> Pressure {
         // A placeholder must never be stored.
         guard !files.hasFailed else { return .relieved }
         var (left, skipped): (Int, Int) = (steps, 0)
@@ -164,17 +173,19 @@ internal import Raft
             guard left > 0 else { return .more }
             left -= 1
             hand = hand + 1 < ring.count ? hand + 1 : 0
+            prefetchAhead()
             let item: Evictable = ring[hand]
             let slot: CacheSlot = item.slot
-            if item.isLent || slot.lease != 0 && leases.isActive(slot.lease) {
+            let isPinned: Bool = item.isLent || !pages.isEmpty && item.isAmong(pages)
+            if isPinned || slot.lease != 0 && leases.isActive(slot.lease) {
                 heldCount += 1
                 continue
             }
             heldCount = 0
-            if slot.heat > 0 {
-                (item.slot.heat, item.slot.lease) = (slot.heat - 1, 0)
+            if slot.heat > 0 || slot.awaitsFirstUse {
+                item.slot = CacheSlot(index: slot.index, heat: max(1, slot.heat) - 1)
             } else if item.address != nil || !files.isBackedUp {
-                item.store()
+                if item.address == nil { spilledBytes += Int(item.store().length) }
                 item.evict()
             } else {
                 skipped += 1
@@ -183,6 +194,14 @@ internal import Raft
         }
         heldCount = 0
         return .relieved
+    }
+
+    /// Fetches the entries that the hand will reach soon, and the blocks that the nearer ones point to.
+    @inline(__always)
+    private func prefetchAhead() {
+        guard hand + 8 < ring.count else { return }
+        if case .value(let cell) = ring[hand + 8] { cell.entry.prefetch() }
+        if case .value(let cell) = ring[hand + 4] { cell.prefetch(bytes: 0) }
     }
 
     /// Keeps a restore within the allowance. It does nothing at other times.

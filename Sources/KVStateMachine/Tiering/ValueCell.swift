@@ -153,10 +153,21 @@ internal import Raft
     @inline(__always)
     private var bytes: ByteView? {
         guard !isCold || cache.load(.value(self)) else { return nil }
+        // The wait for the block's header then overlaps with that for the value.
+        prefetch(bytes: min(entry.valueLength, 512))
         unsafe block.pointee.slot.noteUse()
         return unsafe ByteView(
             UnsafeRawPointer(target + Self.headerBytes), count: entry.valueLength)
     }
+
+    /// Has the processor fetch the header and the first bytes of a value that is in memory.
+    @inline(__always)
+    func prefetch(bytes: Int) {
+        unsafe ByteView(UnsafeRawPointer(target), count: Self.headerBytes + bytes).prefetch()
+    }
+
+    /// See ``Elements/pageAddress``. Only for a value that is in memory.
+    var pageAddress: UInt { link + UInt(Self.headerBytes) }
 
     /// The length to which the value can grow where it is; -1 if it is cold.
     var capacity: Int { isCold ? -1 : unsafe Int(block.pointee.byteCount) - Self.headerBytes }

@@ -11,7 +11,7 @@ package final class ValueLease {
     /// The seed of a read's random choices, which must be the same in each attempt.
     var seed: UInt64?
     /// The size of the values that have been loaded for it.
-    fileprivate var byteCount: Int = 0
+    fileprivate(set) var byteCount: Int = 0
     private var waitCount: Int = 0
     private let table: LeaseTable
 

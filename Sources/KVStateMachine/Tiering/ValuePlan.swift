@@ -16,6 +16,8 @@ struct ValuePlan {
         case wholeKeys
         /// The same, and the keys that its patterns name.
         case sort
+        /// It combines sets or sorted sets, which it can load slice by slice.
+        case combination
         /// It changes a key but not its value. Watchers are sent short strings.
         case metadata
         /// `SET`, whose options may need the old value.
@@ -28,23 +30,13 @@ struct ValuePlan {
     }
 
     private let rule: Rule
-    /// Whether the command holds no pointers into values between its slices, and may go through more than fits in memory.
-    let evictsWhilePaused: Bool
 
     /// By the command's place. It is never freed, so that a lookup needs no reference counting.
     @safe nonisolated(unsafe) private static let all: UnsafeMutableBufferPointer<ValuePlan> = {
         let plans: UnsafeMutableBufferPointer<ValuePlan> = .allocate(capacity: CommandID.all.count)
-        _ = unsafe plans.initialize(fromContentsOf: CommandID.all.map(plan))
+        _ = unsafe plans.initialize(fromContentsOf: CommandID.all.map { ValuePlan(rule(of: $0)) })
         return unsafe plans
     }()
-
-    private static func plan(of command: CommandID) -> ValuePlan {
-        let streaming: String =
-            "lpos lrem linsert xtrim xadd zremrangebyrank zremrangebyscore zremrangebylex"
-        return ValuePlan(
-            rule: rule(of: command),
-            evictsWhilePaused: streaming.split(separator: " ").contains(command.name[...]))
-    }
 
     private static func rule(of command: CommandID) -> Rule {
         if command.isScript { return .script }
@@ -60,10 +52,10 @@ struct ValuePlan {
         case "expire", "pexpire", "expireat", "pexpireat", "persist", "rename", "renamenx", "copy",
             "move":
             return .metadata
-        case "dump", "lcs", "pfcount", "bitcount", "bitpos", "digest", "sinter",
-            "sunion",
-            "sdiff", "sintercard", "zinter", "zunion", "zdiff", "zintercard":
-            return .wholeKeys
+        case "dump", "lcs", "pfcount", "bitcount", "bitpos", "digest": return .wholeKeys
+        case "sinter", "sunion", "sdiff", "sintercard", "sinterstore", "sunionstore", "sdiffstore",
+            "zinter", "zunion", "zdiff", "zintercard", "zinterstore", "zunionstore", "zdiffstore":
+            return .combination
         case _:
             if command.kind == .read { return .trial }
             if let rule = CollectionPlan.Rule(of: command) { return .collection(rule) }
@@ -71,10 +63,7 @@ struct ValuePlan {
         }
     }
 
-    private init(rule: Rule, evictsWhilePaused: Bool) {
-        self.rule = rule
-        self.evictsWhilePaused = evictsWhilePaused
-    }
+    private init(_ rule: Rule) { self.rule = rule }
 
     init(of command: CommandID) { self = Self.all[Int(command.place)] }
 
@@ -82,7 +71,8 @@ struct ValuePlan {
     var isEmpty: Bool {
         switch rule {
         case .nothing, .script: true
-        case .trial, .wholeKeys, .sort, .metadata, .set, .transaction, .collection: false
+        case .trial, .wholeKeys, .sort, .combination, .metadata, .set, .transaction, .collection:
+            false
         }
     }
 
@@ -93,11 +83,14 @@ struct ValuePlan {
     func probe(_ call: CommandCall, in store: borrowing KVStore) {
         switch rule {
         case .nothing: break
-        case .trial:
-            let counters: KVStore.Lookups.Counters = store.lookups.counters
-            var trial: CommandCall = call
-            Self.require(store.answer(&trial), of: call, in: store)
-            store.lookups.counters = counters
+        case .trial: Self.tryRead(call, in: store)
+        case .combination:
+            Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAllIfFew() }
+            // A read cannot pause before its first slice.
+            guard call.command.kind == .read, let cache = store.allocator.cache,
+                cache.probe.isPartial, cache.probe.missCount == 0
+            else { return }
+            Self.tryRead(call, in: store)
         case .wholeKeys:
             Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAll() }
         case .sort:
@@ -139,6 +132,13 @@ struct ValuePlan {
         }
     }
 
+    private static func tryRead(_ call: CommandCall, in store: borrowing KVStore) {
+        let counters: KVStore.Lookups.Counters = store.lookups.counters
+        var trial: CommandCall = call
+        require(store.answer(&trial), of: call, in: store)
+        store.lookups.counters = counters
+    }
+
     /// Reaches for what an answer has left to read.
     static func require(_ answer: KVAnswer, of call: CommandCall, in store: borrowing KVStore) {
         switch answer {
@@ -146,9 +146,10 @@ struct ValuePlan {
         case .array(let answers): for answer in answers { require(answer, of: call, in: store) }
         case .elements(let elements): elements.require()
         case .streams(let streams): for stream in streams { stream.entries.require() }
-        case .later:
-            guard !ValuePlan(of: call.command).evictsWhilePaused else { break }
-            visitKeys(of: call, in: store) { $0.requireAll() }
+        case .later(let rest):
+            visitKeys(of: call, in: store) {
+                rest.preparesSlices ? $0.requireAllIfFew() : $0.requireAll()
+            }
         }
     }
 
@@ -184,5 +185,10 @@ extension Entry {
     /// Tells a probe that the whole value will be needed.
     func requireAll() {
         if isCold { _ = value } else { tree?.elements.requireAll() }
+    }
+
+    /// See ``Elements/requireIfFew(_:)``.
+    func requireAllIfFew() {
+        if isCold { _ = value } else { tree?.elements.requireAllIfFew() }
     }
 }

@@ -225,6 +225,8 @@ extension NodeLane where Machine: ~Copyable {
     /// Evicts and compacts values, and starts the disk work that they need.
     func serveValues(at now: Moment) -> ValueWork {
         let work: ValueWork = applier.serveValues(of: &member, isBeingRead: isBeingRead, at: now)
+        // Evictions leave memory to return, even if nothing has been applied.
+        if !applier.isHalfway, applier.machine.hasLeftovers { mayHaveLeftovers = true }
         for job in work.jobs {
             let lane: ValueLane =
                 valueLane ?? ValueLane(pools: diskPools) { self.report(.values($0)) }

@@ -12,6 +12,8 @@ final class ValueDisk {
     let directory: ValueDirectory
     private(set) var service: ValueService
     var snapshots: SnapshotStore
+    /// Called after each round of jobs.
+    var afterJobs: (() -> Void)?
     private var now = MonotonicTime.zero
     static let identity = Identity(cluster: ClusterID(high: 1, low: 2), member: .highest)
 
@@ -37,6 +39,7 @@ final class ValueDisk {
     func runJobs() -> Bool {
         let work = service.takeWork(at: now)
         for job in work.jobs { service.finish(job.run(), at: now) }
+        afterJobs?()
         return work.hasMore || !work.jobs.isEmpty
     }
 
@@ -126,11 +129,27 @@ extension StoreBench {
         for _ in 0..<1000 {
             let reply: KVReply? = command.withCall(at: now) { call in
                 store.answer(call.command, call.arguments.buffer, at: now, lease: &lease)
-                    .map { KVReply($0.found(in: store)) }
+                    .map(finish)
             }
             if let reply { return reply }
             settle()
         }
         throw KVError("the read made no progress")
+    }
+
+    private func finish(_ answer: KVAnswer) -> KVReply {
+        if case .later(let rest) = answer {
+            while true {
+                var steps = 32
+                while !rest.isReady(for: steps, in: store), !store.hasFailed { disk?.runJobs() }
+                if let found = rest.proceed(&steps, in: store) { return finish(found) }
+            }
+        }
+        let builder = ReplyBuilder(.answer(answer), .current)
+        while true {
+            var steps = 8
+            while !builder.isReady(for: steps, in: store), !store.hasFailed { disk?.runJobs() }
+            if let reply = builder.proceed(&steps) { return reply }
+        }
     }
 }

@@ -10,13 +10,15 @@ final class LongRead {
         /// Looking up the keys of a command, whose arguments are in their log format.
         case keys(CommandID, [UInt8])
         /// Computing the answer.
-        case computing(CommandID, LongAnswer)
+        case computing(LongAnswer)
         /// Encoding an answer that is known.
         case writing(AnswerWriting)
     }
 
     let ticket: Ticket
     private var stage: Stage
+    /// The length of a slice.
+    private var steps: Int = LongRead.keysPerSlice
 
     // For `keys`: the position of the next key, and the result so far, which is a sum or a list.
     private var position = 0
@@ -24,9 +26,6 @@ final class LongRead {
     private var count: Int?
     private var valueBytes = 0
     private var elements: [UInt8] = []
-
-    /// Keeps the values of the next slice of `keys` in memory.
-    private var lease: ValueLease?
 
     static var keysPerSlice: Int { 1024 }
     /// The values of a read with longer arguments are loaded slice by slice.
@@ -42,17 +41,15 @@ final class LongRead {
 
     /// Whether the next slice can run without waiting for the disk.
     func isLoaded(in store: borrowing KVStore) -> Bool {
-        guard store.isTiered else { return true }
+        guard store.isTiered, !store.hasFailed else { return true }
+        steps = min(steps, store.maximumReadSteps)
         switch stage {
         case .keys(let command, let arguments):
-            let isLoaded: Bool = unsafe arguments.withUnsafeBytes {
-                unsafe store.isLoaded(
-                    command, $0, part: (position, Self.keysPerSlice), lease: &lease)
+            return unsafe arguments.withUnsafeBytes {
+                unsafe store.preparePart(command, $0, from: position, steps: steps)
             }
-            if isLoaded { lease = nil }
-            return isLoaded
-        case .computing(let command, _): return store.prepareSlice(of: command)
-        case .writing: return true
+        case .computing(let rest): return rest.isReady(for: steps, in: store)
+        case .writing(let writing): return writing.isReady(in: store)
         }
     }
 
@@ -76,10 +73,11 @@ final class LongRead {
                 writer.integer(sum, to: &reply)
             }
             return .success(reply + elements)
-        case .computing(_, let rest):
-            var steps = Self.keysPerSlice
+        case .computing(let rest):
+            var steps: Int = steps
             guard let answer = rest.proceed(&steps, in: store) else { return nil }
             if case .reply(.error(let error)) = answer { return .failure(error) }
+            if store.isTooLong(answer) { return .failure(.replyTooLarge) }
             guard mayHold(answer.byteCount) else { return .failure(.noRoomForAnswer) }
             stage = .writing(AnswerWriting(answer, writer))
             return nil
@@ -93,7 +91,7 @@ final class LongRead {
     ) -> KVError? {
         let answer = unsafe arguments.withUnsafeBytes { arguments in
             unsafe store.answerPart(
-                command, arguments, from: &position, steps: Self.keysPerSlice, at: time)
+                command, arguments, from: &position, steps: steps, at: time)
         }
         switch answer {
         case .array(let answers):

@@ -137,10 +137,13 @@ final class ReadAnswerer {
         }
         let output = ticket.client.outputBytes
         guard output < maximumOutputBytes else { return false }
-        if command.isLong(arguments.count, steps: LongRead.keysPerSlice) {
+        let hasLoadedEnough: Bool = lease != nil && store.hasLoadedEnough(lease)
+        if command.isLong(
+            arguments.count, steps: hasLoadedEnough ? store.maximumReadSteps : LongRead.keysPerSlice
+        ) {
             // Other reads wait while a long one runs, so it waits for the disk before it begins.
             let isLoaded: Bool =
-                unsafe arguments.count > LongRead.preloadedArgumentBytes
+                unsafe hasLoadedEnough || arguments.count > LongRead.preloadedArgumentBytes
                 || store.isLoaded(command, arguments, lease: &lease)
             guard isLoaded else { return wait(for: lease, ticket.client) }
             // The size of its reply is checked when it has been computed.
@@ -155,7 +158,8 @@ final class ReadAnswerer {
             : store.answer(command, arguments, at: member.clusterTime)
         guard let answer = found else { return wait(for: lease, ticket.client) }
         let byteCount = answer.byteCount
-        if byteCount + output - ticket.client.lentBytes <= assuredBytes {
+        let lacksValues: Bool = store.isTiered && store.isAnswerPartlyLoaded
+        if !lacksValues, byteCount + output - ticket.client.lentBytes <= assuredBytes {
             send(answer, byteCount: byteCount, ticket)
             return true
         }
@@ -167,7 +171,13 @@ final class ReadAnswerer {
             finish(ticket)
             return true
         }
-        if sendIfThereIsRoom(answer, of: command, byteCount: byteCount, ticket) { return true }
+        if store.isTooLong(answer) {
+            send(.reply(.error(.replyTooLarge)), byteCount: 0, ticket)
+            return true
+        }
+        if sendIfThereIsRoom(answer, byteCount: byteCount, lacksValues: lacksValues, ticket) {
+            return true
+        }
         // The read will be repeated.
         store.lookups.forget(since: lookups)
         return false
@@ -184,12 +194,12 @@ final class ReadAnswerer {
 
     @inline(never)
     private func sendIfThereIsRoom(
-        _ answer: KVAnswer, of command: CommandID, byteCount: Int, _ ticket: Ticket
+        _ answer: KVAnswer, byteCount: Int, lacksValues: Bool, _ ticket: Ticket
     ) -> Bool {
         if case .later(let rest) = answer {
-            return begin(reserving: assuredBytes, ticket) { .computing(command, rest) }
+            return begin(reserving: assuredBytes, ticket) { .computing(rest) }
         }
-        if AnswerWriting.isLong(answer) {
+        if lacksValues || AnswerWriting.isLong(answer) {
             return begin(reserving: byteCount, ticket) {
                 .writing(AnswerWriting(answer, ReplyWriter(version: ticket.version)))
             }

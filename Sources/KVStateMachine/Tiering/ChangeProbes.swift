@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// What changes of single elements will look up. Plans and slices call these during a probe.
+extension Elements {
+    /// Reaches for what any change may use.
+    func probeChange() {
+        guard let cache = root?.allocator.cache else { return }
+        // A collection that becomes small is rewritten as a whole.
+        if byteCount <= 4 * cache.runBytes { require(0..<count) }
+        require(0)
+        require(count - 1)
+    }
+
+    /// Reaches for what any change of a hash uses.
+    func probeHash(at now: Int64) {
+        if isSmallHash { require(0..<count) }
+        guard let expiring = expiringFields else { return }
+        // The first and the last deadline, and where most new ones go.
+        expiring.elements.require(0)
+        expiring.elements.require(expiring.count - 1..<expiring.count)
+        _ = expiring.liveIndexes(at: now)
+    }
+
+    /// Reaches for a field of a hash, and for the place of its new deadline.
+    func probeField(_ name: ByteView, expiringAt deadline: Int64? = nil) {
+        _ = find(name)
+        expiringFields?.probe(name, expiringAt: deadline)
+    }
+
+    /// Reaches for a member of a sorted set, and for the place of its new score.
+    /// - Parameter newScore: Gets the old score, and returns nil if the member is removed.
+    func probeMember(_ name: ByteView, newScore: (Double?) -> Double?) {
+        let old: Double? = score(of: name)
+        for score in [old, newScore(old)] {
+            guard let score, !score.isNaN else { continue }
+            _ = search(ElementKey(score: ElementKey.ordered(score), name))
+        }
+    }
+
+    /// Reaches for what the next slice of ``KVStore/removeElements(of:_:_:_:)`` removes.
+    func probeRemoval(of places: Range<Int>, _ steps: Int, _ semantics: Semantics) {
+        guard places.count < count else { return }
+        require(places.prefix(1))
+        guard type == .sortedSet else { return require(places.suffix(1)) }
+        probeScores(at: requireSlice(of: places, at: .last, steps, semantics))
+    }
+
+    /// Reaches into the index of a sorted set for members that are in memory.
+    func probeScores(at places: Range<Int>) {
+        visit(places) { member in
+            _ = score(of: member.name)
+            return true
+        }
+    }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import KVStateMachine
+@testable import Raft
+
+/// Commands that go through a cold collection load and evict it slice by slice.
+struct ColdSliceTests {
+    @Test(arguments: CommandScenarios.groups)
+    func `evictions between short slices change no result`(group: String) throws {
+        let size = ScenarioBench.Size(count: 40, padding: 900)
+        let plain = try ScenarioBench(size, stepsAtOnce: 8)
+        let tiered = try ScenarioBench(size, stepsAtOnce: 8, on: StoreBench(on: ValueDisk()))
+        for (line, _) in CommandScenarios.inGroup(group) {
+            let command = try KVCommand(try plain.prepare(line, in: 1), database: 1)
+            _ = try tiered.prepare(line, in: 1)
+            tiered.bench.settle()
+            #expect(tiered.bench.apply(command, steps: 8) == plain.bench.apply(command), "\(line)")
+            #expect(tiered.bench.stateHash == plain.bench.stateHash, "\(line)")
+        }
+    }
+
+    private static let scans = [
+        ["LRANGE list 0 -1", "LPOS list none", "LPOP list {n-1}", "LREM list 0 {last}"],
+        ["HGETALL hash", "HRANDFIELD hash -{n}", "HTTL hash FIELDS {n} {names}"],
+        ["SINTERCARD 2 set half", "SUNIONSTORE new set half", "SDIFF set half"],
+        ["ZREVRANGE zset 0 -1", "ZPOPMIN zset 300", "ZRANGESTORE new zset 0 -1"],
+        ["ZUNIONSTORE new 1 zset", "ZREMRANGEBYRANK zset 1 300"],
+        [
+            "XREAD STREAMS stream 0", "XREADGROUP GROUP fresh c STREAMS stream >",
+            "XTRIM stream MAXLEN 1 DELREF",
+        ],
+    ]
+
+    @Test(arguments: scans)
+    func `a long command holds a fraction of its collection, and never blocks`(lines: [String])
+        throws
+    {
+        let (disk, size) = (ValueDisk(), ScenarioBench.Size(count: 400, padding: 2000))
+        let scenarios = try ScenarioBench(size, stepsAtOnce: 8, on: StoreBench(on: disk))
+        let cache = try #require(scenarios.bench.store.allocator.cache)
+        for line in lines {
+            let command = try KVCommand(try scenarios.prepare(line))
+            scenarios.bench.settle()
+            var peak = 0
+            disk.afterJobs = { peak = max(peak, cache.cachedBytes) }
+            let blockingLoads = disk.statistics.blockingLoads
+            if case .error(let error) = scenarios.bench.apply(command, steps: 4) { throw error }
+            #expect((1..<size.count * size.padding / 3).contains(peak), "\(line)")
+            #expect(disk.statistics.blockingLoads == blockingLoads, "\(line)")
+        }
+    }
+
+    @Test(arguments: scans)
+    func `waiting between slices costs a script no steps`(lines: [String]) throws {
+        let size = ScenarioBench.Size(count: 320, padding: 200)
+        let benches = try [StoreBench(), StoreBench(on: ValueDisk())].map {
+            try ScenarioBench(size, stepsAtOnce: 8, on: $0)
+        }
+        for line in lines {
+            let outcomes = try benches.map { scenarios in
+                let (words, bench) = (
+                    try scenarios.prepare("EVAL {script} 0 \(line)"), scenarios.bench
+                )
+                bench.settle()
+                bench.store.scriptSteps = 0
+                return (
+                    reply: bench.apply(try KVCommand(words), steps: 256),
+                    steps: bench.store.scriptSteps ?? 0
+                )
+            }
+            #expect(outcomes[0] == outcomes[1] && outcomes[0].steps > 1000, "\(line)")
+        }
+    }
+
+    @Test func `a small input stays in memory while a large one is evicted`() throws {
+        let replies = try [StoreBench(), StoreBench(on: ValueDisk())].map { bench in
+            let members = (0..<600).map { "member\($0)" }
+            try bench.run("SADD large \(members.joined(separator: " "))")
+            try bench.run("SADD small \(members.prefix(100).joined(separator: " "))")
+            return bench.apply(try KVCommand("SDIFFSTORE new large small".words), steps: 16)
+        }
+        #expect(replies == [.integer(500), .integer(500)])
+    }
+}
