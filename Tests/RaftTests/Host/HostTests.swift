@@ -42,8 +42,13 @@ import Testing
         let hosts = try TestHosts(2)
         let groups = try (1...12).map { try hosts.bootstrap($0) }
         for nodes in groups { try await nodes[0].lead() }
-        let frames = try await hosts.transports[0].heartbeats(120)
-        #expect(frames.count <= 40)
+        // How many heartbeats meet in a frame depends on the load of the machine, so one sample can
+        // have more frames. Without combining, every sample has 120.
+        var fewestFrames = Int.max
+        for _ in 0..<50 where fewestFrames > 40 {
+            fewestFrames = min(fewestFrames, try await hosts.transports[0].heartbeats(120).count)
+        }
+        #expect(fewestFrames <= 40)
         await hosts.stop()
     }
 
