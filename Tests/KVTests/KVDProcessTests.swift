@@ -156,11 +156,40 @@ import Testing
         #expect(run.status == .killed(.kill))
     }
 
+    @Test func `local clusters that start together each find a port for the dashboard`()
+        async throws
+    {
+        let (first, second) = (TemporaryDirectory(), TemporaryDirectory())
+        defer { for directory in [first, second] { directory.remove() } }
+        let arguments = try [first, second].map {
+            [
+                "local-cluster", "--nodes", "1", "--data-dir", $0.path,
+                "--client-port", "\(try freePort())", "--peer-port", "\(try freePort())",
+            ]
+        }
+        let run = try await ProgramRun.of("kvd", arguments[0]) { one in
+            let other = try ProgramRun.start("kvd", arguments[1])
+            defer { for process in [one, other] { try? process.send(.terminate) } }
+            for process in [one, other] {
+                let table = try text(from: #require(process.standardOutput)) {
+                    $0.contains("Ctrl-C")
+                }
+                try #require(table.contains("Dashboard: http://127.0.0.1:"))
+            }
+        }
+        #expect(run.status == .exited(0))
+    }
+
+    private static let lastPort = Locked(UInt16(25_000 + SystemRandom.uint64() % 7_000))
+
     /// A port nobody listens on, outside the ranges from which the kernel gives ports to dialers and
-    /// `freePorts` to the tests of transports.
+    /// `freePorts` to the tests of transports. No port is returned twice.
     private func freePort() throws -> UInt16 {
         while true {
-            let port = UInt16(25_000 + SystemRandom.uint64() % 7_000)
+            let port = Self.lastPort.withLock { last in
+                last += 1
+                return last
+            }
             guard let socket = try? TCP.listen(on: .loopback(port: port)) else { continue }
             socket.close()
             return port

@@ -41,15 +41,16 @@ final class LocalNode {
         // Settings for a single member are not meant for all of them.
         var environment = Process.environment.filter { !$0.key.hasPrefix("KVD_") }
         environment[Settings.lifelineVariable] = "\(lifeline.childEnd.rawValue)"
+        environment[Settings.preferredHTTPPortVariable] =
+            "\(Int(ClientPorts.defaultHTTPPort) + number - 1)"
         process = try Process.spawn(
             try Process.executablePath,
             arguments: [
                 "--id", "\(number)", "--data-dir", dataDirectory, "--initial-cluster", members,
                 "--client-address", clientAddress, "--cluster-secret-file", options.secretFile,
-                "--http-address", "127.0.0.1:\(options.httpPort(ofNode: number))",
                 "--io-threads", options.ioThreads.map { "\($0)" } ?? "auto",
             ] + options.shardingFlags(ofNode: number) + (options.tls?.flags ?? [])
-                + (options.residentMemory?.flags ?? []),
+                + (options.residentMemory?.flags ?? []) + options.httpFlags(ofNode: number),
             environment: environment, inheriting: [lifeline.childEnd], standardOutput: .pipe,
             standardError: .descriptor(log), newGroup: true)
     }

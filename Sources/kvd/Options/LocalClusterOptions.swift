@@ -70,13 +70,8 @@ struct LocalClusterOptions: Equatable {
             + (proxyPort.map { ["--proxy-address", "127.0.0.1:\($0 + number - 1)"] } ?? [])
     }
 
-    /// The port for a member's dashboard; 0 for any.
-    func httpPort(ofNode number: Int) -> Int {
-        if let httpPort { return httpPort + number - 1 }
-        // Many a program is at 8080: nobody should have to look for another port to try this one out.
-        let port = 8080 + number - 1
-        guard let probe = try? TCP.listen(on: .loopback(port: UInt16(port))) else { return 0 }
-        probe.close()
-        return port
+    /// The flags for a member's dashboard. Without `--http-port` the member finds a free port itself.
+    func httpFlags(ofNode number: Int) -> [String] {
+        httpPort.map { ["--http-address", "127.0.0.1:\($0 + number - 1)"] } ?? []
     }
 }

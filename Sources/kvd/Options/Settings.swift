@@ -14,6 +14,8 @@ struct Settings {
     private static let switches = ["insecure", "leases", "tls-optional", "yes"]
     /// Set for children of `local-cluster`; not a setting.
     static let lifelineVariable = "KVD_LIFELINE_FD"
+    /// The HTTP port that a child of `local-cluster` tries first; not a setting.
+    static let preferredHTTPPortVariable: String = "KVD_PREFERRED_HTTP_PORT"
     /// Long enough for any file of settings, short enough to notice that it is something else.
     private static let fileLimit = 1 << 20
 
@@ -87,6 +89,7 @@ struct Settings {
         // Sorted, so that of several mistakes the same one is always reported.
         for (variable, value) in environment.sorted(by: { $0.key < $1.key }) {
             guard variable.hasPrefix(SettingName.variablePrefix), variable != Self.lifelineVariable,
+                variable != Self.preferredHTTPPortVariable,
                 !SettingName.isServiceLink(variable, in: environment)
             else { continue }
             if let name = names.first(where: { SettingName.variable(for: $0) == variable }) {

@@ -48,15 +48,20 @@ struct ClientPorts {
         http.stop()
     }
 
-    /// Binds the configured address. Without one it binds port 8080, or any free port if that is taken.
+    static let defaultHTTPPort: UInt16 = 8080
+
+    /// Binds the configured address. Without one it binds the preferred port, or any free port if that is taken.
     private static func listenForHTTP(
         _ options: ServerOptions, _ loop: EventLoop, _ log: Log
     ) throws(SystemError) -> ClientListener {
         if let address = options.httpAddress {
             return try ClientListener(address, loop: loop, log: log)
         }
+        let preferred: UInt16 =
+            Process.environment[Settings.preferredHTTPPortVariable].flatMap { UInt16($0) }
+            ?? defaultHTTPPort
         do throws(SystemError) {
-            return try ClientListener(.loopback(port: 8080), loop: loop, log: log)
+            return try ClientListener(.loopback(port: preferred), loop: loop, log: log)
         } catch {
             return try ClientListener(.loopback(port: 0), loop: loop, log: log)
         }
