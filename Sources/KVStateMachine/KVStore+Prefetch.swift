@@ -11,25 +11,56 @@ extension KVStore {
     /// In a large store, waiting for these two, one after the other, is most of what a `SET` takes. Group prefetching: Chen,
     /// Ailamaki, Gibbons & Mowry, "Improving hash join performance through prefetching", 2004.
     public func prefetch(for commands: UpcomingCommands) {
+        prefetch { visit in
+            unsafe commands.forEach { Self.visitKeys(of: unsafe ByteView($0), visit) }
+        }
+    }
+
+    /// Whether there are too many keys for the processor's caches, so that prefetching for reads pays.
+    package var prefetchesReads: Bool { shards[0].table.count > 1024 }
+
+    /// Does what ``prefetch(for:)`` does for some reads.
+    /// - Parameter read: Returns the command and the arguments at an index, if there is a command.
+    package func prefetch(
+        reads indices: Range<Int>, _ read: (Int) -> (CommandID, UnsafeRawBufferPointer)?
+    ) {
+        prefetch { visit in
+            for index in indices {
+                guard let (command, arguments) = unsafe read(index) else { continue }
+                Self.visitKeys(of: command, in: unsafe ByteView(arguments), from: 0, visit)
+            }
+        }
+    }
+
+    /// - Parameter keys: Passes each key to its argument, which returns false when it wants no more.
+    @inline(__always)
+    private func prefetch(keys: ((ByteView) -> Bool) -> Void) {
         let capacity = Self.prefetchedKeys
         unsafe withUnsafeTemporaryAllocation(of: KeyPlace.self, capacity: capacity) { places in
             var count = 0
             var last = ByteView.empty
-            unsafe commands.forEach { bytes in
-                Self.visitKeys(of: unsafe ByteView(bytes)) { key in
-                    guard count < capacity else { return false }
-                    if key == last { return true }
-                    last = key
-                    let place = secret.place(of: Key(key))
-                    shards[place.shard].table.prefetchSlots(at: place)
-                    unsafe places.initializeElement(at: count, to: place)
-                    count += 1
-                    return true
-                }
+            keys { key in
+                guard count < capacity else { return false }
+                if key == last { return true }
+                last = key
+                let place = secret.place(of: Key(key))
+                shards[place.shard].table.prefetchSlots(at: place)
+                unsafe places.initializeElement(at: count, to: place)
+                count += 1
+                return true
             }
             for index in 0..<count {
                 let place = unsafe places[index]
-                shards[place.shard].table.prefetchEntry(at: place)
+                shards[place.shard].table.likelyEntry(at: place)?.prefetch()
+            }
+            guard isTiered else { return }
+            // A value that can be evicted is not in its entry, which makes it a third cache miss.
+            for index in 0..<count {
+                let place: KeyPlace = unsafe places[index]
+                guard let entry = shards[place.shard].table.likelyEntry(at: place),
+                    entry.isEvictable, !entry.cell.isCold
+                else { continue }
+                entry.cell.prefetch(bytes: 64)
             }
         }
     }
@@ -38,7 +69,7 @@ extension KVStore {
     /// - Parameter bytes: Any: nobody has checked them yet.
     @inline(__always)
     private static func visitKeys(of bytes: ByteView, _ body: (ByteView) -> Bool) {
-        var offset = KVCommand.numberBytes
+        let offset = KVCommand.numberBytes
         var bytes: ByteView = bytes
         if bytes.count > 16, bytes.load(UInt16.self, at: 0) == SlotEnvelope.number {
             let start: Int =
@@ -46,8 +77,18 @@ extension KVStore {
             bytes = bytes[min(start, bytes.count)..<bytes.count]
         }
         guard bytes.count > offset,
-            let command = CommandID(logged: bytes.load(UInt16.self, at: 0)), command.database == 0
+            let command = CommandID(logged: bytes.load(UInt16.self, at: 0))
         else { return }
+        visitKeys(of: command, in: bytes, from: offset, body)
+    }
+
+    /// - Parameter start: The offset of the first argument.
+    @inline(__always)
+    private static func visitKeys(
+        of command: CommandID, in bytes: ByteView, from start: Int, _ body: (ByteView) -> Bool
+    ) {
+        guard command.database == 0 else { return }
+        var offset: Int = start
         let keys = command.spec.keys
         var argument = 1
         while keys.first == 1, keys.last < 0 || argument <= keys.last,

@@ -83,9 +83,9 @@ struct KeyTable: ~Copyable {
     @inline(__always)
     func prefetchSlots(at place: KeyPlace) { current.prefetchSlots(at: place) }
 
-    /// The same for its entry; it waits for the slots.
+    /// The entry that probably has the key of a place. It reads only slots, and may miss the entry.
     @inline(__always)
-    func prefetchEntry(at place: KeyPlace) { current.prefetchEntry(at: place) }
+    func likelyEntry(at place: KeyPlace) -> Entry? { current.likelyEntry(at: place) }
 
     /// Adds an entry whose key is not in the table.
     /// - Parameter hash: That of the key.

@@ -140,14 +140,15 @@ internal import CSwiftRaftChecksum
         unsafe cchecksum_prefetch(slots + home(of: place), 4 * MemoryLayout<Slot>.stride)
     }
 
-    /// The same for its entry; it waits for the slots.
+    /// The first entry with a place, without comparing keys.
     @inline(__always)
-    func prefetchEntry(at place: KeyPlace) {
+    func likelyEntry(at place: KeyPlace) -> Entry? {
         let first = home(of: place)
         for position in first..<max(first, min(first + Self.longestWalk, prepared)) {
-            guard let entry = self[position].entry, self[position].place <= place else { return }
-            if self[position].place == place { return entry.prefetch() }
+            guard let entry = self[position].entry, self[position].place <= place else { break }
+            if self[position].place == place { return entry }
         }
+        return nil
     }
 
     /// Adds an entry whose key is not in the table.

@@ -61,6 +61,8 @@ final class ReadBatcher {
     private var wantsStatus = false
     private var hasAnswered = false
 
+    private static var prefetchedReads: Int { 16 }
+
     /// Owns the queries that one read of the node answers, and their arguments.
     private final class Batch {
         var consistency = ReadConsistency.linearizable
@@ -242,7 +244,18 @@ final class ReadBatcher {
     private func answer(_ batch: Batch, from store: borrowing KVStore) {
         let lookups = store.lookups.count
         unsafe batch.arguments.withUnsafeBytes { all in
-            for query in batch.queries {
+            let queries: [Query] = batch.queries
+            let prefetches: Bool = queries.count >= 4 && store.prefetchesReads
+            for (index, query) in queries.enumerated() {
+                if prefetches, index % Self.prefetchedReads == 0 {
+                    let end: Int = min(queries.count, index + Self.prefetchedReads)
+                    unsafe store.prefetch(reads: index..<end) {
+                        guard case .command(let command, let range, _) = queries[$0] else {
+                            return nil
+                        }
+                        return unsafe (command, UnsafeRawBufferPointer(rebasing: all[range]))
+                    }
+                }
                 switch query {
                 case .command(let command, let range, let ticket):
                     let arguments = unsafe UnsafeRawBufferPointer(rebasing: all[range])
