@@ -83,7 +83,7 @@ struct ValueLedger {
 
     /// Chooses the files whose live values are to be copied, emptiest first.
     ///
-    /// Compaction starts when dead bytes exceed 35 % of the live ones, and brings them down to 25 %.
+    /// Compaction starts when dead bytes exceed 25 % of the live ones, and brings them down to 20 %.
     /// - Parameters:
     ///   - required: Files that are chosen in any case.
     ///   - smallestFile: The usual size of a file in a small data set.
@@ -110,8 +110,8 @@ struct ValueLedger {
                     files[$0].liveBytes <= files[$0].size / 4 * 3
                 }
             }
-        } else if deadBytes > max(liveBytes / 20 * 7, smallestFile) {
-            for index in candidates where deadBytes > liveBytes / 4 {
+        } else if deadBytes > max(liveBytes / 4, smallestFile) {
+            for index in candidates where deadBytes > liveBytes / 5 {
                 chosen.append(index)
                 deadBytes -= files[index].size - files[index].usedBytes
             }

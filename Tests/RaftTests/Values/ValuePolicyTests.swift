@@ -27,8 +27,8 @@ import Testing
         return (1...100).filter(ledger.isBeingCompacted)
     }
 
-    @Test mutating func `only suspect files are chosen until dead bytes exceed 35 percent`() {
-        add(live: [75, 75, 75, 75, 75])
+    @Test mutating func `only suspect files are chosen until dead bytes exceed 25 percent`() {
+        add(live: [80, 80, 80, 80, 80, 80])
         #expect(chosen() == [])
         #expect(chosen(required: [3]) == [3])
     }
