@@ -334,7 +334,27 @@ def recovery(limit: int) -> None:
         peaks.check()
 
 
-NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, bulk_writes]
+def hit_rate(limit: int) -> None:
+    """A command on a cold value is a miss, even if its value was loaded in advance."""
+    with Cluster(1) as cluster:
+        tiering.configure(member := cluster.members[0], limit)
+        with cluster.start().leader().connect(TIMEOUT) as connection:
+            pipeline(connection, [["SET", key, "x" * 100] for key in range(500)])
+        tiering.take_snapshot(member)
+        member.kill()
+        reads = [["GET", key] for key in range(200)]
+        writes = [["APPEND", key, "x"] for key in range(200, 400)]
+        with cluster.start().leader().connect(TIMEOUT) as connection:
+            pipeline(connection, reads + writes + reads)
+
+        def counts() -> list[int]:
+            return [statistic(member, name) for name in ("value_hits", "value_misses")]
+
+        wait_until("all commands are counted", lambda: sum(counts()) >= 600, TIMEOUT)
+        expect_equal(counts(), [200, 400], "hits and misses")
+
+
+NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, bulk_writes, hit_rate]
 CHECKS = [
     different_limits,
     option_added_and_removed,

@@ -40,6 +40,7 @@ extension KVStore {
         if cache.gate.unreportedCount > 1024 { reportMemory(to: cache) }
         if cache.isOverAllowance, !cache.makeRoom() { return false }
         let plan: ValuePlan = ValuePlan(of: call.command)
+        cache.hasUsedLoadedItem = false
         if cache.coldBytes > 0, cache.gate.mayWait, !plan.isEmpty {
             var (logged, lease): (CommandCall, ValueLease?) = (call, cache.gate.lease)
             logged.isRedis8 = version >= Self.redis8Version
@@ -53,7 +54,7 @@ extension KVStore {
                 return false
             }
         }
-        if cache.gate.isWaiting {
+        if cache.gate.isWaiting || cache.hasUsedLoadedItem {
             cache.outcomes.misses += 1
         } else if !plan.isEmpty {
             cache.outcomes.hits += 1

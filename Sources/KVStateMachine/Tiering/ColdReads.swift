@@ -26,6 +26,7 @@ extension KVStore {
             ValuePlan(of: command), lookups.counters
         )
         var found: KVAnswer?
+        cache.hasUsedLoadedItem = false
         cache.probe.seed = lease?.seed ?? counters.count.hits &+ counters.count.misses &<< 32
         let isReady: Bool = cache.isReady(&lease) {
             guard plan.isTrial else { return plan.probe(call, in: self) }
@@ -40,7 +41,7 @@ extension KVStore {
             return nil
         }
         cache.probe.seed = nil
-        if lease != nil {
+        if lease != nil || cache.hasUsedLoadedItem {
             cache.outcomes.misses += 1
         } else if !plan.isEmpty {
             cache.outcomes.hits += 1

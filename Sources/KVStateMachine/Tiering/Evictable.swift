@@ -13,9 +13,15 @@ struct CacheSlot: BitwiseCopyable {
     /// True until the use for which the item was loaded. That use earns no heat, so items that are read once go first.
     var awaitsFirstUse: Bool = false
 
+    /// - Parameter cache: Is told if this is the use for which the item was loaded.
     @inline(__always)
-    mutating func noteUse() {
-        if awaitsFirstUse { awaitsFirstUse = false } else if heat < 7 { heat &+= 1 }
+    mutating func noteUse(in cache: Unmanaged<ValueCache>) {
+        if awaitsFirstUse {
+            awaitsFirstUse = false
+            unsafe cache.takeUnretainedValue().hasUsedLoadedItem = true
+        } else if heat < 7 {
+            heat &+= 1
+        }
     }
 }
 

@@ -66,7 +66,7 @@ internal import Raft
     @inline(never)
     func use() -> Bool {
         guard !isCold || (unsafe cache.load(Evictable(self))) else { return false }
-        slot.noteUse()
+        unsafe slot.noteUse(in: .passUnretained(cache))
         return true
     }
 

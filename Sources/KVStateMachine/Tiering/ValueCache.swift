@@ -31,8 +31,10 @@ internal import Raft
     @safe @exclusivity(unchecked) var coldBytes: Int = 0
     /// The memory of the store's hash tables and heaps, as last reported.
     var indexBytes: Int = 0
-    /// How many commands found their values in memory, and how many had to wait.
+    /// How many commands found their values in memory, and how many needed the disk.
     @safe @exclusivity(unchecked) var outcomes: (hits: UInt64, misses: UInt64) = (0, 0)
+    /// True if the current command is the first to use a loaded item. That is a miss even if it did not have to wait.
+    @safe @exclusivity(unchecked) var hasUsedLoadedItem: Bool = false
     /// The number of loads that compaction waits for.
     var moveCount: Int = 0
     @safe @exclusivity(unchecked) var probe: ValueProbe = ValueProbe()

@@ -155,7 +155,7 @@ internal import Raft
         guard !isCold || cache.load(.value(self)) else { return nil }
         // The wait for the block's header then overlaps with that for the value.
         prefetch(bytes: min(entry.valueLength, 512))
-        unsafe block.pointee.slot.noteUse()
+        unsafe block.pointee.slot.noteUse(in: block.pointee.cache)
         return unsafe ByteView(
             UnsafeRawPointer(target + Self.headerBytes), count: entry.valueLength)
     }
@@ -180,7 +180,7 @@ internal import Raft
             cache.files.release(old)
             address = nil
         }
-        unsafe block.pointee.slot.noteUse()
+        unsafe block.pointee.slot.noteUse(in: block.pointee.cache)
         return unsafe target + Self.headerBytes
     }
 

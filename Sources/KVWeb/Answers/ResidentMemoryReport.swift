@@ -47,7 +47,7 @@ package struct ResidentMemoryReport: Sendable {
             .counter, "kv_value_hits_total", "Commands that found their values in memory.",
             values.usage.hits)
         out.add(
-            .counter, "kv_value_misses_total", "Commands that waited for a value from disk.",
+            .counter, "kv_value_misses_total", "Commands that needed a value from disk.",
             values.usage.misses)
         out.add(
             "kv_value_load_duration_seconds", "Time to load a value in the background.",

@@ -10,7 +10,7 @@ public struct ValueUsage: Hashable, Sendable {
     public var coldBytes: Int = 0
     /// The number of commands that found their values in memory.
     public var hits: UInt64 = 0
-    /// The number of commands that waited for a value.
+    /// The number of commands that needed a value from disk.
     public var misses: UInt64 = 0
 
     /// Creates a report in which everything is zero.
