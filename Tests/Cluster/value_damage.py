@@ -147,6 +147,8 @@ def damage_found_by_backup(limit: int) -> None:
         code, text, _ = tiering.attempt("kvcli", *words)
         expect(code == 0, f"the restore exited with {code}: {text}")
         verify(data, restored.start(TIMEOUT).leader())
+        paths = damage.positions
+        wait_until("the damaged files are deleted", lambda: not any(map(Path.exists, paths)), 30)
         damage.expect_repair(cluster)
 
 

@@ -50,7 +50,7 @@ extension NodeEvent {
         case .refused(let member, let reason):
             LogRecord("peer connection failed", ["member": member, "error": reason])
         case .diskTrouble(let problem):
-            LogRecord("disk error; the member continues, but check its disk", ["error": problem])
+            LogRecord("disk error; check this member's disk", ["error": problem])
         case .diskSilent(let time):
             LogRecord(
                 "disk is not responding; this member cannot store writes until it does",

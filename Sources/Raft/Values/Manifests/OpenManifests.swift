@@ -10,6 +10,8 @@ struct OpenManifests: Sendable {
     }
 
     private var open: [Open] = []
+    /// The snapshot of which a read has failed. Requests already on their way may open it again, but its transfer is over.
+    private var failed: LogIndex?
 
     private static let maximumCount: Int = 4
 
@@ -31,15 +33,20 @@ struct OpenManifests: Sendable {
         let size: Int = manifest.byteCount(of: .content)
         let range: Range<Int> =
             0..<size ~= offset && count > 0 ? offset..<offset + min(count, size - offset) : 0..<0
-        let bytes: [UInt8] = try manifest.read(range, of: .content)
+        let bytes: [UInt8]
+        do throws(RaftError) { bytes = try manifest.read(range, of: .content) } catch {
+            failed = index
+            throw error
+        }
         if open.count == Self.maximumCount { open.removeFirst() }
         open.append(Open(index: index, manifest: manifest, isInUse: range.upperBound < size))
         return bytes
     }
 
-    /// Closes those that have not been read since the last call, or have been read to their end.
+    /// Closes those that have not been read since the last call, have been read to their end, or have failed.
     mutating func closeUnused() {
-        open.removeAll { !$0.isInUse }
+        let failed: LogIndex? = failed.take()
+        open.removeAll { !$0.isInUse || $0.index == failed }
         for position in open.indices { open[position].isInUse = false }
     }
 }
