@@ -148,6 +148,7 @@ extension KVStore {
         if parts & Self.limitInFormat != 0 { dataLimit = Int(try reader.read(Int64.self)) }
         if parts & Self.memberLimitsInFormat != 0 {
             memberLimits = try MemberLimits(restoring: &reader)
+            sortLimit.update(from: memberLimits)
         }
         if parts & Self.shardingInFormat != 0 {
             revisionOffset = try reader.read()

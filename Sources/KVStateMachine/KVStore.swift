@@ -78,6 +78,7 @@ public struct KVStore: StateMachine, ~Copyable {
     package internal(set) var dataLimit = 0
     /// Each member's own limit. From machine version 9 on, ``dataLimit`` is the smallest of them.
     package internal(set) var memberLimits = MemberLimits()
+    let sortLimit: SortLimit
     /// How far beyond it commands are still begun: a transaction or a script that was let in is to come to its end. The same on
     /// all members, for ever; tests have less.
     var dataMargin = 64 << 20
@@ -106,6 +107,7 @@ public struct KVStore: StateMachine, ~Copyable {
         shards = Shards(.none, in: allocator)
         lookups = Lookups()
         answerRoom = AnswerRoom()
+        sortLimit = SortLimit()
         loans = Loans(allocator)
         news = News()
         vacant = Database(KVStore(beside: self))
@@ -119,6 +121,7 @@ public struct KVStore: StateMachine, ~Copyable {
         shards = Shards(store.secret, in: allocator)
         lookups = store.lookups
         answerRoom = store.answerRoom
+        sortLimit = store.sortLimit
         loans = store.loans
         news = store.news
         clusterTime = store.clusterTime

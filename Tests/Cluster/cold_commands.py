@@ -103,6 +103,7 @@ def check_long_replies(member: Member) -> None:
     with member.connect(TIMEOUT) as connection:
         for line in TOO_LONG.split(","):
             expect_error(connection, line.split(), "TOOLARGE ")
+        expect_error(connection, ["SORT", "list", "ALPHA", "LIMIT", 0, 1], "TOOLARGE ")
         # Behind a write, a read may go through the log.
         connection.send_bytes(b"SET key value\r\nLRANGE list 0 -1\r\n")
         replies = [str(connection.receive())[:8] for _ in range(2)]
@@ -110,7 +111,7 @@ def check_long_replies(member: Member) -> None:
         # This reply exceeds the limit for a moment. No write follows that could free memory.
         values = connection.call("LRANGE", "list", 0, 49_999)
         expect(values == list(map(element, range(50_000))), "a reply of 50 MB is wrong")
-        connection.call("SORT_RO", "list", "ALPHA", "LIMIT", 0, 1)
+        expect_error(connection, ["DUMP", "list"], "TOOLARGE ")
         reset_peak(member)
 
 

@@ -111,7 +111,8 @@ extension CommandSpec {
             let members = try store.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, .store)
             return StoredPlaces(
-                target, try PlacesFound(search, members, isStored: true, store.semantics),
+                target,
+                try PlacesFound(search, members, isStored: true, store.semantics, store.sortLimit),
                 in: store.allocator)
         },
     ]
@@ -153,7 +154,8 @@ extension CommandSpec {
             let members = try store.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, form)
             let semantics = store.semantics(of: call)
-            var found = try PlacesFound(search, members, isStored: false, semantics)
+            var found = try PlacesFound(
+                search, members, isStored: false, semantics, store.sortLimit)
             var replies: [KVReply] = []
             return .inParts(in: store) { _, steps in
                 guard found.proceed(&steps) else { return nil }
@@ -212,7 +214,8 @@ private struct PlacesFound {
     private var setupSteps: Int = 0
 
     init(
-        _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics
+        _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics,
+        _ limit: SortLimit
     ) throws(KVError) {
         // The first of some are the nearest, if nothing else was said. What is stored is ordered by its scores anyway.
         isOrdered =
@@ -242,6 +245,8 @@ private struct PlacesFound {
         left = search.scores(around: centre).reversed().map {
             place($0.lowerBound)..<place($0.upperBound)
         }
+        let nearby: Int = left.reduce(0) { $0 + $1.count }
+        try limit.admit(search.takesAny ? min(nearby, search.limit ?? .max) : nearby, of: members)
     }
 
     private var isEnough: Bool { search.takesAny && found.items.count >= search.limit ?? .max }

@@ -2,7 +2,7 @@
 
 package import Raft
 
-// The store only records the members' limits on keys. The gateways enforce them, before they propose a command.
+// The store records the members' limits on keys. The gateways enforce them, before they propose a command.
 extension CommandSpec {
     static let keyLimits: [CommandSpec] = [
         .write(
@@ -13,6 +13,7 @@ extension CommandSpec {
             let bytes: Int = Int(max(0, try call.integer()))
             guard let member = MemberID(UInt64(clamping: try call.integer())) else { throw .syntax }
             store.memberLimits.keys[member] = bytes
+            store.sortLimit.update(from: store.memberLimits)
             return .ok
         }.spanning.ofMembers
     ]

@@ -98,6 +98,8 @@ private struct SortedElements {
     /// Bytes of the patterns and weights so far. One long weight may belong to any number of elements.
     private var processedBytes = 0
     private var resultBytes = 0
+    /// What ``SortLimit`` leaves for further weights, in bytes.
+    private var weightAllowance: Int
     /// What is asked for, for each element one after the other: a value or null.
     private(set) var results: [KVAnswer] = []
 
@@ -107,6 +109,7 @@ private struct SortedElements {
         let type = store.entry(of: key)?.type ?? .list
         guard type == .list || type == .set || type == .sortedSet else { throw .wrongType }
         elements = try store.elements(of: key, type)
+        weightAllowance = try store.sortLimit.admit(elements.count, of: elements)
         self.options = options
         semantics = store.semantics(of: call)
         // As Redis: where the order of a set would be lasting, it is that of the bytes.
@@ -208,6 +211,8 @@ private struct SortedElements {
         if let weight {
             value = try look(up: weight, for: element, &steps, in: store)
             processedBytes += value?.count ?? 0
+            weightAllowance -= value?.count ?? 0
+            guard weightAllowance >= 0 else { throw store.sortLimit.refusal }
         }
         if isAlphabetic {
             item.text = value
