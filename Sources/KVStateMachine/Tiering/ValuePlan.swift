@@ -184,11 +184,11 @@ struct ValuePlan {
 extension Entry {
     /// Tells a probe that the whole value will be needed.
     func requireAll() {
-        if isCold { _ = value } else { tree?.elements.requireAll() }
+        if isEvictable { _ = value } else { tree?.elements.requireAll() }
     }
 
     /// See ``Elements/requireIfFew(_:)``.
     func requireAllIfFew() {
-        if isCold { _ = value } else { tree?.elements.requireAllIfFew() }
+        if isEvictable { _ = value } else { tree?.elements.requireAllIfFew() }
     }
 }
