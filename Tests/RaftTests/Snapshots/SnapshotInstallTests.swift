@@ -83,8 +83,11 @@ import Testing
         var group = try TestGroup(members: 3)
         group.snapshotLogBytes = 16 << 10
         let old = try await group.startAll()
-        _ = try await old[0].node.propose(1)
+        let index = try await old[0].node.propose(1).index
         _ = try await old[2].node.read { $0.total }
+        // Without a snapshot, the member may restart without knowing that the entry is committed.
+        old[2].node.takeSnapshot()
+        try await waitUntil { await old[2].node.status().snapshotIndex >= index }
         for running in old { try await running.stop() }
 
         var outcome = Outcome()
@@ -134,7 +137,7 @@ import Testing
 
     @Test func `frees its old state before it loads the new one`() async throws {
         let alive = try await upgradeAndInstall().census.aliveAtRestore.withLock { $0 }
-        #expect(!alive.isEmpty && alive.allSatisfy { $0 == 0 })
+        #expect(alive.count >= 2 && alive.allSatisfy { $0 == 0 })
     }
 
     @Test func `reports the machine version in the snapshot once it announces the install`()
