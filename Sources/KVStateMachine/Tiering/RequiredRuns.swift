@@ -30,7 +30,8 @@ extension Elements {
     ///
     /// Of too many, only the ends are loaded. The command is then refused, or reads the rest as it goes.
     func require(_ places: Range<Int>) {
-        guard root != nil else { return }
+        // Earlier slices of the command may have shortened the collection.
+        guard root != nil, places.lowerBound <= count else { return }
         let padded: Range<Int> = places.lowerBound..<min(places.upperBound, count) + 1
         var bytes: Int = 0
         if byteCount > Self.maximumRequiredBytes {

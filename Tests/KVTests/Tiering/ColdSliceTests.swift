@@ -74,6 +74,17 @@ struct ColdSliceTests {
         }
     }
 
+    @Test(arguments: [0, 500, -500])
+    func `a list may shrink between the slices of a removal`(most: Int) throws {
+        let bench = StoreBench(on: ValueDisk())
+        let value = String(repeating: "x", count: 200)
+        try bench.run("RPUSH list" + String(repeating: " \(value) other", count: 100))
+        bench.settle()
+        let removal = try KVCommand("LREM list \(most) other".words)
+        #expect(bench.apply(removal, steps: 4) == .integer(100))
+        #expect(try bench.ask("LLEN list") == .integer(100))
+    }
+
     @Test func `a small input stays in memory while a large one is evicted`() throws {
         let replies = try [StoreBench(), StoreBench(on: ValueDisk())].map { bench in
             let members = (0..<600).map { "member\($0)" }
