@@ -4,7 +4,9 @@ public import Raft
 
 extension KVStore {
     /// The machine versions that this program can run.
-    public static var machineVersions: ClosedRange<MachineVersion> { .first...keyLimitVersion }
+    public static var machineVersions: ClosedRange<MachineVersion> {
+        .first...boundedInputVersion
+    }
 
     /// The machine version that charges commands and scripts for all their work, and that corrects some replies and error texts.
     ///
@@ -16,6 +18,9 @@ extension KVStore {
 
     /// The machine version that adds the commands and options of Redis 8.8 and Valkey 9.1, their replies, and eviction.
     package static let redis8Version: MachineVersion = 11
+
+    /// The machine version that bounds the work of compiling scripts, and that corrects the replies to some extreme arguments.
+    package static let boundedInputVersion: MachineVersion = 14
 
     /// Not if it reads: how long its answer may be is each member's own affair.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
