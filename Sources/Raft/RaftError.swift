@@ -55,7 +55,8 @@ public enum ProposalError: Error, Hashable, Sendable {
     /// The command's session has ended. The command may have taken effect earlier, but cannot take
     /// effect from now on. Retrying gives no further information.
     case sessionEnded
-    /// The command took effect at this index, but its output was too large to cache for a retry.
+    /// The command took effect at this index, but its output was not cached for a retry, because it
+    /// is too large or cannot be encoded and decoded.
     case executed(at: LogIndex)
     /// The client had already acknowledged the command, so it cannot be retried. This attempt has
     /// no effect.

@@ -67,6 +67,7 @@ import Testing
         let hasLeftovers = applier.machine.hasLeftovers
         let part = applier.capture(.begin) { _ in false }
         #expect(hasLeftovers && part?.progress == .done)
-        #expect(part.map { Array($0.bytes().suffix(expected.bytes.count)) } == expected.bytes)
+        #expect(
+            (try? part?.bytes()).map { Array($0.suffix(expected.bytes.count)) } == expected.bytes)
     }
 }

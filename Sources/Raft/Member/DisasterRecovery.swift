@@ -180,7 +180,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
                     ?? RaftError(.inputOutput, "the state machine could not write a snapshot")
             }
             need = part.progress == .done ? .nothing : .part
-            return part.bytes()
+            do throws(EncodingFailure) { return try part.bytes() } catch {
+                throw RaftError(.inputOutput, "\(NodeEvent.stateNotEncoded): \(error)")
+            }
         }
         let archive = RecoveryArchive(in: source.fileSystem)
         return try reporting { () throws(FileError) in try archive.move(of: identity.cluster) }

@@ -64,6 +64,9 @@ extension Member {
             replica?.giveUpSnapshot()
             if error.reason == .noSpace { _ = replica?.makeRoom(at: now) }
             actions.append(.tell(.diskTrouble("cannot take a snapshot: \(error)")))
+        case .stateNotEncoded(let failure):
+            replica?.giveUpSnapshot()
+            actions.append(.tell(.diskTrouble("\(NodeEvent.stateNotEncoded): \(failure)")))
         case .snapshotRead(let snapshot, let offset, let bytes, let peer):
             replica?.snapshotRead(snapshot, from: offset, bytes, for: peer, at: now)
         case .snapshotReceived(let count): replica?.snapshotReceived(count, at: now)

@@ -139,7 +139,8 @@ extension Member {
             actions.append(.tell(.diskTrouble("\(error)")))
         case .read, .preparedPartOfSegment, .preparedSegment, .failedToPrepareSegment,
             .removedSegments, .cameToRest, .snapshotAppended,
-            .snapshotFinished, .snapshotFailed, .snapshotRead, .snapshotLent, .snapshotDamaged,
+            .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotRead, .snapshotLent,
+            .snapshotDamaged,
             .snapshotCorrupt, .keptOnly, .digested,
             .failed:
             break

@@ -11,6 +11,9 @@ extension NodeEvent {
         public let isNumber: Bool
     }
 
+    /// How the text of ``diskTrouble(_:)`` starts if the cause is the state machine.
+    package static let stateNotEncoded: String = "the state cannot be encoded"
+
     /// The event's log message, which contains none of its values.
     ///
     /// The wording may change in any release. To react to an event, match its case.
@@ -49,6 +52,10 @@ extension NodeEvent {
                 ["role": state.role, "term": state.term, "leader": state.leader])
         case .refused(let member, let reason):
             LogRecord("peer connection failed", ["member": member, "error": reason])
+        case .diskTrouble(let problem) where problem.hasPrefix(Self.stateNotEncoded):
+            LogRecord(
+                "cannot take a snapshot; the log grows until the state or its encoding is fixed",
+                ["error": problem])
         case .diskTrouble(let problem):
             LogRecord("disk error; check this member's disk", ["error": problem])
         case .diskSilent(let time):

@@ -22,7 +22,7 @@ public enum NodeEvent: Sendable, CustomStringConvertible {
     case roleChanged(RoleState)
     /// A peer connection was refused or closed for the given reason. Each reason is reported once.
     case refused(MemberID?, String)
-    /// A disk operation failed, but the node can continue for now.
+    /// A disk operation or a snapshot failed for the given reason, but the node can continue for now.
     case diskTrouble(String)
     /// No disk sync has completed for the given time. The node cannot take part in writes until one
     /// does.

@@ -5,7 +5,7 @@ package struct CapturedPart: Sendable {
     /// Whether the state was frozen for it.
     let isFirst: Bool
     /// Makes the bytes; not called on the loop, as it may take long.
-    let bytes: @Sendable () -> [UInt8]
+    let bytes: @Sendable () throws(EncodingFailure) -> [UInt8]
     package let progress: CaptureProgress
     /// How many bytes come before the machine's, if it will read these on disk.
     var preamble: Int?
@@ -18,7 +18,7 @@ struct Capturing {
     /// What is written and not taken yet.
     var written = ByteWriter()
     /// Makes the rest, if the machine is frozen in one go.
-    var rest: (@Sendable () -> [UInt8])?
+    var rest: (@Sendable () throws(EncodingFailure) -> [UInt8])?
     var isFirst = true
     /// The next part will be about as long.
     var lastPartBytes = 0
@@ -75,11 +75,13 @@ extension Applier where Machine: ~Copyable {
         }
         var bytes: [UInt8] = []
         swap(&bytes, &capturing.written.bytes)
+        let failure: EncodingFailure? = capturing.written.failure.take()
         let part = CapturedPart(
             isFirst: capturing.isFirst,
-            bytes: { [bytes, rest = capturing.rest] in
+            bytes: { [bytes, rest = capturing.rest, failure] () throws(EncodingFailure) in
+                if let failure { throw failure }
                 guard let rest else { return bytes }
-                return bytes + rest()
+                return try bytes + rest()
             }, progress: progress, preamble: disk == nil ? nil : capturing.preamble,
             marks: values?.files.manifest?.takeMarks())
         capturing.isFirst = false
@@ -110,9 +112,11 @@ extension Applier where Machine: ~Copyable {
         values?.beginSnapshot(isIncremental: isIncremental)
         if !isIncremental {
             let frozen = machine.capture()
-            capturing.rest = {
+            capturing.rest = { () throws(EncodingFailure) in
                 var writer = ByteWriter()
+                writer.verifiesState = true
                 Machine.write(frozen, to: &writer)
+                if let failure = writer.failure { throw failure }
                 return writer.bytes
             }
         }
@@ -174,6 +178,10 @@ extension Applier where Machine: ~Copyable {
         var writer = ByteWriter()
         sessions.write(to: &writer)
         Machine.write(machine.capture(), to: &writer)
+        if let failure = writer.failure {
+            throw DecodingFailure(
+                "a state that can be encoded (\(failure))", at: writer.bytes.count)
+        }
         var reader = ByteReader(writer.bytes)
         let table = try SessionTable(from: &reader, limits)
         let machine = try Machine(restoring: &reader, environment)

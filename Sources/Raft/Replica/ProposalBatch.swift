@@ -143,7 +143,7 @@ public struct ProposalBatch: Sendable {
         writer.overwrite(header, at: start + 16)
         openCount += 1
         count += 1
-        longestCommand = writer.isIncomplete ? .max : max(longestCommand, length)
+        longestCommand = writer.failure != nil ? .max : max(longestCommand, length)
         if writer.bytes.count >= chunkBytes { close() }
         return count - 1
     }

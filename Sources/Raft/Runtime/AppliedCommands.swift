@@ -85,6 +85,12 @@ public struct AppliedCommands<Machine: StateMachine & ~Copyable>: AsyncSequence,
         private func decode(
             _ record: RecordedEntry.Record, of entry: RecordedEntry
         ) throws(AppliedCommandsError) -> Element {
+            if let failure = record.outputFailure {
+                throw AppliedCommandsError(
+                    reason: .undecodable(
+                        "the command was executed, but its output cannot be encoded: \(failure)"),
+                    position: position, availableAfter: entry.position(of: record))
+            }
             var (command, output) = (entry.command(of: record), entry.output(of: record))
             do throws(DecodingFailure) {
                 return Element(

@@ -147,7 +147,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             let stamp = try SessionStamp(from: &payload)
             command.payload = payload.position..<payload.end
             let decision = sessions.table.use(stamp, at: context.index, context.now)
-            return try isDue(command, decision) ? command : nil
+            return isDue(command, decision) ? command : nil
         case .ofToken:
             var command = record
             var payload = payload(of: record)
@@ -158,7 +158,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             }
             let decision = sessions.table.tokens.use(
                 token, for: digest, at: context.index, context.now)
-            return try isDue(command, decision) ? command : nil
+            return isDue(command, decision) ? command : nil
         case .operation:
             try perform(record)
             return nil
@@ -176,8 +176,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         if command.keepsOutput || isRecording {
             var writer = ByteWriter(capacity: 16)
             Machine.write(output: output, to: &writer)
-            if isRecording { record(writer.bytes, of: command) }
-            if command.keepsOutput { keep(writer.bytes, of: command) }
+            if isRecording { record(writer, of: command) }
+            if command.keepsOutput { keep(writer, of: command) }
             guard isWaitedFor(command) else { return }
         }
         kept.append(AppliedCommand(sequence: command.sequence, outcome: .executed(output)))
@@ -192,13 +192,14 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     }
 
     @usableFromInline
-    mutating func record(_ output: [UInt8], of command: CommandHead) {
+    mutating func record(_ output: ByteWriter, of command: CommandHead) {
         let remaining = remaining
         recorded?.add(command, remaining: remaining, output: output)
     }
 
     @usableFromInline
-    mutating func keep(_ reply: [UInt8], of command: CommandHead) {
+    mutating func keep(_ output: ByteWriter, of command: CommandHead) {
+        let reply: [UInt8]? = output.failure == nil ? output.bytes : nil
         if command.form == .ofToken {
             sessions.table.tokens.keep(reply)
         } else {
@@ -225,12 +226,12 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Whether the machine has to carry out a command that may be a repeat.
     private mutating func isDue(
         _ command: CommandHead, _ decision: SessionTable.Decision
-    ) throws(DecodingFailure) -> Bool {
+    ) -> Bool {
         hasSessions = true
         switch decision {
         case .execute: return true
         case .refuse(let error): refuse(command, error)
-        case .answer(let reply): try answer(command, reply)
+        case .answer(let reply): answer(command, reply)
         }
         return false
     }
@@ -245,13 +246,16 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     @inline(never)
     private mutating func answer(
         _ command: CommandHead, _ reply: SessionTable.Reply
-    ) throws(DecodingFailure) {
+    ) {
         guard isWaitedFor(command) else { return }
         guard let bytes = reply.bytes else {
             return keep(.refused(.executed(at: reply.index)), of: command)
         }
         var reader = ByteReader(bytes)
-        keep(.repeated(try Machine.readOutput(from: &reader), at: reply.index), of: command)
+        guard let output = try? Machine.readOutput(from: &reader) else {
+            return keep(.refused(.executed(at: reply.index)), of: command)
+        }
+        keep(.repeated(output, at: reply.index), of: command)
     }
 
     private mutating func perform(_ command: CommandHead) throws(DecodingFailure) {

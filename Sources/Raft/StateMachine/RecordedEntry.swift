@@ -11,6 +11,8 @@ struct RecordedEntry: Sendable {
         let command: Range<Int>
         /// The output's range in `outputBytes`.
         let output: Range<Int>
+        /// Why the output could not be encoded, if so.
+        let outputFailure: EncodingFailure?
     }
 
     let index: LogIndex
@@ -32,13 +34,13 @@ struct RecordedEntry: Sendable {
 
     /// Adds an executed command.
     /// - Parameter remaining: The number of commands that follow it in the entry.
-    mutating func add(_ command: CommandHead, remaining: UInt32, output: [UInt8]) {
+    mutating func add(_ command: CommandHead, remaining: UInt32, output: ByteWriter) {
         let start = outputBytes.count
-        outputBytes += output
+        outputBytes += output.bytes
         records.append(
             Record(
                 offset: commandCount - remaining - 1, command: command.payload,
-                output: start..<outputBytes.count))
+                output: start..<outputBytes.count, outputFailure: output.failure))
     }
 
     /// Frees the commands and outputs.

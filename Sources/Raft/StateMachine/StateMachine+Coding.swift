@@ -13,14 +13,20 @@ extension StateMachine where Self: Codable, Capture == Self, Environment == Void
 extension StateMachine where Capture: Codable {
     /// Serializes the capture through its `Codable` conformance.
     public static func write(_ capture: Capture, to writer: inout ByteWriter) {
+        let start: Int = writer.bytes.count
         writer.encode(capture)
+        guard writer.verifiesState, writer.failure == nil else { return }
+        var reader: ByteReader = ByteReader(writer.bytes, in: start..<writer.bytes.count)
+        do throws(DecodingFailure) { _ = try reader.decode(Capture.self) } catch {
+            writer.failure = EncodingFailure("its bytes do not decode again: \(error)")
+        }
     }
 }
 
 extension StateMachine where Self: ~Copyable, Command: Codable {
     /// Serializes a `Codable` command. A command that fails to encode is rejected as too large.
     public static func write(command: Command, to writer: inout ByteWriter) {
-        writer.encodeIfPossible(command)
+        writer.encodeRequest(command)
     }
 
     /// Deserializes a `Codable` command.

@@ -42,8 +42,8 @@ package struct LogReader: Sendable {
         case begin(Origin, preamble: Int?)
         case beginManifest(Origin)
         /// The next part, which is made only then.
-        case append(@Sendable () -> [UInt8])
-        case appendToManifest(@Sendable () -> [UInt8], marks: [UInt8])
+        case append(@Sendable () throws(EncodingFailure) -> [UInt8])
+        case appendToManifest(@Sendable () throws(EncodingFailure) -> [UInt8], marks: [UInt8])
         case finish
         case abandon
     }
@@ -64,6 +64,8 @@ package struct LogReader: Sendable {
         case snapshotFinished(Snapshot, StoredState?)
         /// Not fatal: the log has all that it would have stood for.
         case snapshotFailed(FileError)
+        /// The snapshot was abandoned because of the state machine, not the disk.
+        case stateNotEncoded(EncodingFailure)
         /// Nothing if the snapshot is not there any more.
         case snapshotRead(Snapshot, from: Int, [UInt8], for: MemberID)
         /// Nil if the snapshot is not there any more.
@@ -179,16 +181,28 @@ package struct LogReader: Sendable {
         }
     }
 
+    private mutating func append(
+        _ part: () throws(EncodingFailure) -> [UInt8], marks: [UInt8]?
+    ) throws(FileError) -> Done {
+        let bytes: [UInt8]
+        do throws(EncodingFailure) { bytes = try part() } catch {
+            snapshots.abandon()
+            return .stateNotEncoded(error)
+        }
+        if let marks {
+            try snapshots.append(bytes, marks: marks)
+        } else {
+            try snapshots.append(bytes)
+        }
+        return .snapshotAppended
+    }
+
     private mutating func write(_ step: SnapshotStep) throws(FileError) -> Done? {
         switch step {
         case .begin(let origin, let preamble): try snapshots.begin(origin, preamble: preamble)
-        case .append(let part):
-            try snapshots.append(part())
-            return .snapshotAppended
+        case .append(let part): return try append(part, marks: nil)
         case .beginManifest(let origin): try snapshots.beginManifest(origin)
-        case .appendToManifest(let part, let marks):
-            try snapshots.append(part(), marks: marks)
-            return .snapshotAppended
+        case .appendToManifest(let part, let marks): return try append(part, marks: marks)
         case .finish: return try snapshots.finish().map { .snapshotFinished($0, $1) }
         case .abandon: snapshots.abandon()
         }

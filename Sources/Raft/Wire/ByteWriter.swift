@@ -4,8 +4,13 @@
 public struct ByteWriter: Sendable {
     /// The bytes written so far.
     public var bytes: [UInt8]
-    /// Whether something is missing that could not be encoded.
-    @usableFromInline package var isIncomplete = false
+    /// The first failure to encode a value, which is therefore missing from ``bytes``.
+    @usableFromInline package var failure: EncodingFailure? = nil
+    /// True if the bytes become a snapshot, so that a `Codable` state must prove that it decodes again.
+    @usableFromInline var verifiesState: Bool = false
+
+    /// Why ``encode(_:)`` could not write a value, or `nil` if ``bytes`` is complete.
+    public var encodingFailure: String? { failure?.description }
 
     /// Creates a writer that appends to `bytes`.
     @inlinable

@@ -107,6 +107,10 @@ extension World {
         case .recovered, .waitingForMembers, .initialMembersIgnored, .joined, .roleChanged,
             .refused, .diskFillsUp, .beginsWithBackup, .clock, .machineVersionRose:
             break
+        case .diskTrouble(let problem) where problem.hasPrefix(NodeEvent.stateNotEncoded):
+            fail(
+                "every state can be written to a snapshot and read back",
+                found: "on member \(member.id), \(problem)", expected: "a snapshot")
         case .diskTrouble: member.hadDiskTrouble = true
         case .snapshotTaken(let index, let byteCount):
             mark(.snapshotTaken)

@@ -211,7 +211,8 @@ extension World {
             mark(.keptOneSnapshot)
             member.ownSnapshots = min(member.ownSnapshots, 1)
         case .failedToPrepareSegment, .removedSegments, .cameToRest, .digested, .snapshotAppended,
-            .snapshotFinished, .snapshotFailed, .snapshotLent, .snapshotDamaged, .snapshotReceived,
+            .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotLent, .snapshotDamaged,
+            .snapshotReceived,
             .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed:
             break
         }

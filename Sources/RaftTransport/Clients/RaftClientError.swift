@@ -34,7 +34,7 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         case tooLarge
         /// The client's session ended while the outcome of the command was unknown.
         case sessionEnded
-        /// The output is too large to send or to cache for a retry, or the client cannot decode it.
+        /// The output is too large to send or to cache for a retry, or cannot be encoded or decoded.
         case outputLost
     }
 

@@ -27,9 +27,10 @@ public final class RaftQuery<
             try reader.finish()
             return { machine, index in
                 var writer = ByteWriter()
-                writer.encodeIfPossible(body(machine, argument))
-                guard !writer.isIncomplete else {
-                    return .failure(.invalid, "the answer to query '\(name)' cannot be encoded")
+                writer.encode(body(machine, argument))
+                if let failure = writer.failure {
+                    return .failure(
+                        .invalid, "the answer to query '\(name)' cannot be encoded: \(failure)")
                 }
                 return .answer(writer.bytes, index)
             }

@@ -12,14 +12,17 @@ final class ServiceGroup<Machine: StateMachine> where Machine.Environment == Voi
     private let directory: TemporaryDirectory
     private let peers: [Peer]
     private let service: @Sendable (RaftNode<Machine>) async -> Void
+    private let observe: @Sendable (NodeEvent) -> Void
     private var tasks: [Task<Void, any Error>] = []
 
     /// Starts the members. `service` runs beside each of them and must end when the member stops.
     init(
         members: UInt64, configure: @escaping (inout NodeConfiguration) -> Void = { _ in },
-        service: @escaping @Sendable (RaftNode<Machine>) async -> Void = { _ in }
+        service: @escaping @Sendable (RaftNode<Machine>) async -> Void = { _ in },
+        observe: @escaping @Sendable (NodeEvent) -> Void = { _ in }
     ) async throws {
         self.configure = configure
+        self.observe = observe
         self.service = service
         directory = try TemporaryDirectory()
         peers = (1...members).compactMap(MemberID.init).map { Peer(id: $0, address: "m\($0)") }
@@ -57,7 +60,8 @@ final class ServiceGroup<Machine: StateMachine> where Machine.Environment == Voi
         configure(&configuration)
         let node = try RaftNode<Machine>(
             configuration, transport: network.makeTransport(),
-            fileSystem: POSIXFileSystem(directory: "\(directory.path)/\(peer.id)"))
+            fileSystem: POSIXFileSystem(directory: "\(directory.path)/\(peer.id)"), observe: observe
+        )
         let task = Task { [directory, service] in
             defer { withExtendedLifetime(directory) {} }
             async let served: Void = service(node)

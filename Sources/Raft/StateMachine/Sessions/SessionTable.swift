@@ -201,13 +201,15 @@ package struct SessionTable: Sendable {
     }
 
     /// Keeps the reply of the command that was decided to be executed.
-    mutating func keep(_ bytes: [UInt8]) {
+    /// - Parameter bytes: Nil if the output cannot be encoded.
+    mutating func keep(_ bytes: [UInt8]?) {
         guard let (slot, sequence, index) = underWay, var session = take(slot) else {
-            preconditionFailure("a reply of \(bytes.count) bytes to no command of a session")
+            preconditionFailure("a reply to no command of a session")
         }
         underWay = nil
         let reply = Reply(
-            sequence: sequence, index: index, bytes: bytes.count <= limits.replyBytes ? bytes : nil)
+            sequence: sequence, index: index,
+            bytes: bytes?.count ?? 0 <= limits.replyBytes ? bytes : nil)
         let place = session.replies.lastIndex { $0.sequence < sequence }.map { $0 + 1 } ?? 0
         session.replies.insert(reply, at: place)
         count(reply, of: session.id)

@@ -63,12 +63,13 @@ struct TokenTable: Sendable {
     }
 
     /// Keeps the reply of the command that was decided to be executed.
-    mutating func keep(_ bytes: [UInt8]) {
+    /// - Parameter bytes: Nil if the output cannot be encoded.
+    mutating func keep(_ bytes: [UInt8]?) {
         guard var use = underWay else {
-            preconditionFailure("a reply of \(bytes.count) bytes to no command with a token")
+            preconditionFailure("a reply to no command with a token")
         }
         underWay = nil
-        if bytes.count <= limits.replyBytes { use.reply = bytes }
+        if bytes?.count ?? 0 <= limits.replyBytes { use.reply = bytes }
         add(use)
     }
 

@@ -18,10 +18,15 @@ enum CBOR {
         let short: UInt8
         /// A number, a length, a count or a bit pattern.
         let argument: UInt64
+
+        /// Whether this is the tag of an integer whose magnitude follows as bytes.
+        var isBignum: Bool { major == .tag && (argument == 2 || argument == 3) }
     }
 
     /// How many arrays and maps may be in one another: each of them takes some of a thread's stack.
     static let deepest = 512
+    /// How many values may be in one another, including wrappers that have no container of their own.
+    static let maximumCalls: Int = 8 * deepest
     /// The only item that stands for nothing.
     static let null: UInt8 = 0xF6
 
@@ -88,7 +93,10 @@ extension ByteReader {
             switch head.major {
             case .unsigned, .negative, .simple: continue
             case .bytes, .text, .array, .map: break
-            case .tag: throw DecodingFailure("no tag", at: offset)
+            case .tag:
+                guard head.isBignum else { throw DecodingFailure("no tag", at: offset) }
+                due += 1
+                continue
             }
             // Every item has a byte: no count is believed that there is no room for.
             guard head.argument <= UInt64(remaining) else {
@@ -108,12 +116,15 @@ extension ByteReader {
 protocol CBORItem {
     static func readItem(from reader: inout ByteReader) throws(DecodingFailure) -> Self
     func writeItem(to writer: inout ByteWriter)
+    /// Converts a number that was written as another type. Returns nil if a JSON decoder would refuse it.
+    static func converting(_ number: CBORNumber) -> Self?
 }
 
 extension CBORItem where Self: FixedWidthInteger {
     static func readItem(from reader: inout ByteReader) throws(DecodingFailure) -> Self {
         let offset = reader.position
         let head = try reader.readHead()
+        if bitWidth > 64, head.isBignum { return try readBignum(after: head, from: &reader) }
         let value: Self? =
             switch head.major {
             case .unsigned: Self(exactly: head.argument)
@@ -129,9 +140,31 @@ extension CBORItem where Self: FixedWidthInteger {
     func writeItem(to writer: inout ByteWriter) {
         if let value = UInt64(exactly: self) {
             writer.writeHead(.unsigned, value)
+        } else if self < 0, let value = UInt64(exactly: ~self) {
+            writer.writeHead(.negative, value)
         } else {
-            writer.writeHead(.negative, UInt64(~self))
+            let magnitude: Self = self < 0 ? ~self : self
+            let count: Int = (Self.bitWidth - magnitude.leadingZeroBitCount + 7) / 8
+            writer.writeHead(.tag, self < 0 ? 3 : 2)
+            writer.writeHead(.bytes, UInt64(count))
+            writer.writeBigEndian(magnitude, count: count)
         }
+    }
+
+    private static func readBignum(
+        after tag: CBOR.Head, from reader: inout ByteReader
+    ) throws(DecodingFailure) -> Self {
+        let offset: Int = reader.position
+        let count: Int = try reader.readCount(.bytes, "the bytes of a number")
+        var magnitude: UInt128 = 0
+        for _ in 0..<Swift.min(count, 16) {
+            magnitude = magnitude << 8 | UInt128(try reader.read(UInt8.self))
+        }
+        guard count <= 16, isSigned || tag.argument == 2, let value = Self(exactly: magnitude)
+        else {
+            throw DecodingFailure("a number that is an \(Self.self)", at: offset)
+        }
+        return tag.argument == 2 ? value : ~value
     }
 }
 
@@ -140,6 +173,8 @@ extension Int8: CBORItem {}
 extension Int16: CBORItem {}
 extension Int32: CBORItem {}
 extension Int64: CBORItem {}
+extension Int128: CBORItem {}
+extension UInt128: CBORItem {}
 extension UInt: CBORItem {}
 extension UInt8: CBORItem {}
 extension UInt16: CBORItem {}

@@ -4,155 +4,17 @@ extension ByteReader {
     /// Decodes a value that ``ByteWriter/encode(_:)`` wrote.
     /// - Throws: If the bytes are not a valid value of this type. The reader's position is then
     ///   unspecified.
-    /// - Complexity: O(n) times the nesting depth of containers, which is limited to 512.
+    /// - Complexity: O(n).
     public mutating func decode<Value: Decodable>(
         _: Value.Type = Value.self
     ) throws(DecodingFailure) -> Value {
-        if let scalar = try readScalar(Value.self) { return scalar }
-        let source = CBORSource(self)
-        do {
-            let value = try source.decode(Value.self, at: position, in: 0)
-            try skipItems()
-            return value
-        } catch let failure as DecodingFailure {
-            throw failure
-        } catch {
-            throw DecodingFailure(
-                "a \(Value.self): \(Self.words(of: error))", at: source.reader.position)
-        }
-    }
-
-    /// What a type says that could not make a value of what is there.
-    private static func words(of error: any Error) -> String {
-        switch error as? DecodingError {
-        case .typeMismatch(_, let context), .valueNotFound(_, let context),
-            .keyNotFound(_, let context), .dataCorrupted(let context):
-            context.debugDescription
-        case nil: "\(error)"
-        @unknown default: "\(error)"
-        }
-    }
-}
-
-/// An array or a map that is being read.
-struct CBORContainer {
-    /// Where the first thing in it is.
-    let start: Int
-    let count: Int
-    /// How many containers it is in.
-    let level: Int
-}
-
-/// The bytes that values are read from, and how far maps were.
-final class CBORSource {
-    /// The entry of a map that was found last.
-    private struct Place {
-        var map = -1
-        var entry = 0
-        var key = 0
-    }
-
-    var reader: ByteReader
-    /// Of the map that is being read, by how many it is in.
-    private var places: [Place] = []
-
-    init(_ reader: ByteReader) { self.reader = reader }
-
-    func decode<Value: Decodable>(
-        _: Value.Type, at offset: Int, in level: Int
-    ) throws -> Value {
-        reader.seek(to: offset)
-        if Value.self == [UInt8].self {
-            let count = try reader.readCount(.bytes, "bytes")
-            if let bytes = try reader.read(count: count) as? Value { return bytes }
-        }
-        return try Value(from: CBORDecoder(source: self, offset: offset, level: level))
-    }
-
-    func item<Item: CBORItem>(at offset: Int) throws(DecodingFailure) -> Item {
-        reader.seek(to: offset)
-        return try Item.readItem(from: &reader)
-    }
-
-    /// The place behind an item and all that is in it.
-    func end(ofItemAt offset: Int) throws(DecodingFailure) -> Int {
-        reader.seek(to: offset)
-        try reader.skipItems()
-        return reader.position
-    }
-
-    func isNull(at offset: Int) -> Bool {
-        guard offset < reader.end else { return false }
-        return unsafe reader.withBytes(in: offset..<offset + 1) { unsafe $0[0] == CBOR.null }
-    }
-
-    func begin(
-        _ major: CBOR.Major, at offset: Int, in level: Int
-    ) throws(DecodingFailure) -> CBORContainer {
-        guard level < CBOR.deepest else {
-            throw DecodingFailure(
-                "at most \(CBOR.deepest) levels of nested arrays and maps", at: offset)
-        }
-        reader.seek(to: offset)
-        let count = try reader.readCount(major, major == .map ? "a map" : "an array")
-        if places.count <= level { places.append(Place()) }
-        return CBORContainer(start: reader.position, count: count, level: level)
-    }
-
-    /// Where the value of a key is; nil if there is none.
-    ///
-    /// Looks first where the last key was found, and behind that: who reads asks in the order of who has written.
-    func value(of key: some CodingKey, in map: CBORContainer) throws(DecodingFailure) -> Int? {
-        var place = places[map.level]
-        if place.map != map.start { place = Place(map: map.start, entry: 0, key: map.start) }
-        for _ in 0..<map.count {
-            reader.seek(to: place.key)
-            let isWanted = try readKey(key)
-            let value = reader.position
-            if isWanted {
-                places[map.level] = place
-                return value
-            }
-            place.entry += 1
-            if place.entry == map.count {
-                (place.entry, place.key) = (0, map.start)
-            } else {
-                place.key = try end(ofItemAt: value)
-            }
-        }
-        return nil
-    }
-
-    /// Takes a key, and says whether it is this one.
-    private func readKey(_ key: some CodingKey) throws(DecodingFailure) -> Bool {
-        let offset = reader.position
-        let head = try reader.readHead()
-        guard head.major == .text else {
-            return key.number == (try item(at: offset) as Int)
-        }
-        guard head.argument <= UInt64(reader.remaining) else {
-            throw DecodingFailure("a key", at: offset)
-        }
-        let range = try reader.skip(Int(head.argument))
-        let name = key.stringValue.utf8
-        guard name.count == range.count else { return false }
-        return unsafe reader.withBytes(in: range) { unsafe name.elementsEqual($0) }
-    }
-
-    /// All keys of a map that are some of `Key`.
-    func keys<Key: CodingKey>(of map: CBORContainer) throws(DecodingFailure) -> [Key] {
-        var keys: [Key] = []
-        var offset = map.start
-        for _ in 0..<map.count {
-            reader.seek(to: offset)
-            let isText = try reader.readHead().major == .text
-            let key =
-                isText
-                ? Key(stringValue: try item(at: offset)) : Key(intValue: try item(at: offset))
-            if let key { keys.append(key) }
-            offset = try end(ofItemAt: reader.position)
-        }
-        return keys
+        let start: Int = position
+        if let scalar = try? readScalar(Value.self) { return scalar }
+        seek(to: start)
+        let source: CBORSource = CBORSource(self)
+        let value: Value = try source.decodeAll(at: start)
+        self = source.reader
+        return value
     }
 }
 
@@ -171,10 +33,16 @@ struct CBORDecoder: Decoder, SingleValueDecodingContainer {
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        CBORArrayDecoder(source, try source.begin(.array, at: offset, in: level))
+        if let array = try source.array(ofBytesAt: offset) {
+            return CBORArrayDecoder(array, try array.begin(.array, at: 0, in: 0))
+        }
+        return CBORArrayDecoder(source, try source.begin(.array, at: offset, in: level))
     }
 
     func singleValueContainer() -> any SingleValueDecodingContainer { self }
+
+    func decode(_: Int128.Type) throws -> Int128 { try source.item(at: offset) }
+    func decode(_: UInt128.Type) throws -> UInt128 { try source.item(at: offset) }
 
     func decodeNil() -> Bool { source.isNull(at: offset) }
     func decode<Item: Decodable & CBORItem>(_: Item.Type) throws -> Item {
@@ -195,9 +63,17 @@ private struct CBORMapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
     private func value(of key: some CodingKey) throws -> CBORDecoder {
         guard let offset = try source.value(of: key, in: map) else {
-            throw DecodingFailure("something called \(key.stringValue)", at: map.start)
+            throw source.missing(key, in: map)
         }
         return CBORDecoder(source: source, offset: offset, level: map.level + 1)
+    }
+
+    func decode(_: Int128.Type, forKey key: Key) throws -> Int128 {
+        try source.item(at: try value(of: key).offset)
+    }
+
+    func decode(_: UInt128.Type, forKey key: Key) throws -> UInt128 {
+        try source.item(at: try value(of: key).offset)
     }
 
     func decodeNil(forKey key: Key) throws -> Bool { try value(of: key).decodeNil() }
@@ -241,9 +117,11 @@ private struct CBORArrayDecoder: UnkeyedDecodingContainer {
     var isAtEnd: Bool { currentIndex == array.count }
 
     /// What comes next, which is not taken before it was read.
-    private func next() throws(DecodingFailure) -> CBORDecoder {
+    private func next() throws -> CBORDecoder {
         guard !isAtEnd else {
-            throw DecodingFailure("more than \(array.count) elements", at: offset)
+            throw source.error(DecodingFailure("more than \(array.count) elements", at: offset)) {
+                .valueNotFound(Any.self, $0)
+            }
         }
         return CBORDecoder(source: source, offset: offset, level: array.level + 1)
     }
@@ -259,7 +137,11 @@ private struct CBORArrayDecoder: UnkeyedDecodingContainer {
         return true
     }
 
-    mutating func decode<Item: Decodable & CBORItem>(_: Item.Type) throws -> Item {
+    mutating func decode(_: Int128.Type) throws -> Int128 { try item() }
+    mutating func decode(_: UInt128.Type) throws -> UInt128 { try item() }
+    mutating func decode<Item: Decodable & CBORItem>(_: Item.Type) throws -> Item { try item() }
+
+    private mutating func item<Item: CBORItem>() throws -> Item {
         let item: Item = try source.item(at: try next().offset)
         offset = source.reader.position
         currentIndex += 1

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a value can't be encoded.
-struct EncodingTrouble: Error, CustomStringConvertible {
-    let description: String
-
-    static let tooDeep = EncodingTrouble(
-        description: "arrays and maps are nested more than \(CBOR.deepest) levels deep")
-    static let outOfTurn = EncodingTrouble(
-        description: "it writes to a container after the next one was begun")
+extension EncodingFailure {
+    fileprivate static let outOfTurn: EncodingFailure = EncodingFailure(
+        "encode(to:) writes to a container after it has begun the next one")
+    fileprivate static let malformed: EncodingFailure = EncodingFailure(
+        "encode(to:) ignores an error, or writes two values in the place of one")
 }
 
 extension ByteWriter {
@@ -15,33 +12,24 @@ extension ByteWriter {
     ///
     /// The format is CBOR (RFC 8949) and includes the names of properties and cases. A type can
     /// therefore evolve and still read old data under the same rules as with JSON.
-    /// - Precondition: The value's `encode(to:)` does not throw, and containers are nested at most
-    ///   512 deep.
-    /// - Complexity: O(n), and O(n log n) for the elements of a `Dictionary` or `Set`.
-    public mutating func encode(_ value: some Encodable) {
-        do throws(EncodingTrouble) { try tryEncode(value) } catch {
-            preconditionFailure("a value of \(type(of: value)) can't be encoded: \(error)")
-        }
-    }
-
-    /// Writes a value, or notes that it can't be encoded.
     ///
-    /// Half as deep as others may be: what a client sends becomes a part of the state, which has to be written, too.
-    package mutating func encodeIfPossible(_ value: some Encodable) {
-        do throws(EncodingTrouble) { try tryEncode(value, deepest: CBOR.deepest / 2) } catch {
-            isIncomplete = true
-        }
+    /// If the value's `encode(to:)` throws, or containers are nested more than 512 deep, this method
+    /// writes nothing and sets ``encodingFailure``. The library checks that property of the writers
+    /// that it passes to you. If you create a writer, check it yourself.
+    /// - Complexity: O(n) times the nesting depth, and O(n log n) for the elements of a `Dictionary` or `Set`.
+    public mutating func encode(_ value: some Encodable) { encode(value, deepest: CBOR.deepest) }
+
+    /// Encodes a command or an argument. It may be only half as deep, because a state or an output may wrap it.
+    package mutating func encodeRequest(_ value: some Encodable) {
+        encode(value, deepest: CBOR.deepest / 2)
     }
 
-    /// Writes a value, or nothing if it can't be encoded.
-    mutating func tryEncode(
-        _ value: some Encodable, deepest: Int = CBOR.deepest
-    ) throws(EncodingTrouble) {
+    private mutating func encode(_ value: some Encodable, deepest: Int) {
         if writeScalar(value) { return }
         let sink = CBORSink(start: bytes.count, deepest: deepest)
         swap(&sink.writer, &self)
-        defer { swap(&sink.writer, &self) }
-        try sink.encodeAll(value)
+        sink.encodeAll(value)
+        swap(&sink.writer, &self)
     }
 }
 
@@ -59,28 +47,40 @@ final class CBORSink {
     private let deepest: Int
     /// Each in the one before.
     private var open: [Container] = []
-    private var trouble: EncodingTrouble?
+    private var trouble: EncodingFailure?
+    /// The number of `encode(to:)` calls in progress.
+    private var calls: Int = 0
 
     init(start: Int, deepest: Int) {
         self.start = start
         self.deepest = deepest
     }
 
-    func encodeAll(_ value: some Encodable) throws(EncodingTrouble) {
+    /// Writes a whole value, or nothing but the writer's failure.
+    func encodeAll(_ value: some Encodable) {
         do {
             try encode(value, in: 0)
+            guard holdsOneItem else { throw EncodingFailure.malformed }
         } catch {
-            trouble =
-                trouble ?? error as? EncodingTrouble ?? EncodingTrouble(description: "\(error)")
+            writer.bytes.removeSubrange(start...)
+            writer.failure = writer.failure ?? trouble ?? EncodingFailure("\(error)")
         }
-        guard let trouble else { return }
-        writer.bytes.removeSubrange(start...)
-        throw trouble
+    }
+
+    private var holdsOneItem: Bool {
+        var reader: ByteReader = ByteReader(writer.bytes, in: start..<writer.bytes.count)
+        return (try? reader.skipItems()) != nil && reader.remaining == 0
     }
 
     /// Writes a value.
     /// - Parameter level: How many containers it is in.
     func encode<Value: Encodable>(_ value: Value, in level: Int) throws {
+        calls += 1
+        defer { calls -= 1 }
+        if calls > CBOR.maximumCalls {
+            trouble = EncodingFailure(
+                "values are nested more than \(CBOR.maximumCalls) levels deep")
+        }
         if let trouble { throw trouble }
         if Value.self == [UInt8].self, let bytes = value as? [UInt8] {
             writer.writeHead(.bytes, UInt64(bytes.count))
@@ -89,6 +89,7 @@ final class CBORSink {
         }
         let start = writer.bytes.count
         try value.encode(to: CBOREncoder(sink: self, level: level, start: start))
+        if let trouble { throw trouble }
         close(to: level)
         if writer.bytes.count == start { writer.writeHead(.map, 0) }
         // The cast is slow, and only a container of several entries can be out of order.
@@ -101,7 +102,9 @@ final class CBORSink {
         if open.count > level, open[level].start == start, open[level].major == major { return }
         close(to: level)
         if open.count != level || writer.bytes.count != start { trouble = trouble ?? .outOfTurn }
-        if level >= deepest { trouble = trouble ?? .tooDeep }
+        if level >= deepest {
+            trouble = EncodingFailure("arrays and maps are nested more than \(deepest) levels deep")
+        }
         open.append(Container(start: start, major: major))
         writer.writeHead(major, 0)
     }
@@ -162,6 +165,7 @@ final class CBORSink {
             try reader.skipItems(stride)
             entries.append(start..<reader.position)
         }
+        try reader.finish()
         return entries
     }
 }
@@ -201,6 +205,9 @@ struct CBOREncoder: Encoder, SingleValueEncodingContainer {
 
     func singleValueContainer() -> any SingleValueEncodingContainer { self }
 
+    func encode(_ value: Int128) { value.writeItem(to: &sink.writer) }
+    func encode(_ value: UInt128) { value.writeItem(to: &sink.writer) }
+
     func encodeNil() { sink.writer.bytes.append(CBOR.null) }
     func encode(_ value: some Encodable & CBORItem) { value.writeItem(to: &sink.writer) }
     func encode(_ value: some Encodable) throws { try sink.encode(value, in: level) }
@@ -225,6 +232,16 @@ private struct CBORMapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
     /// The encoder of the value that comes next.
     private var next: CBOREncoder {
         CBOREncoder(sink: sink, level: level + 1, start: sink.writer.bytes.count)
+    }
+
+    func encode(_ value: Int128, forKey key: Key) {
+        begin(key)
+        next.encode(value)
+    }
+
+    func encode(_ value: UInt128, forKey key: Key) {
+        begin(key)
+        next.encode(value)
     }
 
     func encodeNil(forKey key: Key) {
@@ -284,6 +301,9 @@ private struct CBORArrayEncoder: UnkeyedEncodingContainer {
         sink.grow(at: start, in: level)
         return CBOREncoder(sink: sink, level: level + 1, start: sink.writer.bytes.count)
     }
+
+    mutating func encode(_ value: Int128) { next().encode(value) }
+    mutating func encode(_ value: UInt128) { next().encode(value) }
 
     mutating func encodeNil() { next().encodeNil() }
     mutating func encode(_ value: some Encodable & CBORItem) { next().encode(value) }

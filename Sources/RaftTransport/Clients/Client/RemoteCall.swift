@@ -62,7 +62,7 @@ package final class RemoteCall: @unchecked Sendable {
         var writer = ByteWriter()
         ClientWire.write(consistency, to: &writer)
         name.write(to: &writer)
-        writer.encodeIfPossible(argument)
+        writer.encodeRequest(argument)
         items = [Self.item(from: 0, &writer)]
         isQuery = true
         payload = writer.bytes
@@ -71,10 +71,9 @@ package final class RemoteCall: @unchecked Sendable {
 
     private static func item(from start: Int, _ writer: inout ByteWriter) -> Item {
         var item = Item(range: start..<writer.bytes.count)
-        if writer.isIncomplete {
+        if let failure = writer.failure.take() {
             item.result = .failure(
-                RaftClientError(.invalidRequest, "the request cannot be encoded"))
-            writer.isIncomplete = false
+                RaftClientError(.invalidRequest, "the request cannot be encoded: \(failure)"))
         }
         return item
     }

@@ -135,7 +135,9 @@ final class ServiceConnection {
                 return answer(ticket, .failure(.tooLarge, Self.tooLong(bytes)))
             }
             answer(ticket, output: bytes, at: index)
-        case .failure(let failure, let message, let index):
+        case .failure(let failure, let text, let index):
+            // An error can quote a value of any size.
+            let message: String = String(decoding: text.utf8.prefix(1000), as: UTF8.self)
             begin(.failure, ticket, byteCount: 13 + message.utf8.count)
             stream.records.write(failure.rawValue)
             stream.records.write(index.rawValue)

@@ -20,7 +20,7 @@ package struct ServiceEngine {
     package var isReady = false
     private let keys: [HMAC]
     private let options: ClientServiceOptions
-    private let isCommand: CommandCheck
+    private let admitCommand: (ArraySlice<UInt8>) throws(RequestRefusal) -> [UInt8]
     private let clientAddress: (Peer, _ own: Peer?) -> String?
     private let random: () -> UInt64
     private var connections: [Int: ServiceConnection] = [:]
@@ -43,7 +43,7 @@ package struct ServiceEngine {
     ) {
         keys = secret?.keys ?? [ClientSecret.absent]
         self.options = options
-        isCommand = Applier<Machine>.commandCheck
+        admitCommand = CommandGate<Machine>.admit
         self.clientAddress = clientAddress
         self.random = random
     }
@@ -131,12 +131,14 @@ package struct ServiceEngine {
         case .command:
             let stamp = try SessionStamp(from: &reader)
             let range = try reader.readCountedRange()
-            guard let ticket = admit(id, range.count, connection) else { return }
+            guard var ticket = admit(id, range.count, connection) else { return }
             // The node would reject the whole batch, including other clients' commands.
-            guard isCommand(ByteReader(input, in: range), true) else {
-                return connection.answer(ticket, ServiceReply(.rejected(.malformed)))
+            let command: [UInt8]
+            do throws(RequestRefusal) { command = try admitCommand(input[range]) } catch {
+                return connection.answer(ticket, .failure(.invalid, error.message))
             }
-            work.batch.append(as: stamp) { $0.bytes.append(contentsOf: input[range]) }
+            ticket.commandBytes = command.count
+            work.batch.append(as: stamp) { $0.bytes.append(contentsOf: command) }
             work.tickets.append(ticket)
         case .query:
             let range = try reader.readCountedRange()
@@ -192,13 +194,19 @@ package struct ServiceEngine {
             case .success(let applied):
                 writer.bytes.removeAll(keepingCapacity: true)
                 Machine.write(output: applied.output, to: &writer)
+                if let failure = writer.failure.take() {
+                    let message: String = "the output cannot be encoded: \(failure)"
+                    finish(ticket, .failure(.outputLost, message, at: applied.index))
+                    continue
+                }
                 recipient(of: ticket)?.answer(ticket, output: writer.bytes, at: applied.index)
             case .failure(.rejected(.tooLarge)):
                 // The node rejects a whole batch for its longest command. The others can be retried.
-                longest = longest ?? tickets.lazy.map(\.byteCount).max()
+                longest = longest ?? tickets.lazy.map(\.commandBytes).max()
                 finish(
                     ticket,
-                    ServiceReply(.rejected(ticket.byteCount == longest ? .tooLarge : .overloaded)))
+                    ServiceReply(
+                        .rejected(ticket.commandBytes == longest ? .tooLarge : .overloaded)))
             case .failure(let error): finish(ticket, ServiceReply(error))
             }
         }

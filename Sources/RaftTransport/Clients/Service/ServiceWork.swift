@@ -9,6 +9,8 @@ package struct ServiceWork {
         let connection: Int
         let id: UInt64
         let byteCount: Int
+        /// The size of a command as it is proposed.
+        var commandBytes: Int = 0
     }
 
     package struct Query {
@@ -60,7 +62,9 @@ package enum ServiceReply: Sendable {
                 .failure(.unknown, "the client has already acknowledged the command")
             case .sessionEnded: .failure(.sessionEndedInDoubt, "the client's session has ended")
             case .executed(let index):
-                .failure(.outputLost, "the output was too large to cache for a retry", at: index)
+                .failure(
+                    .outputLost,
+                    "the output is too large to cache for a retry, or cannot be encoded", at: index)
             }
     }
 

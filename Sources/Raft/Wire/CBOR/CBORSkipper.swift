@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Skips items, and remembers where large ones end.
+///
+/// A decoder skips an item once or more for each container around it. Without the cache, a deep and wide value would
+/// cost its size times its depth.
+struct CBORSkipper {
+    /// The end of each container that was expensive to skip, by its offset.
+    private var ends: [Int: Int] = [:]
+
+    /// A container is cached if skipping it again would visit this many items.
+    private static let cachedCost: Int = 64
+
+    /// Moves the reader past one item.
+    /// - Returns: The number of items that skipping it again will visit.
+    @discardableResult
+    mutating func skip(_ reader: inout ByteReader, depth: Int = 0) throws(DecodingFailure) -> Int {
+        let offset: Int = reader.position
+        let head: CBOR.Head = try reader.readHead()
+        let fits: Bool = head.argument <= UInt64(reader.remaining)
+        switch head.major {
+        case .unsigned, .negative, .simple: return 1
+        case .bytes where fits, .text where fits:
+            _ = try reader.skip(Int(head.argument))
+            return 1
+        case .array where fits && depth < CBOR.deepest, .map where fits && depth < CBOR.deepest:
+            break
+        case .bytes, .text, .array, .map, .tag:
+            // This needs no stack, and reports what is malformed.
+            reader.seek(to: offset)
+            try reader.skipItems()
+            return reader.position - offset
+        }
+        if let end = ends[offset] {
+            reader.seek(to: end)
+            return 1
+        }
+        var cost: Int = 1
+        for _ in 0..<Int(head.argument) * (head.major == .map ? 2 : 1) {
+            cost += try skip(&reader, depth: depth + 1)
+        }
+        guard cost >= Self.cachedCost else { return cost }
+        ends[offset] = reader.position
+        return 1
+    }
+}

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An array or a map that is being read.
+struct CBORContainer {
+    /// Where the first thing in it is.
+    let start: Int
+    let count: Int
+    /// How many containers it is in.
+    let level: Int
+}
+
+/// The bytes that values are read from, and how far maps were.
+final class CBORSource {
+    /// The entry of a map that was found last.
+    private struct Place {
+        var map = -1
+        var entry = 0
+        var key = 0
+    }
+
+    var reader: ByteReader
+    /// Of the map that is being read, by how many it is in.
+    private var places: [Place] = []
+    private var skipper: CBORSkipper = CBORSkipper()
+    /// The offsets of the values by key, for each large map that is not read in order.
+    private var indexes: [Int: [MapKey: Int]] = [:]
+    /// True if values convert between types, and errors have the types, as with JSON.
+    private var isLenient: Bool = false
+    /// The number of `init(from:)` calls in progress.
+    private var calls: Int = 0
+    /// How many more elements may be visited. A type that tries alternatives could otherwise take exponential time.
+    private var budget: Int
+    /// The limit that was exceeded. It ends decoding even if the type ignores errors.
+    private var exceeded: DecodingFailure?
+
+    private enum MapKey: Hashable {
+        case number(Int)
+        case text([UInt8])
+    }
+
+    /// A search that passes this many entries of a map uses an index.
+    private static let longestSearch: Int = 64
+
+    init(_ reader: ByteReader) {
+        self.reader = reader
+        budget = 1 << 20 + 64 * reader.remaining
+    }
+
+    /// Decodes a whole value, and leaves the reader after it.
+    ///
+    /// Conversions apply only if the value does not decode without them. So a type that tells `2` from `2.0` by trying
+    /// both reads back what it wrote.
+    func decodeAll<Value: Decodable>(at offset: Int) throws(DecodingFailure) -> Value {
+        let end: Int = try end(ofItemAt: offset)
+        var value: Value
+        do {
+            do { value = try decode(Value.self, at: offset, in: 0) } catch {
+                (isLenient, places) = (true, [])
+                value = try decode(Value.self, at: offset, in: 0)
+            }
+        } catch {
+            throw exceeded ?? failure(error, decoding: Value.self)
+        }
+        if let exceeded { throw exceeded }
+        reader.seek(to: end)
+        return value
+    }
+
+    func decode<Value: Decodable>(
+        _: Value.Type, at offset: Int, in level: Int
+    ) throws -> Value {
+        calls += 1
+        defer { calls -= 1 }
+        if calls > CBOR.maximumCalls {
+            exceeded = DecodingFailure(
+                "at most \(CBOR.maximumCalls) levels of nested values", at: offset)
+        }
+        if let exceeded { throw exceeded }
+        reader.seek(to: offset)
+        if Value.self == [UInt8].self {
+            if let bytes = try bytes(at: offset), let value = bytes as? Value { return value }
+            guard isLenient else { throw DecodingFailure("bytes", at: offset) }
+        }
+        return try Value(from: CBORDecoder(source: self, offset: offset, level: level))
+    }
+
+    func item<Item: CBORItem>(at offset: Int) throws -> Item {
+        reader.seek(to: offset)
+        do throws(DecodingFailure) {
+            let item: Item = try Item.readItem(from: &reader)
+            try charge((reader.position - offset) / 16)
+            return item
+        } catch {
+            reader.seek(to: offset)
+            guard isLenient, let item = CBORNumber(reader).flatMap(Item.converting) else {
+                throw mismatch(error, Item.self, at: offset)
+            }
+            try reader.skipItems()
+            return item
+        }
+    }
+
+    private func bytes(at offset: Int) throws(DecodingFailure) -> [UInt8]? {
+        reader.seek(to: offset)
+        guard let count = try? reader.readCount(.bytes, "bytes") else { return nil }
+        try charge(count / 16)
+        return try reader.read(count: count)
+    }
+
+    /// Returns a byte string as an array of numbers, for a property that used to be a `[UInt8]`.
+    func array(ofBytesAt offset: Int) throws(DecodingFailure) -> CBORSource? {
+        guard isLenient, let bytes = try bytes(at: offset) else { return nil }
+        try charge(bytes.count)
+        var writer: ByteWriter = ByteWriter()
+        writer.writeHead(.array, UInt64(bytes.count))
+        for byte in bytes { byte.writeItem(to: &writer) }
+        let array: CBORSource = CBORSource(ByteReader(writer.bytes))
+        (array.isLenient, array.calls) = (true, calls)
+        return array
+    }
+
+    private func charge(_ cost: Int) throws(DecodingFailure) {
+        budget -= cost
+        guard budget < 0 else { return }
+        let failure: DecodingFailure = DecodingFailure(
+            "a value that decodes without reading its parts over and over", at: reader.position)
+        exceeded = failure
+        throw failure
+    }
+
+    /// The place behind an item and all that is in it.
+    func end(ofItemAt offset: Int) throws(DecodingFailure) -> Int {
+        reader.seek(to: offset)
+        try skipper.skip(&reader)
+        return reader.position
+    }
+
+    func isNull(at offset: Int) -> Bool {
+        guard offset < reader.end else { return false }
+        return unsafe reader.withBytes(in: offset..<offset + 1) { unsafe $0[0] == CBOR.null }
+    }
+
+    func begin(
+        _ major: CBOR.Major, at offset: Int, in level: Int
+    ) throws -> CBORContainer {
+        guard level < CBOR.deepest else {
+            throw DecodingFailure(
+                "at most \(CBOR.deepest) levels of nested arrays and maps", at: offset)
+        }
+        reader.seek(to: offset)
+        let count: Int
+        do throws(DecodingFailure) {
+            count = try reader.readCount(major, major == .map ? "a map" : "an array")
+        } catch {
+            throw mismatch(error, major == .map ? [String: Any].self : [Any].self, at: offset)
+        }
+        try charge(count)
+        while places.count <= level { places.append(Place()) }
+        return CBORContainer(start: reader.position, count: count, level: level)
+    }
+
+    /// Where the value of a key is; nil if there is none.
+    ///
+    /// Looks first where the last key was found, and behind that: who reads asks in the order of who has written.
+    func value(of key: some CodingKey, in map: CBORContainer) throws(DecodingFailure) -> Int? {
+        var place = places[map.level]
+        if place.map != map.start { place = Place(map: map.start, entry: 0, key: map.start) }
+        for passed in 0..<map.count {
+            if passed == Self.longestSearch { return try indexedValue(of: key, in: map) }
+            reader.seek(to: place.key)
+            let isWanted = try readKey(key)
+            let value = reader.position
+            if isWanted {
+                places[map.level] = place
+                return value
+            }
+            place.entry += 1
+            if place.entry == map.count {
+                (place.entry, place.key) = (0, map.start)
+            } else {
+                place.key = try end(ofItemAt: value)
+            }
+        }
+        return nil
+    }
+
+    private func indexedValue(
+        of key: some CodingKey, in map: CBORContainer
+    ) throws(DecodingFailure) -> Int? {
+        if indexes[map.start] == nil {
+            var index: [MapKey: Int] = [:]
+            var offset: Int = map.start
+            for _ in 0..<map.count {
+                reader.seek(to: offset)
+                let found: MapKey
+                if let count = try? reader.readCount(.text, "text") {
+                    found = .text(try reader.read(count: count))
+                } else {
+                    found = .number(try numericKey(at: offset))
+                }
+                index[found] = index[found] ?? reader.position
+                offset = try end(ofItemAt: reader.position)
+            }
+            indexes[map.start] = index
+        }
+        let index: [MapKey: Int] = indexes[map.start] ?? [:]
+        return number(of: key).flatMap { index[.number($0)] }
+            ?? index[.text(Array(key.stringValue.utf8))]
+    }
+
+    private func numericKey(at offset: Int) throws(DecodingFailure) -> Int {
+        reader.seek(to: offset)
+        return try Int.readItem(from: &reader)
+    }
+
+    private func number(of key: some CodingKey) -> Int? {
+        guard isLenient, key.intValue == nil else { return key.number }
+        return Int(key.stringValue).flatMap { String($0) == key.stringValue ? $0 : nil }
+    }
+
+    /// Takes a key, and says whether it is this one.
+    private func readKey(_ key: some CodingKey) throws(DecodingFailure) -> Bool {
+        let offset = reader.position
+        let head = try reader.readHead()
+        guard head.major == .text else {
+            return number(of: key) == (try numericKey(at: offset))
+        }
+        guard head.argument <= UInt64(reader.remaining) else {
+            throw DecodingFailure("a key", at: offset)
+        }
+        let range = try reader.skip(Int(head.argument))
+        let name = key.stringValue.utf8
+        guard name.count == range.count else { return false }
+        return unsafe reader.withBytes(in: range) { unsafe name.elementsEqual($0) }
+    }
+
+    /// All keys of a map that are some of `Key`.
+    func keys<Key: CodingKey>(of map: CBORContainer) throws -> [Key] {
+        var keys: [Key] = []
+        var offset = map.start
+        for _ in 0..<map.count {
+            reader.seek(to: offset)
+            let isText = try reader.readHead().major == .text
+            let key: Key?
+            if isText {
+                key = Key(stringValue: try item(at: offset))
+            } else {
+                let number: Int = try numericKey(at: offset)
+                key = Key(intValue: number) ?? (isLenient ? Key(stringValue: String(number)) : nil)
+            }
+            // A search for a repeated key finds the same entry again, so its value would be decoded twice.
+            if let key, keys.last?.stringValue.utf8.elementsEqual(key.stringValue.utf8) != true {
+                keys.append(key)
+            }
+            offset = try end(ofItemAt: reader.position)
+        }
+        return keys
+    }
+}
+
+// Errors. A type that migrates its old form catches the `DecodingError` that a JSON decoder would throw.
+extension CBORSource {
+    func error(
+        _ failure: DecodingFailure, as standard: (DecodingError.Context) -> DecodingError
+    ) -> any Error {
+        guard isLenient else { return failure }
+        return standard(
+            DecodingError.Context(
+                codingPath: [], debugDescription: failure.description, underlyingError: failure))
+    }
+
+    func missing(_ key: some CodingKey, in map: CBORContainer) -> any Error {
+        error(DecodingFailure("something called \(key.stringValue)", at: map.start)) {
+            .keyNotFound(key, $0)
+        }
+    }
+
+    private func mismatch(_ failure: DecodingFailure, _ type: Any.Type, at offset: Int) -> any Error
+    {
+        error(failure) { isNull(at: offset) ? .valueNotFound(type, $0) : .typeMismatch(type, $0) }
+    }
+
+    private func failure(_ error: any Error, decoding type: Any.Type) -> DecodingFailure {
+        let context: DecodingError.Context? =
+            switch error as? DecodingError {
+            case .typeMismatch(_, let context), .valueNotFound(_, let context),
+                .keyNotFound(_, let context), .dataCorrupted(let context):
+                context
+            case nil: nil
+            @unknown default: nil
+            }
+        if let failure = (context?.underlyingError ?? error) as? DecodingFailure { return failure }
+        let reason: String = context?.debugDescription ?? "\(error)"
+        return DecodingFailure("a \(type): \(reason)", at: reader.position)
+    }
+}
