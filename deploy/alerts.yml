@@ -80,6 +80,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejected connections because it reached its client limit"
           description: Check applications for connection leaks, or raise `--max-clients`.
+      - alert: KvdCertificateExpiresSoon
+        expr: (kv_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }}, or one of its issuers, expires in {{ $value | humanizeDuration }}"
+          description: After that, members and clients cannot open connections. Replace the certificate files; no restart is needed.
+      - alert: KvdRefusesCertificate
+        expr: kv_tls_renewal_refused == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses its new TLS files and still uses the old ones"
+          description: The member's log has the reason. Correct the files before the member restarts.
   # Only a sharded cluster has these metrics. Group 0 is the directory, which the rules above cover.
   - name: kvd-sharding
     rules:

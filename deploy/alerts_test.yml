@@ -14,6 +14,9 @@ tests:
       - {series: 'raft_leader_changes_total{job="kvd",instance="a"}', values: '1x90'}
       - {series: 'raft_follower_lag_entries{job="kvd",instance="a",member="2"}', values: '40x90'}
       - {series: 'raft_disk_silent_seconds{job="kvd",instance="a"}', values: '0x90'}
+      - {series: 'kv_tls_certificate_expiry_timestamp_seconds{job="kvd",instance="a"}', values: '0x90'}
+      - {series: 'kv_tls_certificate_expiry_timestamp_seconds{job="kvd",instance="b"}', values: '1300000x90'}
+      - {series: 'kv_tls_renewal_refused{job="kvd",instance="a"}', values: '0x90'}
       - {series: 'raft_clock_alarm{job="kvd",instance="a"}', values: '0x90'}
       - {series: 'kv_dataset_bytes{job="kvd",instance="a"}', values: '1000000x90'}
       - {series: 'raft_disk_free_bytes{job="kvd",instance="a"}', values: '2000000000x90'}
@@ -23,6 +26,18 @@ tests:
       - {series: 'raft_log_write_duration_seconds_bucket{job="kvd",instance="a",le="+Inf"}', values: '0+100x90'}
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 15m, exp_samples: [{labels: '{}', value: 0}]}
+  - name: one certificate expires soon, one has expired, and a renewal is refused
+    interval: 10s
+    input_series:
+      - {series: 'kv_tls_certificate_expiry_timestamp_seconds{job="kvd",instance="a"}', values: '1200000x90'}
+      - {series: 'kv_tls_certificate_expiry_timestamp_seconds{job="kvd",instance="b"}', values: '1x90'}
+      - {series: 'kv_tls_renewal_refused{job="kvd",instance="a"}', values: '1x90'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="KvdCertificateExpiresSoon"}', value: 2}
+          - {labels: '{alertname="KvdRefusesCertificate"}', value: 1}
   - name: two of three members are down
     interval: 10s
     input_series:

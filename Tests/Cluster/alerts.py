@@ -21,6 +21,7 @@ from script import Skipped, run, say
 from sharded import Sharded, slot_of
 from sharded_web import with_http
 from strace import Tracer
+from tls import encrypt, make_certificates, shell
 
 environment.require_tools("unshare", "nsenter")
 
@@ -163,6 +164,28 @@ def check_sharded(text):
         ], text)
 
 
+@contextmanager
+def renewed_certificate(cluster, days):
+    renew = ("openssl req -new -key a.key -subj /CN=a -addext subjectAltName=IP:127.0.0.1 | openssl x509 -req "
+             "-CA ca.crt -CAkey ca.key -copy_extensions copyall -days {} -out new.crt && mv new.crt a.crt")
+    shell(renew.format(days), cluster.folder)
+    yield
+    shell(renew.format(365), cluster.folder)
+
+
+def check_certificates(text):
+    with with_http(Cluster()) as cluster:
+        make_certificates(cluster.folder)
+        (cluster.folder / "secret").write_text("the secret of this test cluster\n")
+        for member in cluster.members:
+            encrypt(member, cluster.folder, KVD_TLS_OPTIONAL="true")
+        cluster.start()
+        return check_all(cluster, [
+            ({"KvdRefusesCertificate"}, renewed_certificate(cluster, days=-1)),
+            ({"KvdCertificateExpiresSoon"}, renewed_certificate(cluster, days=13)),
+        ], text)
+
+
 def check(api, names, reason):
     wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
     start = time.monotonic()
@@ -199,7 +222,7 @@ def body(_):
         ]
         caused = check_all(cluster, reasons, text)
     alerts = set(re.findall(r"alert: (\w+)", text))
-    uncaused = alerts - caused - check_sharded(text)
+    uncaused = alerts - caused - check_sharded(text) - check_certificates(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 

@@ -74,13 +74,32 @@ import Testing
         #expect(run.error.contains("certificate has expired"))
     }
 
-    @Test func `SIGHUP has it look at its certificates, and not end`() async throws {
+    @Test func `SIGHUP adopts a new certificate only if members and clients can use it`()
+        async throws
+    {
         _ = try await run { member, certificates in
-            try certificates.run("cp foreign.crt server.crt && cp foreign.key server.key")
+            try certificates.run(
+                """
+                issue() {
+                    openssl req -CA ca.crt -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 \
+                        -nodes -subj /CN=$1 -addext $2 -keyout $1.key -out $1.crt
+                }
+                issue elsewhere subjectAltName=DNS:elsewhere && issue web extendedKeyUsage=serverAuth
+                """)
+            for (name, result) in [
+                ("expired", "has expired"), ("elsewhere", "add IP:127.0.0.1"),
+                ("web", "clientAuth"), ("client", "reloaded TLS certificates"),
+            ] {
+                try certificates.run("cp \(name).crt server.crt && cp \(name).key server.key")
+                try member.process.send(.hangup)
+                _ = try text(from: member.log) { $0.contains(result) }
+                #expect(try Self.ask(member, certificates, "set", "a", "1").output == "OK\n")
+            }
+            try certificates.run(
+                "cp foreign.crt server.crt && cp foreign.key server.key && cp other.crt ca.crt")
             try member.process.send(.hangup)
             _ = try text(from: member.log) { $0.contains("reloaded TLS certificates") }
-            let refused = try Self.ask(member, certificates, "get", "a")
-            #expect(refused.error.contains("cannot verify the other side's certificate"))
+            #expect(try Self.ask(member, certificates, "get", "a").output == "1\n")
         }
     }
 }

@@ -216,7 +216,8 @@ import Testing
         async throws
     {
         try await Self.with { certificates in
-            let server = try Server(certificates.files("server"))
+            try certificates.run("cp ca.crt trusted.crt")
+            let server = try Server(certificates.files("server", trusting: "trusted"))
             let old = try server.connect(certificates.files(nil))
             #expect(try !server.credentials.reload())
 
@@ -224,7 +225,7 @@ import Testing
             #expect(throws: TLSError.self) { try server.credentials.reload() }
             #expect(try server.answer(to: certificates.files(nil)) == "hello")
 
-            try certificates.run("cp foreign.key server.key")
+            try certificates.run("cp foreign.key server.key && cp other.crt trusted.crt")
             #expect(try server.credentials.reload())
             #expect(throws: TLSError.self) { try server.answer(to: certificates.files(nil)) }
             let others = certificates.files(nil, trusting: "other")

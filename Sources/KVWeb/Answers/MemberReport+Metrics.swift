@@ -17,6 +17,7 @@ extension MemberReport {
         writeStore(to: &writer)
         if let sharding { GroupMetrics(sharding: sharding).write(to: &writer) }
         writeTransport(to: &writer)
+        writeTLS(to: &writer)
         writeProcess(to: &writer)
         return writer.text
     }
@@ -212,6 +213,16 @@ extension MemberReport {
             .counter, "raft_transport_refused_handshakes_total",
             "Peer connections refused during the handshake.",
             transport.handshakesRefused)
+    }
+
+    private func writeTLS(to out: inout MetricsWriter) {
+        out.add(
+            .gauge, "kv_tls_certificate_expiry_timestamp_seconds",
+            "Earliest expiry of the certificate and its issuers, in Unix time; 0 without TLS.",
+            certificateExpiry ?? 0)
+        out.add(
+            "kv_tls_renewal_refused", "1 if this member refuses the TLS files on disk, else 0.",
+            isRenewalRefused)
     }
 
     private func writeProcess(to out: inout MetricsWriter) {

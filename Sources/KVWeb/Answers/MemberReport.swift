@@ -33,6 +33,10 @@ package struct MemberReport: Sendable {
     package var residentMemory = ResidentMemoryReport()
     /// What passed between the members.
     package var transport = TransportMetrics()
+    /// When the TLS certificate or one of its issuers first expires, in seconds since the Unix epoch; nil without TLS.
+    package var certificateExpiry: Int?
+    /// True while the member refuses the TLS files on disk and uses older ones.
+    package var isRenewalRefused: Bool = false
     /// How much room there is where the data is, as far as that is known.
     package var disk: FileSystemSpace?
     /// What the system gives the process.

@@ -9,6 +9,7 @@ final class OpenSSL: @unchecked Sendable {
     typealias Object = OpaquePointer
     typealias Text = UnsafePointer<CChar>
     typealias Transfer = @convention(c) (Object?, UnsafeMutablePointer<CChar>?, Int32) -> Int32
+    typealias VerifierCallback = @convention(c) (Int32, Object?) -> Int32
     typealias Control = @convention(c) (Object?, Int32, Int, UnsafeMutableRawPointer?) -> Int
 
     let newContext: @convention(c) (Object?) -> Object?
@@ -40,6 +41,27 @@ final class OpenSSL: @unchecked Sendable {
     let addLookup: @convention(c) (Object?, Object?) -> Object?
     let fileLookup: @convention(c) () -> Object?
     let loadRevocations: @convention(c) (Object?, Text?, Int32) -> Int32
+
+    let newVerifier: @convention(c) () -> Object?
+    let freeVerifier: @convention(c) (Object?) -> Void
+    let prepareVerifier: @convention(c) (Object?, Object?, Object?, Object?) -> Int32
+    let setPurpose: @convention(c) (Object?, Int32) -> Int32
+    let setVerifierData: @convention(c) (Object?, Int32, UnsafeMutableRawPointer?) -> Int32
+    let verifierData: @convention(c) (Object?, Int32) -> UnsafeMutableRawPointer?
+    let setVerifierCallback: @convention(c) (Object?, VerifierCallback) -> Void
+    let verify: @convention(c) (Object?) -> Int32
+    let verifierError: @convention(c) (Object?) -> Int32
+    let verifierDepth: @convention(c) (Object?) -> Int32
+    let verifiedChain: @convention(c) (Object?) -> Object?
+    let stackCount: @convention(c) (Object?) -> Int32
+    let stackElement: @convention(c) (Object?, Int32) -> Object?
+    let compareCertificates: @convention(c) (Object?, Object?) -> Int32
+    let keyUsage: @convention(c) (Object?) -> UInt32
+    let subject: @convention(c) (Object?) -> Object?
+    let nameText: @convention(c) (Object?, UnsafeMutablePointer<UInt8>?, Int32) -> Text?
+    let notBefore: @convention(c) (Object?) -> Object?
+    let notAfter: @convention(c) (Object?) -> Object?
+    let splitTime: @convention(c) (Object?, UnsafeMutableRawPointer?) -> Int32
 
     let newSession: @convention(c) (Object?) -> Object?
     let freeSession: @convention(c) (Object?) -> Void
@@ -120,6 +142,26 @@ final class OpenSSL: @unchecked Sendable {
         addLookup = try find("X509_STORE_add_lookup")
         fileLookup = try find("X509_LOOKUP_file")
         loadRevocations = try find("X509_load_crl_file")
+        newVerifier = try find("X509_STORE_CTX_new")
+        freeVerifier = try find("X509_STORE_CTX_free")
+        prepareVerifier = try find("X509_STORE_CTX_init")
+        setPurpose = try find("X509_STORE_CTX_set_purpose")
+        setVerifierData = try find("X509_STORE_CTX_set_ex_data")
+        verifierData = try find("X509_STORE_CTX_get_ex_data")
+        setVerifierCallback = try find("X509_STORE_CTX_set_verify_cb")
+        verify = try find("X509_verify_cert")
+        verifierError = try find("X509_STORE_CTX_get_error")
+        verifierDepth = try find("X509_STORE_CTX_get_error_depth")
+        verifiedChain = try find("X509_STORE_CTX_get0_chain")
+        stackCount = try find("OPENSSL_sk_num")
+        stackElement = try find("OPENSSL_sk_value")
+        compareCertificates = try find("X509_cmp")
+        keyUsage = try find("X509_get_key_usage")
+        subject = try find("X509_get_subject_name")
+        nameText = try find("X509_NAME_oneline")
+        notBefore = try find("X509_get0_notBefore")
+        notAfter = try find("X509_get0_notAfter")
+        splitTime = try find("ASN1_TIME_to_tm")
         newSession = try find("SSL_new")
         freeSession = try find("SSL_free")
         control = try find("SSL_ctrl")

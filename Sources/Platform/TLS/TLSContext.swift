@@ -45,6 +45,8 @@ public final class TLSContext: @unchecked Sendable {
     let pointer: OpaquePointer
     let fingerprint: Int
     private let certificateFile: String?
+    /// When the certificate or one of its issuers first expires, in seconds since the Unix epoch; nil without one.
+    package private(set) var expiry: Int?
 
     private static let pem: Int32 = 1
 
@@ -86,6 +88,7 @@ public final class TLSContext: @unchecked Sendable {
             // X509_V_FLAG_CRL_CHECK and …_ALL: of every authority on the way.
             _ = openSSL.setStoreFlags(store, 0x4 | 0x8)
         }
+        expiry = try CertificateChain(of: self, for: .server).links.map(\.notAfter).min()
     }
 
     deinit { openSSL.freeContext(pointer) }
@@ -145,6 +148,7 @@ public final class TLSCredentials: Sendable {
     public let isOptional: Bool
     private let files: TLSFiles
     private let state: Locked<TLSContext>
+    private let uses: Locked<RenewalCheck.Uses> = Locked(RenewalCheck.Uses())
 
     /// Reads the files. Blocks.
     public init(_ files: TLSFiles, isOptional: Bool = false) throws(TLSError) {
@@ -156,12 +160,24 @@ public final class TLSCredentials: Sendable {
     /// What new connections are made with.
     public var context: TLSContext { state.withLock { $0 } }
 
+    /// Makes ``reload()`` refuse a certificate that can no longer be presented on outgoing connections.
+    package func requireClientUsage() { uses.withLock { $0.dialsPeers = true } }
+
+    /// Makes ``reload()`` refuse a certificate that is no longer valid for the host of a `HOST:PORT` address.
+    package func requireName(of address: String) {
+        uses.withLock { if !$0.addresses.contains(address) { $0.addresses.append(address) } }
+    }
+
     /// Takes the files as they are now. Blocks.
     /// - Returns: Whether they have changed.
-    /// - Throws: If one of them is of no use: then all stays as it was.
+    /// - Throws: If a file is invalid, or peers or clients could not use the certificate. The current files then stay.
     public func reload() throws(TLSError) -> Bool {
         guard try files.fingerprint() != context.fingerprint else { return false }
         let new = try TLSContext(files)
+        if let path = files.certificate {
+            try RenewalCheck(current: context, new: new, uses: uses.withLock { $0 }, path: path)
+                .run()
+        }
         state.withLock { $0 = new }
         return true
     }

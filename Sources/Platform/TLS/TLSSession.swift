@@ -48,9 +48,7 @@ final class TLSSession {
     convenience init(
         _ descriptor: FileDescriptor, _ context: TLSContext, host: String
     ) throws(TLSError) {
-        try self.init(descriptor, context)
-        openSSL.setDialer(session)
-        openSSL.setVerification(session, 1, nil)
+        try self.init(descriptor, context, verifiesChain: true)
         let parameters = openSSL.parameters(session)
         openSSL.setHostFlags(parameters, OpenSSL.hostFlags)
         if openSSL.expectAddress(parameters, host) == 1 { return }
@@ -61,6 +59,15 @@ final class TLSSession {
         _ = host.withCString {
             openSSL.control(session, 55, 0, UnsafeMutableRawPointer(mutating: $0))
         }
+    }
+
+    /// A dialing side that checks no host name. Only ``RenewalCheck`` uses it as it is.
+    convenience init(
+        _ descriptor: FileDescriptor, _ context: TLSContext, verifiesChain: Bool
+    ) throws(TLSError) {
+        try self.init(descriptor, context)
+        openSSL.setDialer(session)
+        openSSL.setVerification(session, verifiesChain ? 1 : 0, nil)
     }
 
     private init(_ descriptor: FileDescriptor, _ context: TLSContext) throws(TLSError) {

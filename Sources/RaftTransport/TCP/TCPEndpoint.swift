@@ -131,6 +131,7 @@ final class TCPEndpoint: @unchecked Sendable {
         doorkeeper = Doorkeeper(
             own: own, peers: wanted.map(\.id), secret: secret, contact: shared.contact,
             address: address)
+        tls?.requireName(of: address)
         members = wanted
         for target in targets {
             guard let same = wanted.first(where: { $0.id == target.id }) else {

@@ -130,6 +130,7 @@ public final class TCPTransport: Transport {
         self.ownsLoop = ownsLoop
         self.address = address
         self.place = place
+        tls?.requireClientUsage()
         shared = TCPSharedState(contact: contact)
         endpoint = TCPEndpoint(loop: loop, shared: shared, secret: secret, tls: tls)
     }
@@ -158,8 +159,8 @@ public final class TCPTransport: Transport {
     /// Reads the TLS files again, for example after you have renewed the certificate. Blocks.
     ///
     /// New connections use the new files. Established connections stay open.
-    /// - Throws: `invalidConfiguration` if a file is unusable. The transport then keeps its
-    ///   current certificates.
+    /// - Throws: `invalidConfiguration` if a file is unusable, or the peers would reject the
+    ///   certificate. The transport then keeps its current certificates.
     /// - Returns: Whether the files had changed. Without TLS, the result is `false`.
     @discardableResult
     public func reloadTLS() throws(RaftError) -> Bool {
@@ -213,6 +214,7 @@ public final class TCPTransport: Transport {
         shared.setBoundAddress(listener.address)
         let endpoint = endpoint
         let own = place ?? peers.first { $0.id == introduction.member }?.address ?? ""
+        endpoint.tls?.requireName(of: own)
         let open: @Sendable () -> Void = {
             endpoint.open(
                 as: introduction, at: own, targets: targets, listener: listener, deliver: deliver)

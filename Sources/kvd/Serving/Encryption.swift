@@ -12,7 +12,8 @@ final class Encryption: TurnTaker, @unchecked Sendable {
     private let log: Log
     private var isReading = false
     private var nextLook: UInt64
-    private var problem: TLSError?
+    /// Why the files on disk are not in use; nil if they are.
+    private(set) var problem: TLSError?
     /// Why clients were refused since ``toldSince``.
     private var toldReasons: [String] = []
     private var toldSince: UInt64 = 0

@@ -18,6 +18,8 @@ final class MemberReporter: @unchecked Sendable {
     private let disk: DiskSpace
     private let loop: EventLoop
     private let startedAt = SystemClock.wallMilliseconds()
+    /// nil without TLS.
+    var encryption: Encryption?
     /// How often another leader was heard of.
     var leaderChanges: UInt64 = 0
     /// True once the node has been ready. Replicas that it gets later do not make it unready while they catch up.
@@ -104,6 +106,8 @@ final class MemberReporter: @unchecked Sendable {
             report.databases = node.glance { $0.keyspace.map { ($0.database, $0.keys) } }
             clients.describe(in: &report)
             report.transport = transport.metrics
+            report.certificateExpiry = encryption?.credentials.context.expiry
+            report.isRenewalRefused = encryption?.problem != nil
             report.disk = disk.space
             report.process.residentBytes = ProcessMemory.residentBytes
             report.process.processorNanoseconds = SystemClock.processNanoseconds()

@@ -118,6 +118,9 @@ final class Server: @unchecked Sendable {
             id, peer: options.advertisedPeerAddress,
             client: options.advertisedClientAddress ?? options.advertised(ports.client.address),
             http: options.advertisedHTTPAddress ?? options.advertised(ports.http.address))
+        for case let address? in [addresses.client, addresses.http] {
+            credentials?.requireName(of: address)
+        }
         MigrationNotice.log(for: id, in: options.dataDirectory)
         let contact = addresses.contact + (ports.sentinel?.contact ?? "")
         transport = TCPTransport(
@@ -152,6 +155,7 @@ final class Server: @unchecked Sendable {
         replicas.attach(clients.gateway, node: id, threads: threads)
         let reporter = MemberReporter(
             node, clients, transport, loop: loop, own: addresses, directory: options.dataDirectory)
+        reporter.encryption = encryption
         self.reporter = reporter
         stallWatch = DiskStallWatch(node: node, loop: loop) { [log] isDiverting in
             clients.divertClients(isDiverting)
