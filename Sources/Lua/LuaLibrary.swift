@@ -27,7 +27,7 @@ public struct LuaLibrary: Sendable {
     private static func steps(in revision: LuaRevision) -> Int {
         switch revision {
         case .original: 250_000
-        case .boundedWork: 500_000
+        case .boundedWork, .boundedCompilation: 500_000
         }
     }
 
@@ -36,33 +36,47 @@ public struct LuaLibrary: Sendable {
         let reason =
             switch revision {
             case .original: "a library has \(steps) steps to register its functions"
-            case .boundedWork:
+            case .boundedWork, .boundedCompilation:
                 "the library took more than \(steps) steps to register its functions. Move the work into the functions"
             }
         return LuaSyntaxError("FUNCTION LOAD timeout: \(reason)")
     }
 
     /// Compiles a text and has it register its functions.
-    /// - Parameter machine: Where it runs meanwhile.
+    /// - Parameters:
+    ///   - text: The source code.
+    ///   - machine: Where it runs meanwhile.
+    ///   - meter: Counts the work of compiling.
     /// - Throws: ``LuaSyntaxError`` if it is no program, fails, or registers nothing.
     /// - Complexity: O(*n*) in the length of the text.
-    public init(_ text: [UInt8], on machine: inout LuaMachine) throws(LuaSyntaxError) {
+    public init(_ text: [UInt8], on machine: inout LuaMachine, meter: inout CompileMeter)
+        throws(LuaSyntaxError)
+    {
         let head = text.prefix { $0 != ASCII.lineFeed }
         name = try Self.name(in: String(decoding: head, as: UTF8.self))
         // The declaration replaces the first line, so that the others keep their numbers.
-        func compiled(after declaration: String) throws(SyntaxFault) -> Program {
-            try Program(Array(declaration.utf8) + text[head.endIndex...], name: "user_function")
+        func source(after declaration: String, locals: Int) -> Source {
+            Source(
+                text: Array(declaration.utf8) + text[head.endIndex...], name: "user_function",
+                hostLocals: locals)
         }
+        let revision: LuaRevision = machine.revision
         do throws(SyntaxFault) {
-            program = try compiled(after: "local redis = ...;")
+            program = try Program.compile(
+                source(after: "local redis = ...;", locals: 1), in: revision, meter: &meter)
         } catch {
             throw LuaSyntaxError(
                 message: Array("ERR Error compiling function: ".utf8) + error.message)
         }
         let aliased: Program? =
             Self.mentionsServer(text)
-            ? try? compiled(after: "local redis, server = ..., ...;") : nil
+            ? try? Program(
+                source(after: "local redis, server = ..., ...;", locals: 2), in: program.dialect,
+                meter: &meter) : nil
         aliasedProgram = aliased
+        // A library must register the same functions when it is restored from a snapshot, which names no revision.
+        if revision != .original { machine.revision = .boundedWork }
+        defer { machine.revision = revision }
         let spent = max(0, machine.limits.steps - Self.steps(in: machine.revision))
         machine.start(named: name, random: 0, spent: spent) {
             [program] machine throws(Fault) in
@@ -189,9 +203,9 @@ public struct LuaLibrary: Sendable {
 
 extension LuaLibrary.Function {
     fileprivate init(_ listed: LuaReply) throws(LuaSyntaxError) {
-        guard case .array(let parts) = listed, case .bulk(let name) = parts[0],
+        guard case .array(let parts) = listed, parts.count == 3, case .bulk(let name) = parts[0],
             case .array(let words) = parts[2]
-        else { preconditionFailure("the registrar has listed \(listed)") }
+        else { throw LuaSyntaxError("Error registering functions: invalid registration") }
         self.name = try LuaLibrary.name(name, of: "Function")
         description = if case .bulk(let text) = parts[1] { text } else { nil }
         var flags: LuaScript.Flags = []

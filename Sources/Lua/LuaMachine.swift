@@ -33,7 +33,7 @@ public struct LuaMachine: ~Copyable {
         @inline(__always) set { heap.budget.left = newValue }
     }
     /// The rules for the scripts that start from now on.
-    public var revision = LuaRevision.boundedWork
+    public var revision = LuaRevision.boundedCompilation
     /// True if scripts get the libraries, conversions and messages of Redis 8.8; false for those of Redis 7.0.
     ///
     /// It is fixed for a machine, because scripts can observe how much memory the libraries take.

@@ -10,12 +10,15 @@ public enum LuaRevision: Sendable {
     /// Every operation is charged in proportion to the bytes and elements it touches, and stops when the steps run
     /// out. A NaN has the same bits on every processor.
     case boundedWork
+    /// Compiling is charged for its work, and accepts every text that Lua 5.1 accepts. Memory that a failed operation
+    /// has taken counts against the script's limit.
+    case boundedCompilation
 
     /// The reply of a script that has exceeded its step limit.
     var stepLimitError: [UInt8] {
         switch self {
         case .original: Array("ERR Script was ended because it has used up its steps".utf8)
-        case .boundedWork:
+        case .boundedWork, .boundedCompilation:
             Array(
                 "ERR Script exceeded its step limit and was stopped. Do less work in one script"
                     .utf8)
@@ -26,11 +29,11 @@ public enum LuaRevision: Sendable {
     ///
     /// The sign of `0/0` depends on the processor. Every NaN becomes the one that x86-64 produces.
     func portable(_ number: Double) -> Double {
-        self == .boundedWork && number.isNaN ? Double(bitPattern: 0xFFF8 << 48) : number
+        self != .original && number.isNaN ? Double(bitPattern: 0xFFF8 << 48) : number
     }
 
     /// The same number in single precision.
     func portableFloat(_ number: Double) -> Float {
-        self == .boundedWork && number.isNaN ? Float(bitPattern: 0xFFC0_0000) : Float(number)
+        self != .original && number.isNaN ? Float(bitPattern: 0xFFC0_0000) : Float(number)
     }
 }

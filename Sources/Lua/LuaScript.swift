@@ -45,13 +45,27 @@ public struct LuaScript: Sendable {
         }
     }
 
-    /// Compiles a text.
+    /// Compiles a text in the newest revision.
     /// - Throws: ``LuaSyntaxError``.
     /// - Complexity: O(*n*) in the length of the text.
     public init(_ text: [UInt8]) throws(LuaSyntaxError) {
+        var meter: CompileMeter = CompileMeter()
+        try self.init(text, in: .boundedCompilation, meter: &meter)
+    }
+
+    /// Compiles a text. All revisions that accept the text produce the same script.
+    /// - Parameters:
+    ///   - text: The source code.
+    ///   - revision: Decides which texts are accepted.
+    ///   - meter: Counts the work.
+    /// - Throws: ``LuaSyntaxError``.
+    public init(_ text: [UInt8], in revision: LuaRevision, meter: inout CompileMeter)
+        throws(LuaSyntaxError)
+    {
         flags = try Self.flags(of: text)
         do throws(SyntaxFault) {
-            program = try Program(text, name: "user_script")
+            program = try Program.compile(
+                Source(text: text, name: "user_script"), in: revision, meter: &meter)
         } catch {
             let introduction = "ERR Error compiling script (new function): "
             throw LuaSyntaxError(message: Array(introduction.utf8) + error.message)

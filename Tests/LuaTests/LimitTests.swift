@@ -45,6 +45,17 @@ import Testing
         #expect(end(text, steps: 10_000_000).hasPrefix("-ERR not enough memory"))
     }
 
+    @Test func `catching memory errors does not raise the limit`() {
+        let text = """
+            local t = {}
+            local function fill() for i = #t + 1, 140000 do t[i] = i end end
+            for i = 1, 10 do pcall(fill) end
+            return #t
+            """
+        let script = ScriptRun(text, limits: LuaLimits(memory: 256 << 10))
+        #expect(describe(script.reply).hasPrefix("-ERR not enough memory"))
+    }
+
     @Test func `garbage is of no matter`() {
         #expect(end("local s for i = 1, 1500 do s = ('x'):rep(1000) .. i end return #s") == "1004")
         for text in [

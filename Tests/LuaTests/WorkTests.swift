@@ -9,7 +9,7 @@ import Testing
         @Test func `every library function touches a bounded number of bytes for each step`() async
         {
             await #expect(processExitsWith: .success) {
-                var survey = WorkSurvey(.boundedWork)
+                var survey = WorkSurvey(.boundedCompilation)
                 try survey.callLibraryFunctions(argumentCount: testSize(quick: 2, full: 3))
                 #expect(survey.offenders.isEmpty, "\(survey.offenders)")
                 #expect(Set(survey.names).isSuperset(of: ["assert", "cjson.encode", "redis.call"]))
@@ -18,7 +18,7 @@ import Testing
 
         @Test func `every operation touches a bounded number of bytes for each step`() async {
             await #expect(processExitsWith: .success) {
-                var survey = WorkSurvey(.boundedWork)
+                var survey = WorkSurvey(.boundedCompilation)
                 try survey.runOperations()
                 try survey.run("digits in a base", setup: "", body: "tonumber(text, 36)")
                 #expect(survey.offenders.isEmpty, "\(survey.offenders)")

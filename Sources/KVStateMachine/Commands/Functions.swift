@@ -119,7 +119,7 @@ private enum FunctionRequest {
     /// How long it may take.
     func microseconds(with libraries: FunctionLibraries) -> Int {
         switch self {
-        case .load(let text, _): 1000 + text.count / 4
+        case .load(let text, _): FunctionLibraries.Library.microseconds(toLoad: text)
         case .list: 100 + libraries.size / 64
         case .delete, .flush, .statistics: 100
         }
@@ -128,7 +128,7 @@ private enum FunctionRequest {
     func carryOut(on store: inout KVStore) throws(KVError) -> KVReply {
         switch self {
         case .load(let text, let mayReplace):
-            let library = try FunctionLibraries.Library(text, on: store.machineForScripts())
+            let library = try FunctionLibraries.Library(text, for: &store)
             // Cluster clients send the command to every node.
             let isRepeat: Bool = store.isSharded && store.libraries.all.contains { $0.text == text }
             try store.libraries.add(

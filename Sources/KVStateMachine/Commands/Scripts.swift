@@ -178,20 +178,45 @@ extension KVStore {
     }
 
     /// The rules for scripts, and the wording of their errors, in the machine version in force.
-    var luaRevision: LuaRevision { version >= Self.boundedWorkVersion ? .boundedWork : .original }
+    var luaRevision: LuaRevision {
+        if version >= Self.boundedInputVersion { return .boundedCompilation }
+        return version >= Self.boundedWorkVersion ? .boundedWork : .original
+    }
 
     /// The script with this text, from the cache or newly compiled. Compiling takes about 0.1 µs for a byte.
     fileprivate mutating func script(withText text: [UInt8]) throws(KVError) -> LuaScript {
         if let script = scripts.use(withText: text) { return script }
         lookups.handledBytes += text.count * 100
-        if luaRevision == .boundedWork { try chargeAsScript(microseconds: text.count / 10) }
-        return try scripts.add(text)
+        let revision: LuaRevision = luaRevision
+        let microseconds: Int = text.count / 10
+        if revision != .original { try chargeAsScript(microseconds: microseconds) }
+        let script: LuaScript = try compile(prepaid: microseconds) { meter throws(KVError) in
+            try ScriptCache.compile(text, in: revision, meter: &meter)
+        }
+        scripts.add(script, text: text)
+        return script
+    }
+
+    /// Runs the compiler, and charges for the work that exceeds the prepaid microseconds, also if it fails.
+    mutating func compile<Compiled>(
+        prepaid: Int, _ body: (inout CompileMeter) throws(KVError) -> Compiled
+    ) throws(KVError) -> Compiled {
+        var meter: CompileMeter = CompileMeter()
+        let result: Result<Compiled, KVError> = Result { () throws(KVError) in try body(&meter) }
+        let excess: Int = meter.steps / ScriptRun.stepsOfMicrosecond - prepaid
+        if excess > 0, luaRevision == .boundedCompilation {
+            lookups.handledBytes += excess * 1024
+            try chargeAsScript(
+                microseconds: meter.steps / ScriptRun.stepsOfMicrosecond, prepaid: prepaid)
+        }
+        return try result.get()
     }
 
     /// Counts work that is about to be done as if a script had taken as long.
-    mutating func chargeAsScript(microseconds: Int) throws(KVError) {
+    /// - Parameter prepaid: The microseconds of this work that were already counted.
+    mutating func chargeAsScript(microseconds: Int, prepaid: Int = 0) throws(KVError) {
         let steps = microseconds * ScriptRun.stepsOfMicrosecond
-        scriptSteps? += steps
+        scriptSteps? += steps - prepaid * ScriptRun.stepsOfMicrosecond
         let taken = min(scriptSteps ?? steps, LuaLimits().steps)
         machineForScripts().ended(after: taken)
         guard scriptSteps ?? 0 <= LuaLimits().steps else {

@@ -105,11 +105,11 @@ private final class FunctionRestore: LongWork {
             stage = .compile(0)
         case .compile(texts.count): stage = .removeOld(0)
         case .compile(let index):
-            let microseconds: Int = 1000 + texts[index].count / 4
+            let microseconds: Int = FunctionLibraries.Library.microseconds(toLoad: texts[index])
             try store.chargeAsScript(microseconds: microseconds)
             steps -= microseconds
             let library: FunctionLibraries.Library = try FunctionLibraries.Library(
-                texts[index], on: store.machineForScripts())
+                texts[index], for: &store)
             try compiled.add(library, mayReplace: false, in: store.luaRevision)
             stage = .compile(index + 1)
         case .removeOld(texts.count): stage = .add(0)

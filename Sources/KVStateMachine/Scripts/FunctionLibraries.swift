@@ -11,12 +11,26 @@ struct FunctionLibraries {
         fileprivate let size: Int
         fileprivate let digest: UInt64
 
-        init(_ text: [UInt8], on machine: ScriptMachine) throws(KVError) {
+        /// The least time that loading a text is charged.
+        static func microseconds(toLoad text: [UInt8]) -> Int { 1000 + text.count / 4 }
+
+        /// Loads a library for a command that has been charged ``microseconds(toLoad:)``.
+        init(_ text: [UInt8], for store: inout KVStore) throws(KVError) {
+            let machine: ScriptMachine = store.machineForScripts()
+            self = try store.compile(prepaid: Self.microseconds(toLoad: text)) {
+                meter throws(KVError) in
+                try Library(text, on: machine, meter: &meter)
+            }
+        }
+
+        private init(_ text: [UInt8], on machine: ScriptMachine, meter: inout CompileMeter)
+            throws(KVError)
+        {
             guard text.count <= ScriptCache.longestText else {
                 throw .libraryTooLong(machine.lua.revision)
             }
             do throws(LuaSyntaxError) {
-                compiled = try LuaLibrary(text, on: &machine.lua)
+                compiled = try LuaLibrary(text, on: &machine.lua, meter: &meter)
             } catch {
                 throw KVError(text: error.message)
             }
@@ -29,15 +43,16 @@ struct FunctionLibraries {
 
         /// A snapshot does not say which revision accepted a library. The original one accepts more work.
         fileprivate init(restoring text: [UInt8], on machine: ScriptMachine) throws(KVError) {
+            var meter: CompileMeter = CompileMeter()
             for isRedis8 in [true, false] {
-                machine.use(.boundedWork, isRedis8: isRedis8)
-                if let library = try? Library(text, on: machine) {
+                machine.use(.boundedCompilation, isRedis8: isRedis8)
+                if let library = try? Library(text, on: machine, meter: &meter) {
                     self = library
                     return
                 }
             }
             machine.use(.original, isRedis8: false)
-            self = try Library(text, on: machine)
+            self = try Library(text, on: machine, meter: &meter)
         }
     }
 

@@ -67,18 +67,22 @@ struct ScriptCache {
         return use(named: name)
     }
 
-    /// Compiles a text that is not in the cache, and keeps the script.
     /// - Throws: If the text is too long or does not compile.
-    mutating func add(_ text: [UInt8]) throws(KVError) -> LuaScript {
-        guard text.count <= Self.longestText else { throw .scriptTooLong }
+    static func compile(_ text: [UInt8], in revision: LuaRevision, meter: inout CompileMeter)
+        throws(KVError) -> LuaScript
+    {
+        guard text.count <= longestText else { throw .scriptTooLong }
         do throws(LuaSyntaxError) {
-            let script = try LuaScript(text)
-            uses += 1
-            insert(script, text)
-            return script
+            return try LuaScript(text, in: revision, meter: &meter)
         } catch {
             throw KVError(text: error.message)
         }
+    }
+
+    /// Keeps a script that is not in the cache.
+    mutating func add(_ script: LuaScript, text: [UInt8]) {
+        uses += 1
+        insert(script, text)
     }
 
     private mutating func insert(_ compiled: LuaScript, _ text: [UInt8]) {
@@ -128,7 +132,7 @@ extension ScriptCache {
             let start = reader.position
             let lastUse = try reader.read(UInt64.self)
             let text = try reader.readCounted()
-            guard lastUse > uses, text.count <= Self.longestText,
+            guard lastUse > uses, lastUse < 1 << 63, text.count <= Self.longestText,
                 let script = try? LuaScript(text)
             else { throw DecodingFailure("a script that was used later", at: start) }
             uses = lastUse

@@ -14,7 +14,7 @@ extension KVError {
     static func libraryTooLong(_ revision: LuaRevision) -> KVError {
         switch revision {
         case .original: KVError("TOOLARGE a script may have \(ScriptCache.longestText) bytes")
-        case .boundedWork: scriptTooLong
+        case .boundedWork, .boundedCompilation: scriptTooLong
         }
     }
 
@@ -24,7 +24,7 @@ extension KVError {
             KVError(
                 "TOOLARGE all libraries together may have \(limit) bytes; FUNCTION DELETE makes room"
             )
-        case .boundedWork:
+        case .boundedWork, .boundedCompilation:
             KVError(
                 "TOOLARGE function libraries would exceed the limit of \(limit) bytes. Remove one with FUNCTION DELETE"
             )
@@ -34,7 +34,7 @@ extension KVError {
     static func libraryPatternTooLong(_ revision: LuaRevision) -> KVError {
         switch revision {
         case .original: KVError("TOOLARGE the pattern is too long for so many libraries")
-        case .boundedWork:
+        case .boundedWork, .boundedCompilation:
             KVError(
                 "TOOLARGE matching the LIBRARYNAME pattern would take too long. Use a shorter pattern"
             )
@@ -45,7 +45,7 @@ extension KVError {
         switch revision {
         case .original:
             KVError("ERR the scripts and libraries of this transaction have taken too long")
-        case .boundedWork:
+        case .boundedWork, .boundedCompilation:
             KVError(
                 "ERR Scripts in this transaction exceeded their shared step limit. Split the transaction"
             )

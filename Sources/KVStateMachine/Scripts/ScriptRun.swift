@@ -67,7 +67,7 @@ final class ScriptMachine {
 
     /// Notes how many steps a script has taken.
     func ended(after steps: Int) {
-        let time = steps / ScriptRun.stepsOfMicrosecond
+        let time = min(steps / ScriptRun.stepsOfMicrosecond, Self.longestTime)
         expectedTime = max(time, expectedTime - expectedTime / 128, Self.shortestTime)
     }
 

@@ -182,16 +182,22 @@ extension LuaMachine {
         let text = try stringArgument(call, 1)
         let name = shownName(call.count > 1 ? try stringArgument(call, 2) : text)
         // Compiling takes some hundred times as long as an instruction, for each word.
-        try spend(200 + text.count * 20)
-        let program: Program
-        do throws(SyntaxFault) {
-            program = try Program(text.array, name: name)
-        } catch {
+        let prepaid: Int = 200 + text.count * 20
+        try spend(prepaid)
+        let revision: LuaRevision = heap.budget.revision
+        let isMetered: Bool = revision == .boundedCompilation
+        var meter: CompileMeter = CompileMeter(limit: isMetered ? prepaid + stepsLeft : .max)
+        let result: Result<Program, SyntaxFault> = Result { () throws(SyntaxFault) in
+            try Program.compile(Source(text: text.array, name: name), in: revision, meter: &meter)
+        }
+        if isMetered { try spend(max(0, meter.steps - prepaid)) }
+        switch result {
+        case .success(let program): return try one(load(program))
+        case .failure(let error):
             try push(.nil)
             try push(heap.string(error.message))
             return .results(2)
         }
-        return try one(load(program))
     }
 
     /// What error messages call a text: a name behind `=` or `@`, or the beginning of the text itself.

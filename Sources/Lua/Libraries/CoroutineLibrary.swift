@@ -50,7 +50,7 @@ extension LuaMachine {
         let coroutine = unsafe Heap.Coroutine(
             values: values, valueCount: 1, frames: .allocate(capacity: 1), frameCount: 0)
         let index = heap.coroutines.insert(coroutine)
-        try heap.charge(coroutine.bytes)
+        try heap.charge(taken: coroutine.bytes)
         return .coroutine(index)
     }
 
@@ -129,7 +129,7 @@ extension LuaMachine {
         try move(from: call.first, to: frame.slot + 1, count: call.count)
         stack[frame.slot] = .true
         _ = try deliver(from: frame.slot, count: call.count + 1, frame.then)
-        try heap.charge(coroutine.bytes - old.bytes)
+        try heap.charge(taken: coroutine.bytes - old.bytes)
         return .switched
     }
 }

@@ -220,6 +220,8 @@ extension LuaMachine {
             case .xpcall:
                 frames.append(frame)
                 frames[frames.count - 1].kind = .handler
+                // A coroutine that overflowed the stack while it was resumed has only its saved values there.
+                try prepareStack(frame.slot + 3)
                 stack[frame.slot + 1] = stack[frame.slot]
                 stack[frame.slot + 2] = error
                 let then = Continuation(kind: .handled, target: frame.slot + 1)
@@ -247,10 +249,11 @@ extension LuaMachine {
             frame.function - running.index + i.long, count: captures.count)
         let cells = unsafe heap.closures[closure.index].cells
         for (index, capture) in captures.enumerated() {
+            let origin: Int = Int(capture.index)
             unsafe cells[index] =
                 !capture.isRegister
-                ? outer.cells[capture.index]
-                : capture.index == i.a ? closure : registers[capture.index]
+                ? outer.cells[origin]
+                : origin == i.a ? closure : registers[origin]
         }
         return closure
     }

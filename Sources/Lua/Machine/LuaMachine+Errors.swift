@@ -200,7 +200,8 @@ extension LuaMachine {
             case .getGlobal: return constant("global", i.long)
             case .getField: return constant("field", i.c)
             case .getIndex: return "field '?'"
-            case .getUpvalue, .getUpvalueCell: return quoted("upvalue", code.captures[i.b].name)
+            case .getUpvalue, .getUpvalueCell:
+                return quoted("upvalue", code.variables[Int(code.captures[i.b].variable)].name)
             case .getCell, .move: return local(i.b, at: place)
             case .jump, .test, .equal, .less, .lessOrEqual, .setGlobal, .setIndex, .setCell,
                 .setList,

@@ -5,14 +5,29 @@
 /// Machines read the instructions where they are, so they have a place that does not move.
 @safe final class Program: @unchecked Sendable {
     let name: String
+    let dialect: Dialect
     let functions: [FunctionCode]
     /// Where the functions begin, in their order.
     let starts: [Cursor]
     private let instructions: UnsafeMutablePointer<Instruction>
 
-    init(_ text: [UInt8], name: String) throws(SyntaxFault) {
-        self.name = name
-        functions = try Compiler.compile(Parser.parse(text, name: name), name: name)
+    /// Compiles a text in the first dialect of the revision that accepts it.
+    static func compile(_ source: Source, in revision: LuaRevision, meter: inout CompileMeter)
+        throws(SyntaxFault) -> Program
+    {
+        do throws(SyntaxFault) {
+            return try Program(source, in: .basic, meter: &meter)
+        } catch {
+            guard revision == .boundedCompilation else { throw error }
+            return try Program(source, in: .extended, meter: &meter)
+        }
+    }
+
+    init(_ source: Source, in dialect: Dialect, meter: inout CompileMeter) throws(SyntaxFault) {
+        name = source.name
+        self.dialect = dialect
+        let tree: SyntaxTree = try Parser.parse(source, in: dialect, meter: &meter)
+        functions = try Compiler.compile(tree, of: source, in: dialect)
         let count = functions.reduce(0) { $0 + $1.instructions.count }
         unsafe instructions = .allocate(capacity: count)
         var next = unsafe instructions
@@ -30,7 +45,8 @@
     /// Compiles a text of this module's own.
     convenience init(builtIn text: String, name: String) {
         do throws(SyntaxFault) {
-            try self.init(Array(text.utf8), name: name)
+            var meter: CompileMeter = CompileMeter()
+            try self.init(Source(text: Array(text.utf8), name: name), in: .basic, meter: &meter)
         } catch {
             preconditionFailure(String(decoding: error.message, as: UTF8.self))
         }

@@ -11,7 +11,7 @@ struct StepBudget {
 
     /// True if surcharges apply and a script stops as soon as its steps run out.
     @inline(__always)
-    var isStrict: Bool { revision == .boundedWork }
+    var isStrict: Bool { revision != .original }
 
     /// Takes steps that every revision charges. Only a strict budget stops the script here.
     @inline(__always)
@@ -36,7 +36,8 @@ struct StepBudget {
 extension LuaMachine {
     /// Takes steps, and stops the script in every revision if none are left.
     mutating func spend(_ steps: Int) throws(Fault) {
-        stepsLeft -= steps
+        // A script can ask for 2^55 steps. The host's sums of steps must not overflow.
+        stepsLeft -= min(steps, max(limits.steps, 1 << 32))
         if stepsLeft <= 0 { throw .outOfSteps }
     }
 

@@ -26,6 +26,33 @@ extension Compiler {
     /// Computes a value into the next free register.
     @discardableResult
     mutating func push(_ node: Node) throws(SyntaxFault) -> Int {
+        let chain: Chain = Chain(endingAt: node, in: tree, dialect)
+        let register: Int = try push(startOfChain: chain.start)
+        for link in chain.links { try apply(link, to: register) }
+        return register
+    }
+
+    /// Replaces the value in the last register with the result of an operation on it.
+    private mutating func apply(_ link: Node, to register: Int) throws(SyntaxFault) {
+        switch tree.expressions[link] {
+        case .call(_, let arguments): try call(link, at: register, arguments, results: 1)
+        case .method(_, let name, let arguments):
+            _ = try allocate()
+            try method(link, name, of: register, into: register)
+            try call(link, at: register, arguments, results: 1)
+        case .index(_, let key): try index(link, register, key, into: register)
+        case .arithmetic(let opcode, _, let right):
+            try arithmetic(link, opcode, register, right, into: register)
+        case .comparison(let comparison, _, let right):
+            load(
+                trueAfter: [try compare(link, comparison, register, right, jumpIf: true)],
+                into: register)
+        case _: break
+        }
+        release(from: register + 1)
+    }
+
+    private mutating func push(startOfChain node: Node) throws(SyntaxFault) -> Int {
         switch tree.expressions[node] {
         case .call, .method:
             _ = try call(node, results: 1)
@@ -61,56 +88,92 @@ extension Compiler {
             emit(Instruction(opcode, a: target, b: index))
         case .global(let name):
             emit(Instruction(.getGlobal, a: target, long: constant(.string(name))))
-        case .index(let table, let key):
-            let table = try register(table)
-            let isField = if case .string = tree.expressions[key] { true } else { false }
-            let key = try operand(key)
-            line = tree.lines[node]
-            if isField, key >= FunctionCode.firstConstant {
-                emit(
-                    Instruction(
-                        .getField, a: target, b: table, c: key - FunctionCode.firstConstant))
-            } else {
-                emit(Instruction(.getIndex, a: target, b: table, c: key))
-            }
+        case .index(let table, let key): try index(node, register(table), key, into: target)
         case .call, .method:
             let result = try call(node, results: 1)
             emit(Instruction(.move, a: target, b: result))
         case .function(let index): try closure(index, into: target)
         case .arithmetic(let opcode, let left, let right):
-            let left = try operand(left)
-            let right = try operand(right)
-            line = tree.lines[node]
-            emit(Instruction(opcode, a: target, b: left, c: right))
-        case .comparison, .not:
-            let jumps = try condition(node, jumpIf: true)
-            load(.false, into: target)
-            let end = jump()
-            land(jumps)
-            load(.true, into: target)
-            land([end])
-        case .concatenation(let parts):
+            try arithmetic(node, opcode, operand(left), right, into: target)
+        case .comparison, .not: load(trueAfter: try condition(node, jumpIf: true), into: target)
+        case .concatenation:
             let start = free
-            for part in parts { try push(part) }
+            var rest: Node = node
+            while case .concatenation(let left, let right) = tree.expressions[rest] {
+                try push(left)
+                rest = right
+            }
+            try push(rest)
             line = tree.lines[node]
             emit(Instruction(.concatenate, a: target, b: start, c: free - 1))
         case .unary(let opcode, let operand):
             let operand = try register(operand)
             line = tree.lines[node]
             emit(Instruction(opcode, a: target, b: operand))
-        case .and(let left, let right):
-            try expression(left, into: target)
-            emit(Instruction(.test, a: 0, b: target))
-            let end = jump()
-            try expression(right, into: target)
-            land([end])
-        case .or(let left, let right):
-            let (ends, others) = try alternative(left, into: target)
-            land(others)
-            try expression(right, into: target)
-            land(ends)
+        case .and, .or: try logical(LogicalChain(endingAt: node, in: tree), into: target)
         case .table: emit(Instruction(.move, a: target, b: try push(node)))
         case .parentheses(let inner): try expression(inner, into: target)
+        }
+    }
+
+    private mutating func index(_ node: Node, _ table: Int, _ key: Node, into target: Int)
+        throws(SyntaxFault)
+    {
+        let isField: Bool = if case .string = tree.expressions[key] { true } else { false }
+        let key: Int = try operand(key)
+        line = tree.lines[node]
+        if isField, key >= FunctionCode.firstConstant {
+            emit(Instruction(.getField, a: target, b: table, c: key - FunctionCode.firstConstant))
+        } else {
+            emit(Instruction(.getIndex, a: target, b: table, c: key))
+        }
+    }
+
+    private mutating func arithmetic(
+        _ node: Node, _ opcode: Opcode, _ left: Int, _ right: Node, into target: Int
+    ) throws(SyntaxFault) {
+        let right: Int = try operand(right)
+        line = tree.lines[node]
+        emit(Instruction(opcode, a: target, b: left, c: right))
+    }
+
+    /// - Returns: The jump that is taken if the comparison's result is `truth`.
+    private mutating func compare(
+        _ node: Node, _ comparison: SyntaxTree.Comparison, _ left: Int, _ right: Node,
+        jumpIf truth: Bool
+    ) throws(SyntaxFault) -> Int {
+        let right: Int = try operand(right)
+        line = tree.lines[node]
+        emit(
+            Instruction(
+                comparison.opcode, a: truth != comparison.isNegated ? 1 : 0,
+                b: comparison.isSwapped ? right : left, c: comparison.isSwapped ? left : right))
+        return jump()
+    }
+
+    /// Loads true if one of the jumps is taken, and false otherwise.
+    private mutating func load(trueAfter jumps: [Int], into target: Int) {
+        load(.false, into: target)
+        let end: Int = jump()
+        land(jumps)
+        load(.true, into: target)
+        land([end])
+    }
+
+    private mutating func logical(_ chain: LogicalChain, into target: Int) throws(SyntaxFault) {
+        if chain.isOr {
+            let (ends, others): ([Int], [Int]) = try alternative(chain.operands[0], into: target)
+            land(others)
+            try expression(chain.operands[1], into: target)
+            land(ends)
+        } else {
+            try expression(chain.operands[0], into: target)
+        }
+        for operand in chain.operands.dropFirst(chain.isOr ? 2 : 1) {
+            emit(Instruction(.test, a: chain.isOr ? 1 : 0, b: target))
+            let end: Int = jump()
+            try expression(operand, into: target)
+            land([end])
         }
     }
 
@@ -157,25 +220,9 @@ extension Compiler {
         case .true, .number, .string: return truth ? [jump()] : []
         case .not(let operand): return try condition(operand, jumpIf: !truth)
         case .parentheses(let inner): return try condition(inner, jumpIf: truth)
-        case .and(let left, let right), .or(let left, let right):
-            let isAnd = if case .and = tree.expressions[node] { true } else { false }
-            // Whether the left side alone can decide for the jump.
-            guard truth == isAnd else {
-                return try condition(left, jumpIf: truth) + condition(right, jumpIf: truth)
-            }
-            let past = try condition(left, jumpIf: !truth)
-            let jumps = try condition(right, jumpIf: truth)
-            land(past)
-            return jumps
+        case .and, .or: return try condition(LogicalChain(endingAt: node, in: tree), jumpIf: truth)
         case .comparison(let comparison, let left, let right):
-            let left = try operand(left)
-            let right = try operand(right)
-            line = tree.lines[node]
-            emit(
-                Instruction(
-                    comparison.opcode, a: truth != comparison.isNegated ? 1 : 0,
-                    b: comparison.isSwapped ? right : left, c: comparison.isSwapped ? left : right))
-            return [jump()]
+            return [try compare(node, comparison, operand(left), right, jumpIf: truth)]
         case .varargs, .local, .upvalue, .global, .index, .call, .method, .function, .arithmetic,
             .concatenation, .unary, .table:
             emit(Instruction(.test, a: truth ? 1 : 0, b: try register(node)))
@@ -183,11 +230,29 @@ extension Compiler {
         }
     }
 
+    private mutating func condition(_ chain: LogicalChain, jumpIf truth: Bool) throws(SyntaxFault)
+        -> [Int]
+    {
+        // A true operand decides an `or` early, and a false one decides an `and`.
+        var early: [Int] = []
+        for operand in chain.operands.dropLast(truth == chain.isOr ? 0 : 1) {
+            var jumps: [Int] = try condition(operand, jumpIf: chain.isOr)
+            // Otherwise every level of nesting would copy the longer list.
+            if jumps.count > early.count { swap(&jumps, &early) }
+            early += jumps
+        }
+        if truth == chain.isOr { return early }
+        let jumps: [Int] = try condition(chain.operands[chain.operands.count - 1], jumpIf: truth)
+        land(early)
+        return jumps
+    }
+
     // MARK: Several values
 
     /// Computes values into the next registers.
     /// - Returns: How many, or nil if the last is a call or `...` that gives any number.
     mutating func pushAll(_ nodes: [Node]) throws(SyntaxFault) -> Int? {
+        try checkList(count: nodes.count)
         for (index, node) in nodes.enumerated() {
             if index == nodes.count - 1, try pushOpen(node) { return nil }
             try push(node)
@@ -207,9 +272,11 @@ extension Compiler {
 
     /// Computes as many values as there are places for them, into the next registers.
     mutating func push(_ nodes: [Node], count: Int) throws(SyntaxFault) {
+        try checkList(count: count)
         let first = free
         for (index, node) in nodes.enumerated() {
-            let missing = count - index
+            // A larger count fits no operand. `allocate` refuses it below, with the line of the last value.
+            let missing = min(count - index, dialect.maximumRegisters)
             guard index == nodes.count - 1, missing > 1 else {
                 try push(node)
                 if missing <= 0 { release(from: free - 1) }
@@ -235,23 +302,37 @@ extension Compiler {
         _ node: Node, results: Int?, isTail: Bool = false
     ) throws(SyntaxFault) -> Int {
         let base = free
-        let arguments: [Node]
-        var extra = 0
         switch tree.expressions[node] {
-        case .method(let object, let name, let nodes):
+        case .method(let object, let name, let arguments):
             _ = try allocate(2)
-            let register = try register(object)
-            line = tree.lines[node]
-            let key = constant(.string(name))
-            guard key <= Int(UInt16.max) else { throw fault("constant table overflow") }
-            emit(Instruction(.getMethod, a: base, b: register, c: key))
-            release(from: base + 2)
-            (arguments, extra) = (nodes, 1)
-        case .call(let function, let nodes):
+            try method(node, name, of: register(object), into: base)
+            try call(node, at: base, arguments, results: results, isTail: isTail)
+        case .call(let function, let arguments):
             try push(function)
-            arguments = nodes
-        case _: return base
+            try call(node, at: base, arguments, results: results, isTail: isTail)
+        case _: break
         }
+        return base
+    }
+
+    /// Puts a method into register `base`, and its object into the next.
+    private mutating func method(_ node: Node, _ name: [UInt8], of object: Int, into base: Int)
+        throws(SyntaxFault)
+    {
+        line = tree.lines[node]
+        let key: Int = constant(.string(name))
+        guard key <= Int(UInt16.max) || dialect == .extended else {
+            throw fault("constant table overflow")
+        }
+        emit(Instruction(.getMethod, a: base, b: object, c: key))
+        release(from: base + 2)
+    }
+
+    /// Calls the function in register `base`. The registers in use after it are its first arguments.
+    private mutating func call(
+        _ node: Node, at base: Int, _ arguments: [Node], results: Int?, isTail: Bool = false
+    ) throws(SyntaxFault) {
+        let extra: Int = free - base - 1
         let count = try pushAll(arguments)
         line = tree.lines[node]
         let operand = count.map { $0 + extra + 1 } ?? 0
@@ -261,7 +342,6 @@ extension Compiler {
             emit(Instruction(.call, a: base, b: operand, c: results.map { $0 + 1 } ?? 0))
         }
         release(from: base)
-        return base
     }
 
     // MARK: Tables

@@ -6,7 +6,8 @@
 /// those of values on the way. An operand is read where it stands if it is a variable or a constant.
 struct Compiler {
     let tree: SyntaxTree
-    private let name: String
+    let dialect: Dialect
+    private let source: Source
     private var finished: [FunctionCode]
 
     // The function at work.
@@ -21,16 +22,19 @@ struct Compiler {
     var breaks: [[Int]] = []
     var line = 0
 
-    static func compile(_ tree: SyntaxTree, name: String) throws(SyntaxFault) -> [FunctionCode] {
+    static func compile(_ tree: SyntaxTree, of source: Source, in dialect: Dialect)
+        throws(SyntaxFault) -> [FunctionCode]
+    {
         let finished = Array(repeating: FunctionCode(), count: tree.functions.count)
-        var compiler = Compiler(tree: tree, name: name, finished: finished)
+        var compiler = Compiler(tree: tree, source: source, dialect: dialect, finished: finished)
         try compiler.function(0, captures: [])
         return compiler.finished
     }
 
-    private init(tree: SyntaxTree, name: String, finished: [FunctionCode]) {
+    private init(tree: SyntaxTree, source: Source, dialect: Dialect, finished: [FunctionCode]) {
         self.tree = tree
-        self.name = name
+        self.source = source
+        self.dialect = dialect
         self.finished = finished
     }
 
@@ -39,6 +43,7 @@ struct Compiler {
     ) throws(SyntaxFault) {
         let function = tree.functions[index]
         code.captures = captures
+        code.variables = tree.locals
         code.isVariadic = function.isVariadic
         code.parameterCount = function.parameters.count
         code.line = function.line
@@ -55,18 +60,12 @@ struct Compiler {
     /// Compiles a function inside, and has `target` hold a closure of it.
     mutating func closure(_ index: Int, into target: Int) throws(SyntaxFault) {
         let captures = tree.functions[index].upvalues.map { upvalue in
-            switch upvalue.origin {
-            case .local(let local):
-                FunctionCode.Capture(
-                    isRegister: true, index: register(ofLocal: local),
-                    isCell: tree.locals[local].needsCell, name: upvalue.name)
-            case .upvalue(let outer):
-                FunctionCode.Capture(
-                    isRegister: false, index: outer, isCell: code.captures[outer].isCell,
-                    name: upvalue.name)
-            }
+            FunctionCode.Capture(
+                variable: upvalue.local,
+                index: upvalue.outer ?? Int16(register(ofLocal: Int(upvalue.local))),
+                isRegister: upvalue.outer == nil, isCell: tree.locals[Int(upvalue.local)].needsCell)
         }
-        var inner = Compiler(tree: tree, name: name, finished: [])
+        var inner = Compiler(tree: tree, source: source, dialect: dialect, finished: [])
         swap(&inner.finished, &finished)
         try inner.function(index, captures: captures)
         swap(&inner.finished, &finished)
@@ -74,7 +73,7 @@ struct Compiler {
     }
 
     func fault(_ message: String) -> SyntaxFault {
-        SyntaxFault(message: Array("\(name):\(line): \(message)".utf8))
+        SyntaxFault(message: Array("\(source.name):\(line): \(message)".utf8))
     }
 
     // MARK: Instructions
@@ -107,11 +106,20 @@ struct Compiler {
     mutating func allocate(_ count: Int = 1) throws(SyntaxFault) -> Int {
         let first = free
         free += count
-        guard free <= 250 else { throw fault("function or expression too complex") }
+        guard free <= dialect.maximumRegisters else { throw tooComplex }
         // A call of an iterator needs three more than anybody allocates.
         code.registerCount = max(code.registerCount, free + 3)
         return first
     }
+
+    /// Refuses a list of values that does not fit beside the local variables in the 250 registers of Lua.
+    func checkList(count: Int) throws(SyntaxFault) {
+        if dialect == .extended, openLocals.count - source.hostLocals + count >= 250 {
+            throw tooComplex
+        }
+    }
+
+    private var tooComplex: SyntaxFault { fault("function or expression too complex") }
 
     /// Gives registers back, from `first` on.
     mutating func release(from first: Int) { free = first }
@@ -168,8 +176,8 @@ struct Compiler {
 
     /// A string as an operand, in a register if there are more constants than an operand can name.
     mutating func operand(_ constant: FunctionCode.Constant) throws(SyntaxFault) -> Int {
-        let place = self.constant(constant) + FunctionCode.firstConstant
-        if place <= Int(UInt16.max) { return place }
+        let place: Int = self.constant(constant)
+        if place < FunctionCode.operandConstants { return place + FunctionCode.firstConstant }
         let register = try allocate()
         load(constant, into: register)
         return register

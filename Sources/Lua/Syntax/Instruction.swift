@@ -74,14 +74,17 @@ enum Opcode: UInt8 {
     case varargs
 }
 
-/// An operation and what it is done to, in 64 bits: opcode, `a`, `b`, and either `c` or `long`.
+/// An operation and its operands. From the lowest bit: the opcode (8 bits), `a` (12), `b` (17), and `c` or `long` (27).
+///
+/// The operands fit because of ``Dialect/maximumRegisters``, ``FunctionCode/operandConstants`` and
+/// ``Source/maximumBytes``.
 struct Instruction: BitwiseCopyable {
     private(set) var bits: UInt64
 
     init(_ opcode: Opcode, a: Int = 0, b: Int = 0, c: Int = 0) {
-        bits =
-            UInt64(opcode.rawValue) | UInt64(UInt8(a)) << 8 | UInt64(UInt16(b)) << 16
-            | UInt64(UInt16(c)) << 32
+        precondition(a >> 12 == 0 && b >> 17 == 0, "an operand is out of range")
+        bits = UInt64(opcode.rawValue) | UInt64(a) << 8 | UInt64(b) << 20
+        long = c
     }
 
     init(_ opcode: Opcode, a: Int = 0, b: Int = 0, long: Int) {
@@ -93,12 +96,15 @@ struct Instruction: BitwiseCopyable {
         // Only the initializer above sets these bits.
         unsafe unsafeBitCast(UInt8(truncatingIfNeeded: bits), to: Opcode.self)
     }
-    @inline(__always) var a: Int { Int(UInt8(truncatingIfNeeded: bits >> 8)) }
-    @inline(__always) var b: Int { Int(UInt16(truncatingIfNeeded: bits >> 16)) }
-    @inline(__always) var c: Int { Int(UInt16(truncatingIfNeeded: bits >> 32)) }
+    @inline(__always) var a: Int { Int(truncatingIfNeeded: bits >> 8) & 0xFFF }
+    @inline(__always) var b: Int { Int(truncatingIfNeeded: bits >> 20) & 0x1FFFF }
+    @inline(__always) var c: Int { Int(truncatingIfNeeded: bits >> 37) }
     @inline(__always) var long: Int {
-        get { Int(Int32(truncatingIfNeeded: bits >> 32)) }
-        set { bits = bits & 0xFFFF_FFFF | UInt64(UInt32(bitPattern: Int32(newValue))) << 32 }
+        get { Int(truncatingIfNeeded: bits) >> 37 }
+        set {
+            precondition(newValue.magnitude >> 26 == 0, "an operand is out of range")
+            bits = bits & (1 << 37 - 1) | UInt64(truncatingIfNeeded: newValue) << 37
+        }
     }
 }
 
@@ -114,10 +120,11 @@ struct FunctionCode: Sendable {
     /// Where a closure finds a value or cell when it is made: in a register, or among the upvalues
     /// around it. The register that is to hold the closure means the closure itself.
     struct Capture: Sendable {
+        /// An index into `variables`. The fields are narrow because a text can have ten captures for each byte.
+        let variable: Int32
+        let index: Int16
         let isRegister: Bool
-        let index: Int
         let isCell: Bool
-        let name: [UInt8]
     }
 
     struct Local: Sendable {
@@ -133,11 +140,15 @@ struct FunctionCode: Sendable {
     var constants: [Constant] = []
     var captures: [Capture] = []
     var locals: [Local] = []
+    /// The local variables of the whole program. All its functions share this array.
+    var variables: [SyntaxTree.Local] = []
     var parameterCount = 0
     var isVariadic = false
     var registerCount = 2
     var line = 0
 
     /// From this number on, an operand is a constant.
-    static let firstConstant = 256
+    static let firstConstant = 4096
+    /// The number of constants that can be operands. The others are loaded into a register first.
+    static let operandConstants: Int = 65_280
 }

@@ -4,6 +4,7 @@
 struct Lexer {
     private let text: [UInt8]
     private let name: String
+    let dialect: Dialect
     private var position = 0
     /// Where the present token begins, for error messages.
     private var start = 0
@@ -17,19 +18,22 @@ struct Lexer {
             ($0.rawValue.utf8.first ?? 0, $0)
         })
 
-    /// - Parameter name: What error messages call the text.
-    init(_ text: [UInt8], name: String) {
-        self.text = text
-        self.name = name
+    init(_ source: Source, in dialect: Dialect) {
+        text = source.text
+        name = source.name
+        self.dialect = dialect
         // The line that says which interpreter to use, and Redis which flags the script has.
         if text.starts(with: "#!".utf8) {
             position = text.firstIndex(of: ASCII.lineFeed) ?? text.count
         }
     }
 
-    /// The present token as it stands in the text.
-    var tokenText: [UInt8] {
-        start < text.count ? Array(text[start..<position]) : Array("<eof>".utf8)
+    /// The position of the present token. It is empty at the end of the text.
+    var tokenRange: Range<Int> { start..<position }
+
+    /// A token as it stands in the text.
+    func text(ofToken range: Range<Int>) -> [UInt8] {
+        range.isEmpty ? Array("<eof>".utf8) : Array(text[range])
     }
 
     private var byte: UInt8? { position < text.count ? text[position] : nil }
@@ -51,7 +55,7 @@ struct Lexer {
     }
 
     private func faultHere(_ message: String) -> SyntaxFault {
-        fault(message, near: tokenText)
+        fault(message, near: text(ofToken: tokenRange))
     }
 
     mutating func next() throws(SyntaxFault) -> Token {
@@ -98,12 +102,16 @@ struct Lexer {
                 if take("["), let level = longBracketLevel() {
                     _ = try longString(level, "comment")
                 } else {
-                    while let byte = self.byte, byte != ASCII.lineFeed { position += 1 }
+                    while let byte = self.byte, !endsComment(byte) { position += 1 }
                 }
             } else {
                 return
             }
         }
+    }
+
+    private func endsComment(_ byte: UInt8) -> Bool {
+        byte == ASCII.lineFeed || byte == ASCII.carriageReturn && dialect == .extended
     }
 
     private mutating func word() -> Token {
@@ -122,8 +130,17 @@ struct Lexer {
         }
         while let byte, ASCII.isLetter(byte) || ASCII.isDigit(byte) { position += 1 }
         let digits = text[start..<position]
-        guard let number = NumberText.parse(digits) else { throw faultHere("malformed number") }
+        guard let number = NumberText.parse(digits) ?? scaledHexadecimal(digits) else {
+            throw faultHere("malformed number")
+        }
         return .number(number)
+    }
+
+    /// A hexadecimal number with a binary exponent, such as `0x1p4`.
+    private func scaledHexadecimal(_ digits: ArraySlice<UInt8>) -> Double? {
+        guard dialect == .extended, digits.starts(with: "0x".utf8) || digits.starts(with: "0X".utf8)
+        else { return nil }
+        return Double(String(decoding: digits, as: UTF8.self))
     }
 
     // MARK: Strings
@@ -147,6 +164,9 @@ struct Lexer {
             case UInt8(ascii: "v"): bytes.append(11)
             case UInt8(ascii: "f"): bytes.append(12)
             case UInt8(ascii: "r"): bytes.append(13)
+            case ASCII.carriageReturn where dialect == .extended:
+                _ = take("\n")
+                fallthrough
             case UInt8(ascii: "\n"):
                 line += 1
                 bytes.append(10)

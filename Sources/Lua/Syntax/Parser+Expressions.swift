@@ -60,11 +60,12 @@ extension Parser {
         while let (operation, priority, rightPriority) = binaryOperator, priority > limit {
             try advance()
             chain += 1
-            try enter(1)
+            try enter(.link)
             let right = try expression(above: rightPriority)
             left = add(combine(operation, left, right))
         }
-        leave(5 + chain)
+        leave(.link, count: chain)
+        leave()
         return left
     }
 
@@ -76,12 +77,7 @@ extension Parser {
         case .comparison(let comparison): return .comparison(comparison, left, right)
         case .and: return .and(left, right)
         case .or: return .or(left, right)
-        case .concatenation:
-            // It binds to the right, so what follows is one already.
-            if case .concatenation(let parts) = tree.expressions[right] {
-                return .concatenation([left] + parts)
-            }
-            return .concatenation([left, right])
+        case .concatenation: return .concatenation(left, right)
         }
     }
 
@@ -139,10 +135,10 @@ extension Parser {
         case .string, .number, .keyword, .symbol, .end: throw fault("unexpected symbol")
         }
         var chain = 0
-        defer { leave(chain) }
+        defer { leave(.link, count: chain) }
         while true {
             chain += 1
-            try enter(1)
+            try enter(.link)
             switch token {
             case .symbol(.dot):
                 try advance()

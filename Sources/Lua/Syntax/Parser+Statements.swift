@@ -173,6 +173,7 @@ extension Parser {
         guard isAssignable(targets[0]) else { throw fault("syntax error") }
         while try take(.comma) {
             targets.append(try suffixedExpression())
+            try checkAssignment(targets: targets.count)
             guard isAssignable(targets[targets.count - 1]) else { throw fault("syntax error") }
         }
         try expect(.assign)

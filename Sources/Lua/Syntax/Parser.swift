@@ -6,34 +6,50 @@
 struct Parser {
     var lexer: Lexer
     private(set) var token = Token.end
-    private var text: [UInt8] = []
+    private var range: Range<Int> = 0..<0
     /// The line of the present token, and of the one before.
     private(set) var line = 1
     private(set) var previousLine = 1
-    private var ahead: (token: Token, text: [UInt8], line: Int)?
+    private var ahead: (token: Token, range: Range<Int>, line: Int)?
 
     var tree = SyntaxTree()
     private var scopes: [Scope] = []
+    /// The visible local variables of all open functions by name, the innermost last.
+    private var visibleByName: [[UInt8]: [Int]] = [:]
+    /// For each of `tree.locals`, the innermost open function that has access to it.
+    private var reaches: [Reach] = []
     private var depth = 0
+    private var meter: CompileMeter
+    /// Local variables of the main function that do not count against its limit.
+    private let exemptLocals: Int
+
+    private struct Reach {
+        /// An index into `scopes`.
+        var scope: Int
+        /// The variable's index among that function's upvalues; nil if the function declares it.
+        var upvalue: Int16?
+    }
 
     /// A function whose end has not come yet.
     private struct Scope {
         let function: Int
         /// The local variables that can be seen, the innermost last.
         var visible: [Int] = []
-        /// The same by their names.
-        var visibleByName: [[UInt8]: [Int]] = [:]
-        /// What names of the functions around this one mean in it, nil if nothing: that stays as it is while its text is
-        /// read.
-        var outer: [[UInt8]: SyntaxTree.Upvalue.Origin?] = [:]
         var loops = 0
     }
 
     private static let mostLocals = 200
     private static let mostUpvalues = 250
 
-    static func parse(_ text: [UInt8], name: String) throws(SyntaxFault) -> SyntaxTree {
-        var parser = Parser(lexer: Lexer(text, name: name))
+    static func parse(_ source: Source, in dialect: Dialect, meter: inout CompileMeter)
+        throws(SyntaxFault) -> SyntaxTree
+    {
+        try meter.charge(.byte, count: source.text.count)
+        var parser: Parser = Parser(source, in: dialect, meter: meter)
+        defer { meter = parser.meter }
+        guard source.text.count <= Source.maximumBytes else {
+            throw parser.lexer.fault("chunk is longer than \(Source.maximumBytes) bytes")
+        }
         try parser.advance()
         parser.tree.functions.append(SyntaxTree.Function(isVariadic: true))
         parser.scopes.append(Scope(function: 0))
@@ -44,19 +60,26 @@ struct Parser {
         return parser.tree
     }
 
-    private init(lexer: Lexer) { self.lexer = lexer }
+    private init(_ source: Source, in dialect: Dialect, meter: CompileMeter) {
+        lexer = Lexer(source, in: dialect)
+        self.meter = meter
+        exemptLocals = dialect == .basic ? 0 : source.hostLocals
+    }
 
     // MARK: Tokens
 
     mutating func advance() throws(SyntaxFault) {
+        try meter.charge(.token)
         previousLine = line
         if let ahead {
-            (token, text, line) = ahead
+            (token, range, line) = ahead
+            // Lua does not notice a line break before a token that it has read ahead.
+            if lexer.dialect == .extended { previousLine = line }
             self.ahead = nil
             return
         }
         token = try lexer.next()
-        text = lexer.tokenText
+        range = lexer.tokenRange
         line = lexer.line
     }
 
@@ -64,11 +87,13 @@ struct Parser {
     mutating func peek() throws(SyntaxFault) -> Token {
         if let ahead { return ahead.token }
         let next = try lexer.next()
-        ahead = (next, lexer.tokenText, lexer.line)
+        ahead = (next, lexer.tokenRange, lexer.line)
         return next
     }
 
-    func fault(_ message: String) -> SyntaxFault { lexer.fault(message, near: text, line: line) }
+    func fault(_ message: String) -> SyntaxFault {
+        lexer.fault(message, near: lexer.text(ofToken: range), line: line)
+    }
     func expected(_ what: String) -> SyntaxFault { fault("'\(what)' expected") }
 
     mutating func take(_ symbol: Symbol) throws(SyntaxFault) -> Bool {
@@ -108,19 +133,50 @@ struct Parser {
 
     // MARK: Depth
 
-    /// Notes that the tree gets deeper: by 5 where the parser calls itself, by 1 where it does not.
-    mutating func enter(_ weight: Int = 5) throws(SyntaxFault) {
-        depth += weight
-        if depth > 1000 { throw lexer.fault("chunk has too many syntax levels", line: line) }
+    enum Nesting {
+        /// A block or an expression. The parser and the compiler recurse for each.
+        case level
+        case function
+        /// An operator, call or index in a chain.
+        case link
     }
 
-    mutating func leave(_ weight: Int = 5) { depth -= weight }
+    private static let levelWeight: Int = 5
+    private static let maximumDepth: Int = 200 * levelWeight
+
+    private func weight(of nesting: Nesting) -> Int {
+        switch nesting {
+        case .level: Self.levelWeight
+        case .function: lexer.dialect == .basic ? Self.levelWeight : 0
+        case .link: lexer.dialect == .basic ? 1 : 0
+        }
+    }
+
+    mutating func enter(_ nesting: Nesting = .level) throws(SyntaxFault) {
+        depth += weight(of: nesting)
+        if depth > Self.maximumDepth {
+            throw lexer.fault("chunk has too many syntax levels", line: line)
+        }
+    }
+
+    mutating func leave(_ nesting: Nesting = .level, count: Int = 1) {
+        depth -= weight(of: nesting) * count
+    }
+
+    /// Lua allows an assignment one further target for each level of nesting that is left.
+    func checkAssignment(targets: Int) throws(SyntaxFault) {
+        let limit: Int = (Self.maximumDepth - depth) / Self.levelWeight
+        if lexer.dialect == .extended, targets - 1 > limit {
+            throw tooMany("variables in assignment", limit, in: scopes.count - 1)
+        }
+    }
 
     // MARK: Variables
 
     /// Adds a local variable, which nobody sees before ``show(_:)``.
     mutating func declare(_ name: [UInt8]) -> Int {
         tree.locals.append(SyntaxTree.Local(name: name))
+        reaches.append(Reach(scope: scopes.count - 1))
         return tree.locals.count - 1
     }
 
@@ -128,9 +184,9 @@ struct Parser {
         let last = scopes.count - 1
         scopes[last].visible += locals
         for local in locals {
-            scopes[last].visibleByName[tree.locals[local].name, default: []].append(local)
+            visibleByName[tree.locals[local].name, default: []].append(local)
         }
-        if scopes[last].visible.count > Self.mostLocals {
+        if scopes[last].visible.count > Self.mostLocals + (last == 0 ? exemptLocals : 0) {
             throw tooMany("local variables", Self.mostLocals, in: last)
         }
     }
@@ -143,49 +199,35 @@ struct Parser {
 
     /// What a name means here.
     mutating func variable(_ name: [UInt8]) throws(SyntaxFault) -> SyntaxTree.Expression {
-        switch try origin(of: name, in: scopes.count - 1) {
-        case .local(let local)?: .local(local)
-        case .upvalue(let upvalue)?: .upvalue(upvalue)
-        case nil: .global(name)
+        guard let local = visibleByName[name]?.last else { return .global(name) }
+        while reaches[local].scope < scopes.count - 1 { try capture(local) }
+        return reaches[local].upvalue.map { .upvalue(Int($0)) } ?? .local(local)
+    }
+
+    /// Makes a variable an upvalue of the outermost open function that has no access to it yet.
+    private mutating func capture(_ local: Int) throws(SyntaxFault) {
+        try meter.charge(.upvalue)
+        let scope: Int = reaches[local].scope + 1
+        let function: Int = scopes[scope].function
+        let index: Int = tree.functions[function].upvalues.count
+        guard index < Self.mostUpvalues else {
+            throw tooMany("upvalues", Self.mostUpvalues, in: scope)
         }
-    }
-
-    private mutating func origin(
-        of name: [UInt8], in scope: Int
-    ) throws(SyntaxFault) -> SyntaxTree.Upvalue.Origin? {
-        if let local = scopes[scope].visibleByName[name]?.last { return .local(local) }
-        if let known = scopes[scope].outer[name] { return known }
-        let origin = try outerOrigin(of: name, in: scope)
-        scopes[scope].outer.updateValue(origin, forKey: name)
-        return origin
-    }
-
-    private mutating func outerOrigin(
-        of name: [UInt8], in scope: Int
-    ) throws(SyntaxFault) -> SyntaxTree.Upvalue.Origin? {
-        guard scope > 0, let origin = try origin(of: name, in: scope - 1) else { return nil }
-        if case .local(let local) = origin { tree.locals[local].isCaptured = true }
-        let function = scopes[scope].function
-        let upvalue = SyntaxTree.Upvalue(origin: origin, name: name)
-        tree.functions[function].upvalues.append(upvalue)
-        let count = tree.functions[function].upvalues.count
-        if count > Self.mostUpvalues { throw tooMany("upvalues", Self.mostUpvalues, in: scope) }
-        return .upvalue(count - 1)
+        tree.locals[local].isCaptured = true
+        tree.functions[function].upvalues.append(
+            SyntaxTree.Upvalue(local: Int32(local), outer: reaches[local].upvalue))
+        reaches[local] = Reach(scope: scope, upvalue: Int16(index))
     }
 
     /// Notes that a variable gets a new value, wherever it was declared.
     mutating func assign(to node: SyntaxTree.Node) {
-        var origin: SyntaxTree.Upvalue.Origin
         switch tree.expressions[node] {
-        case .local(let local): origin = .local(local)
-        case .upvalue(let upvalue): origin = .upvalue(upvalue)
+        case .local(let local): tree.locals[local].isAssigned = true
+        case .upvalue(let index):
+            let function: Int = scopes[scopes.count - 1].function
+            tree.locals[Int(tree.functions[function].upvalues[index].local)].isAssigned = true
         case _: return
         }
-        for scope in scopes.reversed() {
-            guard case .upvalue(let upvalue) = origin else { break }
-            origin = tree.functions[scope.function].upvalues[upvalue].origin
-        }
-        if case .local(let local) = origin { tree.locals[local].isAssigned = true }
     }
 
     var isVariadic: Bool { tree.functions[scopes[scopes.count - 1].function].isVariadic }
@@ -202,16 +244,21 @@ struct Parser {
         scopes[last].loops += isLoop ? 1 : 0
         let result = try body(&self)
         scopes[last].loops -= isLoop ? 1 : 0
-        while scopes[last].visible.count > visible {
-            let local = scopes[last].visible.removeLast()
-            scopes[last].visibleByName[tree.locals[local].name]?.removeLast()
-        }
+        hideLocals(keeping: visible)
         return result
+    }
+
+    private mutating func hideLocals(keeping count: Int) {
+        while scopes[scopes.count - 1].visible.count > count {
+            let local: Int = scopes[scopes.count - 1].visible.removeLast()
+            visibleByName[tree.locals[local].name]?.removeLast()
+        }
     }
 
     /// Parameters and body, from the left parenthesis to the `end`.
     mutating func functionBody(isMethod: Bool, at first: Int) throws(SyntaxFault) -> Int {
-        try enter()
+        try enter(.function)
+        try meter.charge(.function)
         let function = tree.functions.count
         tree.functions.append(SyntaxTree.Function(line: first))
         scopes.append(Scope(function: function))
@@ -234,8 +281,12 @@ struct Parser {
         tree.functions[function].body = body
         tree.functions[function].lastLine = line
         try expectEnd(of: .function, at: first)
+        hideLocals(keeping: 0)
         scopes.removeLast()
-        leave()
+        for upvalue in tree.functions[function].upvalues {
+            reaches[Int(upvalue.local)] = Reach(scope: scopes.count - 1, upvalue: upvalue.outer)
+        }
+        leave(.function)
         return function
     }
 }

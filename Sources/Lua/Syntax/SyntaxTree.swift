@@ -35,9 +35,10 @@ struct SyntaxTree {
     }
 
     struct Upvalue {
-        enum Origin { case local(Int), upvalue(Int) }
-        let origin: Origin
-        let name: [UInt8]
+        /// An index into `locals`.
+        let local: Int32
+        /// Its index among the upvalues of the enclosing function; nil if that function declares the variable.
+        let outer: Int16?
     }
 
     enum Expression {
@@ -53,7 +54,7 @@ struct SyntaxTree {
         case function(Int)
         case arithmetic(Opcode, Node, Node)
         case comparison(Comparison, Node, Node)
-        case concatenation([Node])
+        case concatenation(Node, Node)
         case unary(Opcode, Node)
         case not(Node)
         case and(Node, Node)

@@ -89,16 +89,19 @@
     private func findLong(_ other: ByteView, from start: Int) -> Int? {
         guard count - start >= other.count else { return nil }
         // How much of the beginning is at the end, too, of what is found so far.
-        var borders = [0]
+        var borders: [UInt32] = [0]
+        borders.reserveCapacity(other.count)
         var matched = 0
         for index in 1..<other.count {
-            while matched > 0, other[index] != other[matched] { matched = borders[matched - 1] }
+            while matched > 0, other[index] != other[matched] {
+                matched = Int(borders[matched - 1])
+            }
             if other[index] == other[matched] { matched += 1 }
-            borders.append(matched)
+            borders.append(UInt32(truncatingIfNeeded: matched))
         }
         matched = 0
         for index in start..<count {
-            while matched > 0, self[index] != other[matched] { matched = borders[matched - 1] }
+            while matched > 0, self[index] != other[matched] { matched = Int(borders[matched - 1]) }
             if self[index] == other[matched] { matched += 1 }
             if matched == other.count { return index + 1 - matched }
         }

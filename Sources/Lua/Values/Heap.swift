@@ -125,6 +125,16 @@ struct Heap: ~Copyable {
         takings += 1
     }
 
+    /// Accounts for bytes that are already in use. They count even if this fails, because a script can catch the error.
+    mutating func charge(taken count: Int) throws(Fault) {
+        do throws(Fault) {
+            try charge(count)
+        } catch {
+            if budget.revision == .boundedCompilation { bytes += count }
+            throw error
+        }
+    }
+
     /// Begins to count anew how often memory is taken.
     mutating func takeTakings() -> Int {
         defer { takings = 0 }
@@ -237,7 +247,7 @@ struct Heap: ~Copyable {
     @inline(__always)
     mutating func account(_ table: Value, _ before: Int) throws(Fault) {
         let after = tables[table.index].bytes
-        if after != before { try charge(after - before) }
+        if after != before { try charge(taken: after - before) }
     }
 
 }

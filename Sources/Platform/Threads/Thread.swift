@@ -17,6 +17,11 @@ public enum Thread {
         pthread_attr_init(&attributes)
         defer { pthread_attr_destroy(&attributes) }
         pthread_attr_setdetachstate(&attributes, Int32(PTHREAD_CREATE_DETACHED))
+        // The default follows `ulimit -s`, and is only 2 MiB if that is unlimited. Input that is nested up to a limit
+        // must fit on every machine.
+        var stackBytes: Int = 0
+        pthread_attr_getstacksize(&attributes, &stackBytes)
+        pthread_attr_setstacksize(&attributes, max(stackBytes, 8 << 20))
 
         var blocked = SignalSet.allAsynchronous.set
         var previous = sigset_t()
