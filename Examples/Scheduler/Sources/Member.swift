@@ -31,9 +31,11 @@ func runMember(_ options: Options, joining: Bool) async throws {
     try await RaftNode<Scheduler>.with(
         configuration, transport: transport, fileSystem: files, observe: { log("\($0)") }
     ) { node in
+        var serviceOptions: ClientServiceOptions = ClientServiceOptions()
+        serviceOptions.observe = { log("\($0)") }
         let service = try ClientService(
             node, listen: clientAddress, secret: clientSecret, tls: tls,
-            queries: [Scheduler.status])
+            queries: [Scheduler.status], options: serviceOptions, authorize: authorize)
         log("serving clients address=\(service.address) member=\(node.member)")
         try await withThrowingDiscardingTaskGroup { tasks in
             tasks.addTask { try await service.run() }
@@ -49,6 +51,14 @@ func runMember(_ options: Options, joining: Bool) async throws {
                 } catch { log("cannot handle signal \(request): \(error)") }
             }
         }
+    }
+}
+
+/// Only the leader may report a delivery. A client could otherwise drop a job from the outbox.
+func authorize(_: ClientIdentity, _ request: ClientRequest<Scheduler.Command>) -> Bool {
+    switch request {
+    case .command(.schedule), .query, .status: true
+    case .command(.delivered): false
     }
 }
 

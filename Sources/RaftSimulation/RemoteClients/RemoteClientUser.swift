@@ -68,7 +68,7 @@ final class RemoteClientUser: SimulatedUser {
         var nonces = random.split("nonces")
         return ClientEngine(
             addresses: (0..<count).map { "\((number + $0) % count + 1)" }, secret: nil,
-            options: options
+            options: options, version: number % 3 == 2 ? 1 : ClientWire.version
         ) { nonces.next() }
     }
 

@@ -8,23 +8,27 @@ final class SimulatedClientService<Machine: StateMachine & ~Copyable>: Simulated
     EventLoopServer
 {
     private let member = SimulatedNode<Machine>()
-    private let queries: QueryTable<Machine>
+    private var queries: QueryScheduler<Machine>
+    /// True if waiting queries may need another event-loop iteration.
+    private var hasFinishedBatch: Bool = false
     private var engine: ServiceEngine
     private var now: MonotonicTime
 
     init(queries: QueryTable<Machine>, random: SplitMix64, at now: MonotonicTime) {
         var nonces = random
-        self.queries = queries
+        // With a limit of one byte, every answer makes the other queries wait.
+        self.queries = QueryScheduler(queries, batchBytes: nonces.next(below: 2) == 0 ? 1 : 1 << 20)
+        let version: UInt16 = nonces.next(below: 4) == 0 ? 1 : ClientWire.version
         self.now = now
         engine = ServiceEngine(
-            for: Machine.self, secret: nil, options: ClientServiceOptions(),
+            for: Machine.self, secret: nil, options: ClientServiceOptions(), version: version,
             clientAddress: { peer, _ in peer.id.description }, random: { nonces.next() })
         super.init()
         node = member
     }
 
-    var nextDeadline: MonotonicTime? { engine.deadline }
-    override var isIdle: Bool { member.isIdle }
+    var nextDeadline: MonotonicTime? { hasFinishedBatch ? now : engine.deadline }
+    override var isIdle: Bool { member.isIdle && !hasFinishedBatch }
 
     override func beginTurn(at now: MonotonicTime, clusterTime: ClusterTime, refusesGrowth: Bool) {
         self.now = now
@@ -54,17 +58,22 @@ final class SimulatedClientService<Machine: StateMachine & ~Copyable>: Simulated
         member.submit(work.batch) { [weak self] in
             self?.engine.finish(tickets, $0, of: Machine.self)
         }
-        for query in work.queries {
-            guard let read = queries.prepare(query, &engine) else { continue }
-            member.readInParts(query.consistency, timeout: nil, atOnce: false) {
+        hasFinishedBatch = false
+        for batch in queries.schedule(work.queries, &engine) {
+            member.readInParts(batch.consistency, timeout: nil, atOnce: false) {
                 [weak self] machine, index in
-                let reply = read(machine, index)
-                self?.engine.finish(query.ticket, reply)
+                let replies: [ServiceReply] = batch.run(on: machine, at: index)
+                self?.finish(batch, replies)
                 return true
             } failure: { [weak self] in
-                self?.engine.finish(query.ticket, ServiceReply($0))
+                self?.finish(batch, batch.failing($0))
             }
         }
+    }
+
+    private func finish(_ batch: QueryScheduler<Machine>.Batch, _ replies: [ServiceReply]) {
+        queries.finish(batch, replies, &engine)
+        hasFinishedBatch = true
     }
 
     override func flush() -> [ServerOutput] {

@@ -11,6 +11,8 @@ internal import SwiftRaftPlatform
 public struct ClientSecret: Sendable {
     /// The key that a client proves, followed by the other keys that a service accepts.
     private(set) var keys: [HMAC]
+    /// The name of each key.
+    private(set) var names: [String?] = [nil]
 
     /// The key of connections without a secret, whose codes detect only accidental corruption.
     static let absent = HMAC(key: [])
@@ -49,7 +51,24 @@ public struct ClientSecret: Sendable {
     public func accepting(_ other: ClientSecret) -> ClientSecret {
         var both = self
         both.keys += other.keys
+        both.names += other.names
         return both
+    }
+
+    /// Returns a secret whose clients have a ``ClientIdentity/secretName``.
+    ///
+    /// Only the service needs the name: `web.named("web").accepting(admin.named("admin"))`.
+    /// - Parameter name: The name for this secret, and for those that it accepts and that have none yet.
+    public func named(_ name: String) -> ClientSecret {
+        var secret: ClientSecret = self
+        secret.names = names.map { $0 ?? name }
+        return secret
+    }
+
+    /// Whether one key has two names, so that its clients would have the wrong identity.
+    var isAmbiguous: Bool {
+        let codes: [HMAC.Code] = keys.map { $0.code(of: []) }
+        return codes.indices.contains { names[codes.firstIndex(of: codes[$0]) ?? $0] != names[$0] }
     }
 
     /// Whether members would accept any of these keys from a peer.

@@ -12,12 +12,14 @@ internal import SwiftRaftPlatform
 /// Run one on every member. The service has its own listener, credentials and thread. It proposes all commands that
 /// arrive in one event-loop iteration as one batch.
 ///
-/// An authenticated client can propose any command and run any query, but cannot act as a member.
+/// Unless you pass `authorize`, an authenticated client can propose any command and run any query. It cannot act as a
+/// member.
 public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
     /// The address on which the service listens, as `host:port`.
     public let address: String
     private let node: RaftNode<Machine>
     private let tls: TLSCredentials?
+    private let latestMetrics: Locked<ClientServiceMetrics>
     /// The driver, until `run()` takes it.
     private let driver: Locked<ServiceDriver<Machine>?>
 
@@ -32,11 +34,36 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
     ///   - options: Limits and other settings.
     /// - Throws: `.transport` if the service cannot listen. `.invalidConfiguration` if a setting is invalid, or if the
     ///   node's ``TCPTransport`` could accept a client's credential from a peer.
-    public init(
+    public convenience init(
         _ node: RaftNode<Machine>, listen address: String, secret: ClientSecret?,
         tls: TLSOptions? = nil,
         queries: [AnyRaftQuery<Machine>] = [],
         options: ClientServiceOptions = ClientServiceOptions()
+    ) throws(RaftError) {
+        try self.init(
+            node, listen: address, secret: secret, tls: tls, queries: queries, options: options,
+            authorize: { _, _ in true })
+    }
+
+    /// Creates a service that asks you to authorize each request, and opens its listener.
+    /// - Parameters:
+    ///   - node: The member, which may or may not be running yet.
+    ///   - address: The `host:port` to listen on. Port 0 selects a free port.
+    ///   - secret: The secret that clients must have. With `nil`, and without client certificates, anyone who can reach
+    ///     the address is a client.
+    ///   - tls: The service's certificate and key, or `nil` for no TLS.
+    ///   - queries: The queries that clients can run.
+    ///   - options: Limits and other settings.
+    ///   - authorize: Returns whether a client may make a request. It runs on the service's thread for every attempt,
+    ///     so it must return quickly. Give all members the same rules.
+    /// - Throws: `.transport` if the service cannot listen. `.invalidConfiguration` if a setting is invalid, or if the
+    ///   node's ``TCPTransport`` could accept a client's credential from a peer.
+    public init(
+        _ node: RaftNode<Machine>, listen address: String, secret: ClientSecret?,
+        tls: TLSOptions? = nil,
+        queries: [AnyRaftQuery<Machine>] = [],
+        options: ClientServiceOptions = ClientServiceOptions(),
+        authorize: @escaping @Sendable (ClientIdentity, ClientRequest<Machine.Command>) -> Bool
     ) throws(RaftError) {
         let peers = node.transport as? TCPTransport
         if let problem = options.problem ?? Self.problem(secret, tls, options, peers) {
@@ -47,10 +74,15 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
         let listener = try ServiceListener(address)
         self.address = listener.address.description
         self.node = node
-        driver = Locked(
-            try ServiceDriver(
-                node, listener, secret: secret, tls: self.tls, queries: table, options: options))
+        let driver: ServiceDriver<Machine> = try ServiceDriver(
+            node, listener, secret: secret, tls: self.tls, queries: table, options: options,
+            authorize: authorize)
+        self.driver = Locked(driver)
+        latestMetrics = driver.metrics
     }
+
+    /// The current gauges and counters. You can read them from any thread.
+    public var metrics: ClientServiceMetrics { latestMetrics.withLock { $0 } }
 
     /// Serves clients until the task is cancelled or the node stops, and then closes all connections.
     ///
@@ -87,6 +119,10 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
             return
                 "the client secret equals the cluster secret, so a client could act as a member; "
                 + "use two different secrets"
+        }
+        if secret?.isAmbiguous == true {
+            return
+                "two client secrets with different names are equal; give each name its own secret"
         }
         if let tls, tls.certificateFile == nil {
             return "a client service with TLS needs a certificateFile"

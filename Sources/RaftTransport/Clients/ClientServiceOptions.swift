@@ -15,6 +15,10 @@ public struct ClientServiceOptions: Sendable {
     /// By default, a service assumes that every member serves clients on the host of its peer address, and that the
     /// difference between its client port and its peer port is the same as this member's.
     public var clientAddress: (@Sendable (Peer) -> String?)?
+    /// Receives refused connections and requests, at most ten per second for each reason.
+    ///
+    /// It runs on the service's thread, so it must return quickly. ``ClientService/metrics`` counts all refusals.
+    public var observe: @Sendable (ClientServiceEvent) -> Void = { _ in }
 
     /// Creates the default options.
     public init() {}

@@ -114,6 +114,17 @@ public final class RaftClient<Machine: StateMachine & ~Copyable>: Sendable {
         try await self.query(query, NoQueryArgument(), consistency: consistency, timeout: timeout)
     }
 
+    /// Returns the cluster's status, as the member that the client is connected to sees it.
+    /// - Parameter timeout: How long to wait, including retries, or `nil` for ``RaftClientOptions/timeout``.
+    /// - Throws: ``RaftClientError``. Its code is `incompatible` if the member runs release 0.2.0 of the library.
+    public func status(timeout: Duration? = nil) async throws(RaftClientError) -> ClusterStatus {
+        let call: RemoteCall = RemoteCall(statusBy: deadline(timeout))
+        await driver.perform(call)
+        return try call.decode(0) { reader throws(DecodingFailure) in
+            ClusterStatus(record: try reader.decode())
+        }.output
+    }
+
     /// Closes the connection and ends the client's thread. Pending and later calls fail.
     ///
     /// The client also closes when you release it.

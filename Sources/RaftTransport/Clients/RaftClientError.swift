@@ -28,7 +28,7 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         case authenticationFailed
         /// The other side uses another protocol or protocol version, or belongs to another cluster.
         case incompatible
-        /// The request cannot be encoded or decoded, or the service has no query of that name.
+        /// The request cannot be encoded or decoded, or the service refused it. See ``RaftClientError/refusal``.
         case invalidRequest
         /// The request, or the answer to a query, exceeds a size limit.
         case tooLarge
@@ -44,8 +44,14 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
     public let outcome: Outcome
     /// A human-readable description of what failed.
     public let message: String
+    /// Why the service refused the request, if the code is `invalidRequest`. Services of release 0.2.0 do not say.
+    public let refusal: ClientRefusal?
 
-    init(_ code: Code, _ message: String, outcome: Outcome = .notExecuted) {
+    init(
+        _ code: Code, _ message: String, outcome: Outcome = .notExecuted,
+        refusal: ClientRefusal? = nil
+    ) {
+        self.refusal = refusal
         self.code = code
         self.message = message
         self.outcome = outcome

@@ -25,7 +25,7 @@ public final class RaftQuery<
             var reader = ByteReader(bytes)
             let argument: Argument = try reader.decode()
             try reader.finish()
-            return { machine, index in
+            let read: Read = { machine, index in
                 var writer = ByteWriter()
                 writer.encode(body(machine, argument))
                 if let failure = writer.failure {
@@ -34,6 +34,7 @@ public final class RaftQuery<
                 }
                 return .answer(writer.bytes, index)
             }
+            return (read, argument)
         }
     }
 
@@ -56,13 +57,14 @@ public struct NoQueryArgument: Codable, Sendable {}
 public class AnyRaftQuery<Machine: StateMachine & ~Copyable>: @unchecked Sendable {
     /// A query with its argument, which runs on the state at an index.
     package typealias Read = @Sendable (borrowing Machine, LogIndex) -> ServiceReply
+    typealias Prepared = (read: Read, argument: any Sendable)
 
     /// The name that identifies the query on the wire.
     public let name: String
     /// Decodes an argument.
-    let prepare: @Sendable ([UInt8]) throws(DecodingFailure) -> Read
+    let prepare: @Sendable ([UInt8]) throws(DecodingFailure) -> Prepared
 
-    init(name: String, prepare: @escaping @Sendable ([UInt8]) throws(DecodingFailure) -> Read) {
+    init(name: String, prepare: @escaping @Sendable ([UInt8]) throws(DecodingFailure) -> Prepared) {
         self.name = name
         self.prepare = prepare
     }

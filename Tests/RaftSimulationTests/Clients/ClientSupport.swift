@@ -27,6 +27,7 @@ func clientSecret(_ name: String = "clients") throws -> ClientSecret {
 /// Members on loopback, each with a client service on a free port.
 final class ServedCluster: Sendable {
     let nodes: [RaftNode<RemoteCounter>]
+    let services: [ClientService<RemoteCounter>]
     let addresses: [String]
     let directory: String
     private let tasks: [Task<Void, Never>]
@@ -34,7 +35,9 @@ final class ServedCluster: Sendable {
     /// - Parameter tls: Returns the services' TLS options, given a directory for the files.
     init(
         members: Int, options: ClientServiceOptions = ClientServiceOptions(),
-        tls: (String) throws -> TLSOptions? = { _ in nil }
+        queries: [AnyRaftQuery<RemoteCounter>] = [],
+        tls: (String) throws -> TLSOptions? = { _ in nil },
+        authorize: (@Sendable (ClientIdentity, ClientRequest<Int>) -> Bool)? = nil
     ) throws {
         let directory = "/tmp/raft-client-\(Process.processID)-\(SystemRandom.uint64())"
         try Files.makeDirectory(directory)
@@ -52,11 +55,13 @@ final class ServedCluster: Sendable {
         let services = try nodes.map { node in
             try ClientService(
                 node, listen: "127.0.0.1:0",
-                secret: try clientSecret().accepting(try clientSecret("old clients")),
-                tls: tls, queries: [RemoteCounter.current, RemoteCounter.times], options: options)
+                secret: try clientSecret().accepting(try clientSecret("old clients").named("old")),
+                tls: tls, queries: [RemoteCounter.current, RemoteCounter.times] + queries,
+                options: options, authorize: { authorize?($0, $1) ?? true })
         }
         let addresses = services.map(\.address)
         known.withLock { $0 = addresses }
+        self.services = services
         self.addresses = addresses
         self.directory = directory
         tasks =
@@ -79,7 +84,7 @@ final class ServedCluster: Sendable {
     }
 }
 
-/// A client engine and a service engine that are connected by hand, without a node.
+/// A client engine and a service engine that are connected by hand, without a node. The command -1 is not authorized.
 struct EnginePair {
     var client: ClientEngine
     var service: ServiceEngine
@@ -92,12 +97,16 @@ struct EnginePair {
     var work: [ServiceWork] = []
 
     init(
-        client options: RaftClientOptions = .init(), service limits: ClientServiceOptions = .init()
+        client options: RaftClientOptions = .init(), service limits: ClientServiceOptions = .init(),
+        versions: (client: UInt16, service: UInt16) = (ClientWire.version, ClientWire.version)
     ) {
         var random = SplitMix64(seed: 1)
-        client = ClientEngine(addresses: ["seed"], secret: nil, options: options) { random.next() }
+        client = ClientEngine(
+            addresses: ["seed"], secret: nil, options: options, version: versions.client
+        ) { random.next() }
         service = ServiceEngine(
-            for: RemoteCounter.self, secret: nil, options: limits,
+            for: RemoteCounter.self, secret: nil, options: limits, version: versions.service,
+            authorize: { if case .command(-1) = $1 { false } else { true } },
             clientAddress: { peer, _ in peer.address },
             random: { random.next() })
         service.isReady = true
@@ -141,7 +150,7 @@ struct EnginePair {
             for session in next.sessions {
                 service.finish(session.ticket, .session(SessionID(now.nanoseconds)))
             }
-            if !next.tickets.isEmpty { work.append(next) }
+            if !next.tickets.isEmpty || !next.queries.isEmpty { work.append(next) }
             for action in service.flush(at: now) {
                 switch action {
                 case .send(let id, let bytes):

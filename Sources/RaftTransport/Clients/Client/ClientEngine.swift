@@ -29,6 +29,7 @@ package struct ClientEngine {
     }
 
     private let key: HMAC
+    private let highestVersion: UInt16
     private let responseTimeout: Interval
     private let random: () -> UInt64
     private var requests: RequestTracker
@@ -55,13 +56,15 @@ package struct ClientEngine {
 
     /// - Parameters:
     ///   - addresses: At least one address.
+    ///   - version: The highest protocol version. Tests lower it.
     ///   - random: The source of nonces and jitter.
     package init(
         addresses: [String], secret: ClientSecret?, options: RaftClientOptions,
-        random: @escaping () -> UInt64
+        version: UInt16 = ClientWire.version, random: @escaping () -> UInt64
     ) {
         key = secret?.keys.first ?? ClientSecret.absent
         responseTimeout = Interval(options.responseTimeout)
+        highestVersion = version
         self.random = random
         requests = RequestTracker(options)
         self.addresses = ServiceAddresses(addresses)
@@ -143,7 +146,7 @@ package struct ClientEngine {
 
     package mutating func connected() {
         guard case .connecting = state else { return }
-        let hello = ClientWire.hello(random)
+        let hello = ClientWire.hello(version: highestVersion, random)
         state = .greeting(hello: hello)
         actions.append(.send(hello))
     }
@@ -212,12 +215,13 @@ package struct ClientEngine {
                     "not a client service, or one that requires TLS; check the address and the TLS options",
                 code: .incompatible)
         }
-        guard version == ClientWire.version else {
+        guard (1...highestVersion).contains(version) else {
             throw Failure(
                 message:
-                    "the service uses client protocol version \(version), not \(ClientWire.version)",
+                    "the service uses client protocol version \(version), not 1 to \(highestVersion)",
                 code: .incompatible)
         }
+        requests.version = version
         var open = SealedStream(
             key: key, hellos: hello + input[..<ClientWire.helloLength], isClient: true)
         input.removeFirst(ClientWire.helloLength)
@@ -303,7 +307,9 @@ package struct ClientEngine {
         throws(DecodingFailure)
     {
         let id = try reader.read(UInt64.self)
-        guard let failure = ClientWire.Failure(rawValue: try reader.read()) else {
+        guard let failure = ClientWire.Failure(rawValue: try reader.read()),
+            requests.version >= 2 || failure.refusal == nil
+        else {
             throw DecodingFailure("a known failure code", at: reader.position)
         }
         let index = LogIndex(try reader.read())
@@ -314,7 +320,9 @@ package struct ClientEngine {
             isLeaving = true
             backOff("\(address): \(message)", at: now)
         case .overloaded: backOff("\(address): \(message)", at: now)
-        case .invalid, .tooLarge, .sessionEnded, .sessionEndedInDoubt, .outputLost: break
+        case .invalid, .tooLarge, .sessionEnded, .sessionEndedInDoubt, .outputLost, .unauthorized,
+            .unsupportedRequest, .versionNotActive, .rejectedByCluster:
+            break
         }
     }
 }

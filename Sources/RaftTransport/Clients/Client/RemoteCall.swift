@@ -25,7 +25,9 @@ package final class RemoteCall: @unchecked Sendable {
         package var result: Result<Reply, RaftClientError>?
     }
 
-    package let isQuery: Bool
+    let type: ClientWire.Request
+    /// True if the call has no effect.
+    package var isQuery: Bool { type != .command }
     package let payload: [UInt8]
     package var items: [Item] = []
     let deadline: MonotonicTime
@@ -48,7 +50,7 @@ package final class RemoteCall: @unchecked Sendable {
             Machine.write(command: command, to: &writer)
             items.append(Self.item(from: start, &writer))
         }
-        isQuery = false
+        type = .command
         payload = writer.bytes
         self.items = items
         self.deadline = deadline
@@ -64,8 +66,16 @@ package final class RemoteCall: @unchecked Sendable {
         name.write(to: &writer)
         writer.encodeRequest(argument)
         items = [Self.item(from: 0, &writer)]
-        isQuery = true
+        type = .query
         payload = writer.bytes
+        self.deadline = deadline
+    }
+
+    /// Creates a call that asks for the cluster's status.
+    package init(statusBy deadline: MonotonicTime) {
+        type = .status
+        payload = []
+        items = [Item(range: 0..<0)]
         self.deadline = deadline
     }
 
@@ -78,11 +88,11 @@ package final class RemoteCall: @unchecked Sendable {
         return item
     }
 
-    /// Decodes the result of an item of a finished call.
+    /// Decodes the result of an item of a finished call, and frees it: the engine may retain the call for a while.
     func decode<Value>(
         _ ordinal: Int, _ read: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws(RaftClientError) -> Applied<Value> {
-        guard let result = items[ordinal].result else {
+        guard let result = items[ordinal].result.take() else {
             preconditionFailure("request \(ordinal) of a finished call has no result")
         }
         let reply = try result.get()

@@ -43,6 +43,8 @@ struct RequestTracker {
     private var nextExpiry: MonotonicTime?
     /// The calls that have finished and that the driver has not taken yet.
     var finished: [RemoteCall] = []
+    /// The protocol version of the current connection.
+    var version: UInt16 = ClientWire.version
 
     init(_ options: RaftClientOptions) { self.options = options }
 
@@ -114,11 +116,14 @@ struct RequestTracker {
         }
     }
 
-    private mutating func fail(_ request: Request, _ code: RaftClientError.Code, _ message: String)
-    {
+    private mutating func fail(
+        _ request: Request, _ code: RaftClientError.Code, _ message: String,
+        refusal: ClientRefusal? = nil
+    ) {
         let item = request.call.items[request.ordinal]
         let mayTakeEffect = !request.call.isQuery && (item.isInFlight || item.isInDoubt)
-        let error = RaftClientError(code, message, outcome: mayTakeEffect ? .unknown : .notExecuted)
+        let error = RaftClientError(
+            code, message, outcome: mayTakeEffect ? .unknown : .notExecuted, refusal: refusal)
         finish(request, .failure(error))
     }
 
@@ -184,6 +189,11 @@ struct RequestTracker {
     private mutating func send(_ request: Request, to stream: inout SealedStream, limit: Int) {
         let call = request.call
         let range = call.items[request.ordinal].range
+        guard call.type != .status || version >= 2 else {
+            return fail(
+                request, .incompatible,
+                "the service is too old to report its status; upgrade the member")
+        }
         guard range.count + Self.recordOverhead <= limit else {
             return fail(
                 request, .tooLarge,
@@ -192,7 +202,7 @@ struct RequestTracker {
         }
         stream.reserve(range.count + Self.recordOverhead)
         begin(
-            .request(request, byteCount: range.count), call.isQuery ? .query : .command,
+            .request(request, byteCount: range.count), call.type,
             &stream.records)
         if let (id, sequence) = call.items[request.ordinal].stamp {
             let acknowledged: UInt64 = id == session?.id ? session?.finishedThrough ?? 0 : 0
@@ -231,7 +241,8 @@ struct RequestTracker {
         switch failure {
         case .unavailable, .overloaded: sendable.append(request)
         case .unknown: retryInDoubt(request)
-        case .invalid: fail(request, .invalidRequest, message)
+        case .invalid, .unauthorized, .unsupportedRequest, .versionNotActive, .rejectedByCluster:
+            fail(request, .invalidRequest, message, refusal: failure.refusal)
         case .tooLarge: fail(request, .tooLarge, message)
         case .outputLost:
             finish(

@@ -8,6 +8,8 @@ package enum ClientWire {
     package enum Request: UInt8 {
         case authenticate = 1
         case openSession, command, query
+        /// Since version 2.
+        case status
     }
 
     /// The first byte of a record from a service.
@@ -32,10 +34,26 @@ package enum ClientWire {
         case sessionEndedInDoubt
         /// The command took effect at the record's index, but its output is not available.
         case outputLost
+        /// Since version 2. These are kinds of `invalid`, which a client of version 1 gets instead.
+        case unauthorized, unsupportedRequest, versionNotActive, rejectedByCluster
+
+        /// The reason for a kind of `invalid`; nil for the codes of version 1.
+        var refusal: ClientRefusal? {
+            switch self {
+            case .unauthorized: .unauthorized
+            case .unsupportedRequest: .unsupportedRequest
+            case .versionNotActive: .versionNotActive
+            case .rejectedByCluster: .rejectedByCluster
+            case .unavailable, .overloaded, .unknown, .invalid, .tooLarge, .sessionEnded,
+                .sessionEndedInDoubt, .outputLost:
+                nil
+            }
+        }
     }
 
     static let magic: [UInt8] = Array("RAFTCLNT".utf8)
-    static let version: UInt16 = 1
+    /// The highest version. Both ends also support all earlier ones.
+    package static let version: UInt16 = 2
     /// The magic, the version and a 16-byte nonce.
     package static let helloLength = 26
     /// A sender starts a new frame when it has about this many bytes. No frame limit is lower.
@@ -48,7 +66,7 @@ package enum ClientWire {
     static let bytesInFlight = 8 << 20
 
     /// Returns a hello with a new nonce.
-    package static func hello(_ random: () -> UInt64) -> [UInt8] {
+    package static func hello(version: UInt16 = version, _ random: () -> UInt64) -> [UInt8] {
         var writer = ByteWriter(magic)
         writer.write(version)
         writer.write(random())

@@ -18,8 +18,13 @@ final class ServiceConnection {
     /// The connection closes at this time unless it is open.
     let handshakeDeadline: MonotonicTime
     private(set) var state = State.greeting
+    private(set) var client: ClientIdentity
+    /// The protocol version: the service's highest at first, and the agreed one after the hellos.
+    private(set) var version: UInt16
+    /// Why the service closes the connection.
+    private(set) var refusal: RequestRefusal?
     /// True if the connection closes after the next flush.
-    var isClosing = false
+    var isClosing: Bool { refusal != nil }
     /// True while the connection is in the list of those to flush.
     var isScheduled = false
     private var stream: SealedStream
@@ -29,7 +34,9 @@ final class ServiceConnection {
     private var requestsInFlight = 0
     private var bytesInFlight = 0
 
-    init(_ id: Int, handshakeDeadline: MonotonicTime) {
+    init(_ id: Int, client: ClientIdentity, version: UInt16, handshakeDeadline: MonotonicTime) {
+        self.client = client
+        self.version = version
         self.id = id
         self.handshakeDeadline = handshakeDeadline
         stream = SealedStream(key: ClientSecret.absent, hellos: [], isClient: false)
@@ -38,13 +45,13 @@ final class ServiceConnection {
     /// Takes bytes from the client. Malformed bytes close the connection.
     /// - Returns: The verified frames of an open connection, as ranges of one array.
     func receive(
-        _ bytes: [UInt8], keys: [HMAC], frameLimit: Int, random: () -> UInt64
+        _ bytes: [UInt8], secret: ClientSecret?, frameLimit: Int, random: () -> UInt64
     ) -> (bytes: [UInt8], frames: [Range<Int>]) {
         input.append(contentsOf: bytes)
         if case .greeting = state { readHello(random) }
-        if case .authenticating(let hellos) = state { authenticate(hellos, keys) }
+        if case .authenticating(let hellos) = state { authenticate(hellos, secret) }
         if case .authenticated = state, !input.isEmpty {
-            refuse("a request arrived before the welcome")
+            refuse(.protocolError, "a request arrived before the welcome")
         }
         guard case .open = state else { return ([], []) }
         var frames: [Range<Int>] = []
@@ -54,7 +61,7 @@ final class ServiceConnection {
                 frames.append(frame)
             }
         } catch {
-            refuse("the client \(error)")
+            refuse(.protocolError, "the client \(error)")
         }
         guard offset > 0 else { return ([], []) }
         defer { input = Array(input[offset...]) }
@@ -64,30 +71,32 @@ final class ServiceConnection {
     private func readHello(_ random: () -> UInt64) {
         guard input.count >= ClientWire.helloLength else { return }
         // Even another protocol gets a hello, from which its client can tell what listens here.
-        unsealed = ClientWire.hello(random)
-        guard let version = ClientWire.version(inHello: input), version >= ClientWire.version else {
-            isClosing = true
-            return
+        let theirs: UInt16 = ClientWire.version(inHello: input) ?? 0
+        if theirs > 0 { version = min(version, theirs) }
+        unsealed = ClientWire.hello(version: version, random)
+        guard theirs > 0 else {
+            return close(.protocolError, "the client uses another protocol, or TLS")
         }
         state = .authenticating(hellos: input[..<ClientWire.helloLength] + unsealed)
         input.removeFirst(ClientWire.helloLength)
     }
 
-    private func authenticate(_ hellos: [UInt8], _ keys: [HMAC]) {
+    private func authenticate(_ hellos: [UInt8], _ secret: ClientSecret?) {
         guard input.count > FrameSeal.headerLength else { return }
-        for key in keys {
+        for (position, key) in (secret?.keys ?? [ClientSecret.absent]).enumerated() {
             var candidate = SealedStream(key: key, hellos: hellos, isClient: false)
             var offset = 0
             guard let frame = try? candidate.open(input, at: &offset, limit: 1),
                 input[frame.lowerBound] == ClientWire.Request.authenticate.rawValue
             else { continue }
             stream = candidate
+            client.secretName = secret?.names[position]
             state = .authenticated
             return input.removeFirst(offset)
         }
         // An invalid header tells the client why, and reveals nothing that depends on the secret.
         unsealed += [UInt8](repeating: 0, count: FrameSeal.headerLength)
-        isClosing = true
+        close(.authenticationFailed, "the client has no secret that the service accepts")
     }
 
     /// Counts a request, which must then be answered.
@@ -112,11 +121,16 @@ final class ServiceConnection {
     }
 
     /// Tells an authenticated client why the connection closes.
-    func refuse(_ reason: String) {
+    func refuse(_ refusal: ClientRefusal, _ reason: String) {
         stream.reserve(5 + reason.utf8.count)
         stream.records.write(ClientWire.Response.refused.rawValue)
         reason.write(to: &stream.records)
-        isClosing = true
+        close(refusal, reason)
+    }
+
+    /// Closes the connection after the next flush, without telling the client why.
+    func close(_ reason: ClientRefusal, _ message: String) {
+        refusal = refusal ?? RequestRefusal(reason, message)
     }
 
     func send(_ directory: ServiceDirectory) {
@@ -139,7 +153,8 @@ final class ServiceConnection {
             // An error can quote a value of any size.
             let message: String = String(decoding: text.utf8.prefix(1000), as: UTF8.self)
             begin(.failure, ticket, byteCount: 13 + message.utf8.count)
-            stream.records.write(failure.rawValue)
+            stream.records.write(
+                (version < 2 && failure.refusal != nil ? .invalid : failure).rawValue)
             stream.records.write(index.rawValue)
             message.write(to: &stream.records)
         }

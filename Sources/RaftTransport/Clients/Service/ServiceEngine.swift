@@ -18,9 +18,10 @@ package struct ServiceEngine {
 
     /// True once the node serves requests. Until then, clients are sent to other members.
     package var isReady = false
-    private let keys: [HMAC]
+    private let secret: ClientSecret?
     private let options: ClientServiceOptions
-    private let admitCommand: (ArraySlice<UInt8>) throws(RequestRefusal) -> [UInt8]
+    private let gate: any RequestGate
+    private let version: UInt16
     private let clientAddress: (Peer, _ own: Peer?) -> String?
     private let random: () -> UInt64
     private var connections: [Int: ServiceConnection] = [:]
@@ -33,64 +34,117 @@ package struct ServiceEngine {
     private var nextStatus = MonotonicTime.zero
     private var wantsStatus = false
     private var awaitsStatus = false
+    /// The clients' requests for the status. The first `statusRequestsDue` arrived before the node was asked.
+    private var statusRequests: [ServiceWork.Ticket] = []
+    private var statusRequestsDue: Int = 0
+    private(set) var backlog: ResponseBacklog = ResponseBacklog()
+    private var refusals: RefusalReporter
+    private var requestCounts: (commands: Int, queries: Int) = (0, 0)
 
     /// - Parameters:
+    ///   - version: The highest protocol version. Tests lower it.
     ///   - clientAddress: Returns the address of a member's service, given that member and this one.
     ///   - random: The source of nonces.
     package init<Machine: StateMachine & ~Copyable>(
         for _: Machine.Type, secret: ClientSecret?, options: ClientServiceOptions,
+        version: UInt16 = ClientWire.version,
+        authorize: @escaping (ClientIdentity, ClientRequest<Machine.Command>) -> Bool = { _, _ in
+            true
+        },
         clientAddress: @escaping (Peer, _ own: Peer?) -> String?, random: @escaping () -> UInt64
     ) {
-        keys = secret?.keys ?? [ClientSecret.absent]
+        self.secret = secret
+        self.version = version
+        refusals = RefusalReporter(options.observe)
         self.options = options
-        admitCommand = CommandGate<Machine>.admit
+        gate = MachineGate<Machine>(authorize: authorize)
         self.clientAddress = clientAddress
         self.random = random
     }
 
     /// The time of the next flush, unless an event comes first.
-    package var deadline: MonotonicTime? { handshakes.first?.handshakeDeadline }
+    package var deadline: MonotonicTime? {
+        let handshake: MonotonicTime? = handshakes.first?.handshakeDeadline
+        return backlog.deadline.map { min($0, handshake ?? $0) } ?? handshake
+    }
+
+    package var metrics: ClientServiceMetrics {
+        ClientServiceMetrics(
+            connections: connections.count - handshakes.count, unsentBytes: backlog.totalBytes,
+            commands: requestCounts.commands, queries: requestCounts.queries,
+            refusals: refusals.counts)
+    }
 
     // MARK: Connections
 
     /// Takes a new connection. At the limit, it replaces the oldest incomplete handshake or is closed.
-    package mutating func connected(_ id: Int, at now: MonotonicTime) {
-        let connection = ServiceConnection(id, handshakeDeadline: now + Self.handshakeTimeout)
-        if connections.count >= options.maximumConnections {
-            guard let oldest = handshakes.first else { return close(connection) }
-            close(oldest)
-        }
+    package mutating func connected(
+        _ id: Int, from client: ClientIdentity = ClientIdentity(address: ""), at now: MonotonicTime
+    ) {
+        refusals.advance(to: now)
+        let connection: ServiceConnection = ServiceConnection(
+            id, client: client, version: version, handshakeDeadline: now + Self.handshakeTimeout)
         connections[id] = connection
         handshakes.append(connection)
+        if connections.count > options.maximumConnections, let oldest = handshakes.first {
+            oldest.close(.tooManyConnections, "maximumConnections is \(options.maximumConnections)")
+            close(oldest)
+        }
     }
+
+    /// Reports a connection that did not get past its TLS handshake.
+    mutating func refusedTLS(from address: String, _ reason: String, at now: MonotonicTime) {
+        refusals.advance(to: now)
+        refusals.report(
+            RequestRefusal(.authenticationFailed, reason), of: ClientIdentity(address: address))
+    }
+
+    /// Takes the number of bytes that a socket has not written yet. Report it after a send, and then until it is 0.
+    package mutating func unsent(_ byteCount: Int, on id: Int, at now: MonotonicTime) {
+        guard let connection = connections[id], !backlog.update(byteCount, on: id, at: now) else {
+            return
+        }
+        connection.close(.slowReader, "the client has not read \(byteCount) bytes of responses")
+        close(connection)
+    }
+
+    func isOpen(_ id: Int) -> Bool { connections[id] != nil }
+
+    func hasRoom(on id: Int) -> Bool { backlog.hasRoom(on: id) }
 
     package mutating func disconnected(_ id: Int) {
         connections[id] = nil
+        backlog.remove(id)
         handshakes.removeAll { $0.id == id }
     }
 
     package mutating func received(_ bytes: [UInt8], on id: Int, at now: MonotonicTime) {
         guard let connection = connections[id] else { return }
         schedule(connection)
+        refusals.advance(to: now)
         let (input, frames) = connection.receive(
-            bytes, keys: keys, frameLimit: options.maximumFrameBytes, random: random)
+            bytes, secret: secret, frameLimit: options.maximumFrameBytes, random: random)
         do throws(DecodingFailure) {
             for frame in frames {
                 var reader = ByteReader(input, in: frame)
                 while reader.remaining > 0 { try readRequest(&reader, in: input, from: connection) }
             }
         } catch {
-            connection.refuse("malformed request: \(error)")
+            connection.refuse(.protocolError, "malformed request: \(error)")
         }
         if case .authenticated = connection.state, !connection.isClosing {
-            if isReady { wantsStatus = true } else { connection.refuse("the member is not ready") }
+            if isReady {
+                wantsStatus = true
+            } else {
+                connection.refuse(.notReady, "the member is not ready")
+            }
         }
         if !frames.isEmpty, nextStatus <= now { wantsStatus = true }
         if connection.isClosing { close(connection) }
     }
 
     private mutating func close(_ connection: ServiceConnection) {
-        connection.isClosing = true
+        if let refusal = connection.refusal { refusals.report(refusal, of: connection.client) }
         schedule(connection)
         disconnected(connection.id)
     }
@@ -103,7 +157,11 @@ package struct ServiceEngine {
 
     /// Closes overdue handshakes, and returns at most one write for each connection.
     package mutating func flush(at now: MonotonicTime) -> [Action] {
-        while let oldest = handshakes.first, oldest.handshakeDeadline <= now { close(oldest) }
+        refusals.advance(to: now)
+        while let oldest = handshakes.first, oldest.handshakeDeadline <= now {
+            oldest.close(.protocolError, "the handshake timed out")
+            close(oldest)
+        }
         var actions: [Action] = []
         for connection in scheduled {
             connection.isScheduled = false
@@ -123,24 +181,40 @@ package struct ServiceEngine {
         let type = ClientWire.Request(rawValue: try reader.read())
         let id = try reader.read(UInt64.self)
         switch type {
-        case .authenticate, nil:
+        case .status where connection.version >= 2:
+            guard let ticket = admit(id, try reader.readCountedRange().count, connection) else {
+                return
+            }
+            guard gate.allowsStatus(from: connection.client) else {
+                return finish(
+                    ticket,
+                    .failure(.unauthorized, "the client is not authorized to read the status"))
+            }
+            statusRequests.append(ticket)
+        case .authenticate, .status, nil:
             throw DecodingFailure("a known request type", at: reader.position - 9)
         case .openSession:
             let lifetime = Interval(nanoseconds: try reader.read())
             if let ticket = admit(id, 0, connection) { work.sessions.append((ticket, lifetime)) }
         case .command:
+            requestCounts.commands += 1
             let stamp = try SessionStamp(from: &reader)
             let range = try reader.readCountedRange()
             guard var ticket = admit(id, range.count, connection) else { return }
             // The node would reject the whole batch, including other clients' commands.
             let command: [UInt8]
-            do throws(RequestRefusal) { command = try admitCommand(input[range]) } catch {
-                return connection.answer(ticket, .failure(.invalid, error.message))
+            do throws(RequestRefusal) {
+                command = try gate.admit(input[range], from: connection.client)
+            } catch {
+                let failure: ClientWire.Failure =
+                    error.reason == .unauthorized ? .unauthorized : .unsupportedRequest
+                return finish(ticket, .failure(failure, error.message))
             }
             ticket.commandBytes = command.count
             work.batch.append(as: stamp) { $0.bytes.append(contentsOf: command) }
             work.tickets.append(ticket)
         case .query:
+            requestCounts.queries += 1
             let range = try reader.readCountedRange()
             var body = ByteReader(input, in: range)
             let consistency = try ClientWire.readConsistency(from: &body)
@@ -154,19 +228,31 @@ package struct ServiceEngine {
     }
 
     /// Returns a ticket, or answers that the connection has too much in flight.
-    private func admit(_ id: UInt64, _ byteCount: Int, _ connection: ServiceConnection)
+    private mutating func admit(_ id: UInt64, _ byteCount: Int, _ connection: ServiceConnection)
         -> ServiceWork.Ticket?
     {
         let ticket = ServiceWork.Ticket(connection: connection.id, id: id, byteCount: byteCount)
         if connection.admit(byteCount: byteCount) { return ticket }
-        connection.answer(
-            ticket, .failure(.overloaded, "too many requests are in flight on this connection"))
+        let message: String = "too many requests are in flight on this connection"
+        refusals.report(RequestRefusal(.overloaded, message), of: connection.client)
+        connection.answer(ticket, .failure(.overloaded, message))
         return nil
+    }
+
+    /// Returns whether a query may run. If not, answers it.
+    mutating func authorize(_ query: ServiceWork.Query, _ argument: any Sendable) -> Bool {
+        guard let client = connections[query.ticket.connection]?.client else { return false }
+        if gate.allowsQuery(query.name, argument, from: client) { return true }
+        finish(
+            query.ticket,
+            .failure(.unauthorized, "the client is not authorized to run query '\(query.name)'"))
+        return false
     }
 
     /// Returns the requests that have arrived since the last call.
     package mutating func takeWork(at now: MonotonicTime) -> ServiceWork {
-        if wantsStatus, !awaitsStatus {
+        if wantsStatus || !statusRequests.isEmpty, !awaitsStatus {
+            statusRequestsDue = statusRequests.count
             (work.needsStatus, awaitsStatus) = (true, true)
             nextStatus = now + Self.statusInterval
         }
@@ -178,7 +264,11 @@ package struct ServiceEngine {
     // MARK: Replies
 
     package mutating func finish(_ ticket: ServiceWork.Ticket, _ reply: ServiceReply) {
-        recipient(of: ticket)?.answer(ticket, reply)
+        guard let connection = recipient(of: ticket) else { return }
+        if case .failure(let failure, let message, _) = reply, let reason = failure.refusal {
+            refusals.report(RequestRefusal(reason, message), of: connection.client)
+        }
+        connection.answer(ticket, reply)
     }
 
     /// Answers some commands of a batch.
@@ -215,6 +305,7 @@ package struct ServiceEngine {
     /// Welcomes the clients that wait for it, and tells the others if the leader or the members have changed.
     package mutating func update(_ status: NodeStatus) {
         awaitsStatus = false
+        defer { answerStatusRequests(status) }
         guard let cluster = status.cluster else { return }
         let peers: [Peer] = status.configuration?.members ?? []
         let own = peers.first { $0.id == status.member }
@@ -241,6 +332,17 @@ package struct ServiceEngine {
             schedule(connection)
         }
         handshakes.removeAll { if case .open = $0.state { true } else { false } }
+    }
+
+    private mutating func answerStatusRequests(_ status: NodeStatus) {
+        guard statusRequestsDue > 0 else { return }
+        var writer: ByteWriter = ByteWriter()
+        writer.encode(ClusterStatus.Record(status, directory))
+        for ticket in statusRequests.prefix(statusRequestsDue) {
+            finish(ticket, .answer(writer.bytes, status.appliedIndex))
+        }
+        statusRequests.removeFirst(statusRequestsDue)
+        statusRequestsDue = 0
     }
 
     private mutating func recipient(of ticket: ServiceWork.Ticket) -> ServiceConnection? {

@@ -77,10 +77,12 @@ package enum ServiceReply: Sendable {
         case .tooLarge: .failure(.tooLarge, "the command exceeds the member's commandBytes")
         case .sessionEnded: .failure(.sessionEnded, "the client's session has ended")
         case .outOfWindow: .failure(.invalid, "the sequence number is outside the session's window")
-        case .malformed, .tokenMismatch:
+        case .tokenMismatch: .failure(.invalid, "the token was used for another command")
+        case .malformed:
             .failure(
-                .invalid,
-                "the state machine cannot decode the command, or does not allow it to be repeated")
+                .rejectedByCluster,
+                "the cluster rejected the command: either the leader's program cannot run it, or it crashed "
+                    + "members and was skipped; the members' logs have the reason")
         }
     }
 }
@@ -107,15 +109,20 @@ package struct QueryTable<Machine: StateMachine & ~Copyable>: Sendable {
             let name = String(decoding: request.name.utf8.prefix(100), as: UTF8.self)
             engine.finish(
                 request.ticket,
-                .failure(.invalid, "unknown query '\(name)'; pass it to the members' ClientService")
+                .failure(
+                    .unsupportedRequest,
+                    "unknown query '\(name)'; pass it to the members' ClientService")
             )
             return nil
         }
-        do throws(DecodingFailure) { return try query.prepare(request.argument) } catch {
-            let message = String(decoding: error.description.utf8.prefix(1000), as: UTF8.self)
+        do throws(DecodingFailure) {
+            let prepared: AnyRaftQuery<Machine>.Prepared = try query.prepare(request.argument)
+            return engine.authorize(request, prepared.argument) ? prepared.read : nil
+        } catch {
             engine.finish(
                 request.ticket,
-                .failure(.invalid, "invalid argument for query '\(query.name)': \(message)"))
+                .failure(
+                    .unsupportedRequest, "invalid argument for query '\(query.name)': \(error)"))
             return nil
         }
     }

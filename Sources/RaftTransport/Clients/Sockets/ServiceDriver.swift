@@ -11,20 +11,18 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private enum Completion: Sendable {
         case commands([ServiceWork.Ticket], Outcomes<Machine.Output>)
         case reply(ServiceWork.Ticket, ServiceReply)
+        case answers(QueryScheduler<Machine>.Batch, [ServiceReply])
         case status(NodeStatus)
     }
 
-    /// A connection is not read while it has more unsent bytes than this.
-    private static var readPauseBytes: Int { 1 << 20 }
-    /// A connection is closed when it has more unsent bytes than this.
-    private static var maximumUnsentBytes: Int { 64 << 20 }
-
+    /// A copy of the engine's metrics for other threads.
+    let metrics: Locked<ClientServiceMetrics> = Locked(ClientServiceMetrics())
     private let node: RaftNode<Machine>
     private let loop: EventLoop
     private let listener: ServiceListener
     private let tls: TLSCredentials?
     private let demand: CertificateDemand
-    private let queries: QueryTable<Machine>
+    private var queries: QueryScheduler<Machine>
     private let completions = Mailbox<Completion>()
     private var taken: [Completion] = []
     private var engine: ServiceEngine
@@ -34,7 +32,8 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     init(
         _ node: RaftNode<Machine>, _ listener: ServiceListener, secret: ClientSecret?,
         tls: TLSCredentials?,
-        queries: QueryTable<Machine>, options: ClientServiceOptions
+        queries: QueryTable<Machine>, options: ClientServiceOptions,
+        authorize: @escaping (ClientIdentity, ClientRequest<Machine.Command>) -> Bool
     ) throws(RaftError) {
         do throws(SystemError) { loop = try EventLoop(name: "raft-service") } catch {
             throw RaftError(.transport, "cannot create an event loop: \(error)")
@@ -42,17 +41,21 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         self.node = node
         self.listener = listener
         self.tls = tls
-        self.queries = queries
+        self.queries = QueryScheduler(queries)
         demand = options.requiresClientCertificate ? .required : .none
         let port = listener.address.port
         engine = ServiceEngine(
-            for: Machine.self, secret: secret, options: options,
+            for: Machine.self, secret: secret, options: options, authorize: authorize,
             clientAddress: { options.address(of: $0, own: $1, port: port) },
             random: { SystemRandom.uint64() })
     }
 
     func start() {
-        listener.open(on: loop, tls: tls, demand: demand) { [self] in accept($0) }
+        listener.open(on: loop, tls: tls, demand: demand) { [self] in
+            accept($0, from: $1)
+        } refused: { [self] address, error in
+            engine.refusedTLS(from: address.description, SocketFailure(error).reason, at: now)
+        }
         loop.add(self, phase: .process)
         loop.start()
     }
@@ -64,10 +67,11 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             loop.whenStopped { continuation.resume() }
             loop.perform { [self] in
+                takeCompletions()
                 flush()
                 listener.close()
-                for socket in sockets.values { socket.close() }
-                sockets = [:]
+                for id in sockets.keys.sorted() { close(id) }
+                publishMetrics()
                 loop.remove(self)
                 loop.stop()
             }
@@ -77,22 +81,31 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     private var now: MonotonicTime { MonotonicTime(nanoseconds: loop.now) }
 
     func turn(now _: UInt64) -> Turn {
+        for id in engine.backlog.connections {
+            engine.unsent(sockets[id]?.unsentBytes ?? 0, on: id, at: now)
+        }
+        takeCompletions()
+        // The answers must count as unsent before further queries are scheduled.
+        flush()
         submit(engine.takeWork(at: now))
         flush()
         return Turn(deadline: engine.deadline?.nanoseconds)
     }
 
-    private func accept(_ socket: Socket) {
+    private func accept(_ socket: Socket, from address: SocketAddress) {
+        let client: ClientIdentity = ClientIdentity(address: address.description)
         lastConnection += 1
         let id = lastConnection
-        sockets[id] = try? BufferedSocket(socket, on: loop, readPauseBytes: Self.readPauseBytes) {
+        sockets[id] = try? BufferedSocket(
+            socket, on: loop, readPauseBytes: ResponseBacklog.pauseBytes
+        ) {
             [self] event in
             switch event {
             case .success(let bytes): engine.received(bytes, on: id, at: now)
             case .failure: close(id)
             }
         }
-        if sockets[id] != nil { engine.connected(id, at: now) }
+        if sockets[id] != nil { engine.connected(id, from: client, at: now) }
     }
 
     private func close(_ id: Int) {
@@ -109,15 +122,12 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             let tickets = work.tickets
             node.submit(checked: work.batch) { self.post(.commands(tickets, $0)) }
         }
-        for query in work.queries {
-            guard let read = queries.prepare(query, &engine) else { continue }
-            let ticket = query.ticket
-            node.read(query.consistency) { [self] machine, context in
-                let reply = read(machine, context.appliedIndex)
-                post(
-                    .reply(ticket, node.isStateSound ? reply : ServiceReply(ReadError.unavailable)))
+        for batch in queries.schedule(work.queries, &engine) {
+            node.read(batch.consistency) { [self] machine, context in
+                let replies: [ServiceReply] = batch.run(on: machine, at: context.appliedIndex)
+                post(.answers(batch, node.isStateSound ? replies : batch.failing(.unavailable)))
             } failure: {
-                self.post(.reply(ticket, ServiceReply($0)))
+                self.post(.answers(batch, batch.failing($0)))
             }
         }
     }
@@ -126,23 +136,35 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         if completions.append(completion) { loop.wake() }
     }
 
-    private func flush() {
+    private func takeCompletions() {
         completions.swap(into: &taken)
         for completion in taken {
             switch completion {
             case .commands(let tickets, let outcomes):
                 engine.finish(tickets, outcomes.results, of: Machine.self)
             case .reply(let ticket, let reply): engine.finish(ticket, reply)
+            case .answers(let batch, let replies): queries.finish(batch, replies, &engine)
             case .status(let status): engine.update(status)
             }
         }
         taken.removeAll(keepingCapacity: true)
-        for action in engine.flush(at: now) {
+    }
+
+    private func publishMetrics() {
+        let latest: ClientServiceMetrics = engine.metrics
+        metrics.withLock { $0 = latest }
+    }
+
+    private func flush() {
+        let actions: [ServiceEngine.Action] = engine.flush(at: now)
+        publishMetrics()
+        for action in actions {
             switch action {
             case .send(let id, let bytes):
                 guard let socket = sockets[id] else { continue }
                 socket.send(bytes)
-                if socket.unsentBytes > Self.maximumUnsentBytes { close(id) }
+                engine.unsent(socket.unsentBytes, on: id, at: now)
+                if !engine.isOpen(id) { close(id) }
             case .close(let id): close(id)
             }
         }

@@ -10,7 +10,7 @@ final class ServiceListener: IOHandler, TurnTaker {
     private var loop: EventLoop?
     private var registration: Registration?
     private var reception: TLSReception?
-    private var accepted: (Socket) -> Void = { $0.close() }
+    private var accepted: (Socket, SocketAddress) -> Void = { socket, _ in socket.close() }
     /// The time at which accepting starts, or resumes after a failure.
     private var pausedUntil: UInt64? = 0
 
@@ -37,7 +37,8 @@ final class ServiceListener: IOHandler, TurnTaker {
     /// - Parameter accepted: Takes over a connection, after its TLS handshake if there is one.
     func open(
         on loop: EventLoop, tls: TLSCredentials?, demand: CertificateDemand,
-        accepted: @escaping (Socket) -> Void
+        accepted: @escaping (Socket, SocketAddress) -> Void,
+        refused: @escaping (SocketAddress, TLSError) -> Void
     ) {
         self.loop = loop
         self.accepted = accepted
@@ -45,7 +46,7 @@ final class ServiceListener: IOHandler, TurnTaker {
         reception = tls.map {
             TLSReception(
                 $0, demand: demand, loop: loop, hint: "this client service requires TLS\n",
-                admit: { socket, _ in accepted(socket) }, refused: { _, _ in })
+                admit: accepted, refused: refused)
         }
         loop.add(self, phase: .collect)
     }
@@ -55,7 +56,7 @@ final class ServiceListener: IOHandler, TurnTaker {
         reception.take()?.close()
         descriptor.take()?.close()
         loop.take()?.remove(self)
-        accepted = { $0.close() }
+        accepted = { socket, _ in socket.close() }
     }
 
     func turn(now: UInt64) -> Turn {
@@ -76,7 +77,7 @@ final class ServiceListener: IOHandler, TurnTaker {
                 if let reception {
                     reception.welcome(socket, from: peer)
                 } else {
-                    accepted(Socket(socket))
+                    accepted(Socket(socket), peer)
                 }
             }
         } catch {

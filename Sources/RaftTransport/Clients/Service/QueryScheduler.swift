@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// Holds queries back until their clients have room for the answers.
+///
+/// The size of an answer is unknown until it is computed. So the node gets one batch at a time for each consistency
+/// level, and stops when the answers reach a size limit. The other queries wait for the next batch.
+package struct QueryScheduler<Machine: StateMachine & ~Copyable> {
+    fileprivate struct Query: Sendable {
+        let ticket: ServiceWork.Ticket
+        let consistency: ReadConsistency
+        let read: AnyRaftQuery<Machine>.Read
+    }
+
+    /// The queries that share one read of the node.
+    package struct Batch: Sendable {
+        package let consistency: ReadConsistency
+        fileprivate let queries: [Query]
+        fileprivate let byteLimit: Int
+
+        /// Answers the first queries, at least one.
+        package func run(on machine: borrowing Machine, at index: LogIndex) -> [ServiceReply] {
+            var replies: [ServiceReply] = []
+            var byteCount: Int = 0
+            for query in queries where byteCount < byteLimit {
+                let reply: ServiceReply = query.read(machine, index)
+                if case .answer(let bytes, _) = reply { byteCount += bytes.count }
+                replies.append(reply)
+            }
+            return replies
+        }
+
+        /// The replies if the read has failed.
+        package func failing(_ error: ReadError) -> [ServiceReply] {
+            Array(repeating: ServiceReply(error), count: queries.count)
+        }
+    }
+
+    /// The queries of one consistency level. Stale reads must not wait behind those that need a leader.
+    private struct Level {
+        /// The unanswered queries of each connection, including those of the running batch. No queue is empty.
+        var waiting: [Int: Queue<Query>] = [:]
+        /// The keys of `waiting`, least recently served first.
+        var order: [Int] = []
+        var isRunning: Bool = false
+
+        mutating func removeClosed(_ engine: borrowing ServiceEngine) {
+            for id in order where !engine.isOpen(id) { waiting[id] = nil }
+            order = order.filter { waiting[$0] != nil }
+        }
+
+        func next(_ engine: borrowing ServiceEngine) -> [Query] {
+            var queries: [Query] = []
+            for id in order where engine.hasRoom(on: id) {
+                guard let queue = waiting[id] else { continue }
+                for position in 0..<min(queue.count, ClientWire.requestsInFlight - queries.count) {
+                    let query: Query = queue[position]
+                    guard query.consistency == (queries.first ?? query).consistency else { break }
+                    queries.append(query)
+                }
+            }
+            return queries
+        }
+    }
+
+    private let table: QueryTable<Machine>
+    private let batchBytes: Int
+    private var levels: [Level] = [Level(), Level(), Level()]
+
+    /// - Parameter batchBytes: A batch ends with the answer that reaches this size.
+    package init(_ table: QueryTable<Machine>, batchBytes: Int = 1 << 20) {
+        self.table = table
+        self.batchBytes = batchBytes
+    }
+
+    /// Takes new queries, and returns the batches to run now. Pass each to `finish` afterwards.
+    package mutating func schedule(
+        _ requests: [ServiceWork.Query], _ engine: inout ServiceEngine
+    ) -> [Batch] {
+        for request in requests {
+            guard let read = table.prepare(request, &engine) else { continue }
+            let level: Int = Self.level(of: request.consistency)
+            let id: Int = request.ticket.connection
+            if levels[level].waiting[id] == nil { levels[level].order.append(id) }
+            levels[level].waiting[id, default: Queue()].append(
+                Query(ticket: request.ticket, consistency: request.consistency, read: read))
+        }
+        var batches: [Batch] = []
+        for level in levels.indices where !levels[level].order.isEmpty {
+            levels[level].removeClosed(engine)
+            guard !levels[level].isRunning else { continue }
+            let queries: [Query] = levels[level].next(engine)
+            guard let first = queries.first else { continue }
+            levels[level].isRunning = true
+            batches.append(
+                Batch(consistency: first.consistency, queries: queries, byteLimit: batchBytes))
+        }
+        return batches
+    }
+
+    /// Sends the replies to the first queries of a batch.
+    package mutating func finish(
+        _ batch: Batch, _ replies: [ServiceReply], _ engine: inout ServiceEngine
+    ) {
+        let level: Int = Self.level(of: batch.consistency)
+        var served: Set<Int> = []
+        for (query, reply) in zip(batch.queries, replies) {
+            engine.finish(query.ticket, reply)
+            let id: Int = query.ticket.connection
+            served.insert(id)
+            levels[level].waiting[id]?.removeFirst(1)
+            if levels[level].waiting[id]?.isEmpty == true { levels[level].waiting[id] = nil }
+        }
+        let order: [Int] = levels[level].order.filter { levels[level].waiting[$0] != nil }
+        levels[level].order = order.filter { !served.contains($0) } + order.filter(served.contains)
+        levels[level].isRunning = false
+    }
+
+    private static func level(of consistency: ReadConsistency) -> Int {
+        switch consistency {
+        case .linearizable: 0
+        case .recent: 1
+        case .stale: 2
+        }
+    }
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The responses that clients have not read yet, and the limits on them.
+struct ResponseBacklog {
+    /// A connection with more unsent bytes is not read, and its queries wait.
+    static let pauseBytes: Int = 1 << 20
+    /// A connection with more is closed. Only the outputs of commands can add up to this.
+    private static let connectionBytes: Int = 64 << 20
+    /// While all connections together have more, all queries wait, and stalled connections are closed.
+    private static let serviceBytes: Int = 128 << 20
+    private static let stallTimeout: Interval = .seconds(1)
+
+    /// For each connection with unsent bytes, their number and when the connection counts as stalled.
+    private var unsent: [Int: (byteCount: Int, stallsAt: MonotonicTime)] = [:]
+    private(set) var totalBytes: Int = 0
+
+    private var isFull: Bool { totalBytes > Self.serviceBytes }
+
+    var connections: [Int] { unsent.keys.sorted() }
+
+    var deadline: MonotonicTime? {
+        isFull ? connections.compactMap { unsent[$0]?.stallsAt }.min() : nil
+    }
+
+    func hasRoom(on id: Int) -> Bool { !isFull && unsent[id]?.byteCount ?? 0 <= Self.pauseBytes }
+
+    /// Records the unsent bytes of a connection.
+    /// - Returns: False if the connection must be closed.
+    mutating func update(_ byteCount: Int, on id: Int, at now: MonotonicTime) -> Bool {
+        var stallsAt: MonotonicTime = now + Self.stallTimeout
+        if let before = unsent[id], byteCount >= before.byteCount { stallsAt = before.stallsAt }
+        remove(id)
+        guard byteCount > 0 else { return true }
+        unsent[id] = (byteCount, stallsAt)
+        totalBytes += byteCount
+        return byteCount <= Self.connectionBytes && !(isFull && stallsAt <= now)
+    }
+
+    mutating func remove(_ id: Int) { totalBytes -= unsent.removeValue(forKey: id)?.byteCount ?? 0 }
+}
