@@ -22,7 +22,7 @@ extension Member {
 
     mutating func take(_ news: Replica.News, at now: Moment) {
         switch news {
-        case .divergence(let divergence): take(divergence)
+        case .divergence(let divergence): take(rebuildLimit.review(divergence))
         case .removal(let index): leave(since: index, at: now)
         }
     }
@@ -33,7 +33,7 @@ extension Member {
     /// comparison without a difference, or from what the others have.
     private mutating func take(_ divergence: Divergence) {
         actions.append(.tell(.statesDiffer(divergence)))
-        guard divergence.isOutvoted else { return }
+        guard divergence.isOutvoted, !divergence.isPersistent else { return }
         lastTrusted = divergence.lastAgreed
         beginAnew()
     }

@@ -89,6 +89,7 @@ package struct Member: Sendable {
     var departure: MonotonicTime?
     /// Snapshots of later states than this are not to be trusted.
     var lastTrusted: LogIndex?
+    var rebuildLimit: RebuildLimit = RebuildLimit()
 
     /// A member whose process begins.
     /// - Parameters:

@@ -151,7 +151,8 @@ package struct Replica: Sendable {
         applied = origin.last.index
         appliedTime = origin.time
         versions = origin.versions
-        marks = StateMarks(every: options.stateCheckInterval, after: origin.time)
+        marks = StateMarks(
+            of: identity.member, every: options.stateCheckInterval, after: origin.time)
         stream = StreamID(member: identity.member, boot: recovered.boot)
         map = recovered.map
         reads = PendingReads(boot: recovered.boot)

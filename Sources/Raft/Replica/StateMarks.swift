@@ -10,6 +10,30 @@ public struct Divergence: Sendable, Hashable {
     public let lastAgreed: LogIndex
     /// Whether a majority of the voters agree on a state that differs from this member's.
     public let isOutvoted: Bool
+    /// True if the checksums are those of encoded states, which differ if the members' types do.
+    var comparesEncodings: Bool = false
+    /// True if the member has agreed with a majority since it loaded its state.
+    var hasAgreedWithMajority: Bool = false
+    /// True if the member keeps its state although it is outvoted, because rebuilding has not helped.
+    var isPersistent: Bool = false
+}
+
+/// Stops a member from rebuilding its state for ever when its program encodes that state differently.
+struct RebuildLimit: Sendable {
+    /// The number of rebuilds since the member last agreed with a majority.
+    private var rebuilds: Int = 0
+
+    /// The first rebuild may start from one of the member's own snapshots, so it proves nothing.
+    private static let maximum: Int = 2
+
+    /// Counts the rebuild that a divergence calls for, or marks the divergence as persistent.
+    mutating func review(_ divergence: Divergence) -> Divergence {
+        guard divergence.isOutvoted, divergence.comparesEncodings else { return divergence }
+        if divergence.hasAgreedWithMajority { rebuilds = 0 }
+        var reviewed: Divergence = divergence
+        if rebuilds < Self.maximum { rebuilds += 1 } else { reviewed.isPersistent = true }
+        return reviewed
+    }
 }
 
 /// Compares this member's state with the others', after the first entry of every few seconds.
@@ -21,11 +45,15 @@ struct StateMarks: Sendable {
         var marks: [StateMark] = []
     }
 
+    private let member: MemberID
     private let interval: Int64
     private var period: Int64
     private var own: [StateMark] = []
     private var heard: [Heard] = []
     private var lastAgreed = LogIndex.zero
+    private var hasAgreedWithMajority: Bool = false
+    /// True once a checksum was computed from the encoded state.
+    var comparesEncodings: Bool = false
     private var told: [MemberID] = []
     /// What is to be told, and acted upon.
     private var found: Divergence?
@@ -36,7 +64,8 @@ struct StateMarks: Sendable {
     private static let longPeriods: Int64 = 30
 
     /// - Parameter time: That of the entry before the first.
-    init(every interval: Interval, after time: ClusterTime) {
+    init(of member: MemberID, every interval: Interval, after time: ClusterTime) {
+        self.member = member
         self.interval = max(1, Int64(interval.nanoseconds / 1_000_000))
         period = time.milliseconds / self.interval
     }
@@ -77,6 +106,10 @@ struct StateMarks: Sendable {
             hashes.append((other.member, mark.hash))
         }
         let others = hashes.filter { $0.hash != own.hash }.map(\.member)
+        let agreesWithMajority: Bool = configuration.quorumSatisfies { voter in
+            voter == member || hashes.contains { $0 == (voter, own.hash) }
+        }
+        if agreesWithMajority { hasAgreedWithMajority = true }
         guard !others.isEmpty else {
             if !hashes.isEmpty { (lastAgreed, told) = (max(lastAgreed, own.index), []) }
             return
@@ -91,6 +124,8 @@ struct StateMarks: Sendable {
         told = others
         found = Divergence(
             index: own.index, others: others, lastAgreed: lastAgreed, isOutvoted: isOutvoted)
+        found?.comparesEncodings = comparesEncodings
+        found?.hasAgreedWithMajority = hasAgreedWithMajority
     }
 
     /// Takes what is new to tell.
@@ -103,13 +138,32 @@ extension Divergence: CustomStringConvertible {
 
     var record: LogRecord {
         LogRecord(
-            isOutvoted
-                ? "state differs from the majority; rebuilding it; check this machine's memory and disk;"
-                    + " if it happens on several members, check that the state machine is deterministic"
-                : "state differs between members; if none of them rebuilds its state, check that the"
-                    + " commands after last_equal_index are deterministic, then restore a backup of"
-                    + " the member whose state you trust",
+            "\(finding); \(advice)",
             ["index": index, "members": LogRecord.list(others), "last_equal_index": lastAgreed])
+    }
+
+    private var finding: String {
+        guard isOutvoted else { return "state differs between members" }
+        return "state differs from the majority; "
+            + (isPersistent
+                ? "rebuilding did not help, so this member keeps its state" : "rebuilding it")
+    }
+
+    private var advice: String {
+        let change: String =
+            comparesEncodings
+            ? "adds, removes or changes a property of the state" : "changes the state or its hash"
+        let upgrade: String =
+            "if the members run different programs, the cause is probably that one \(change) "
+            + "without a new machine version: run the same program on all members; otherwise, "
+        if isPersistent { return upgrade + "check that the state machine is deterministic" }
+        if isOutvoted {
+            return upgrade
+                + "check that the state machine is deterministic, and this machine's memory and disk"
+        }
+        return upgrade
+            + "if none of them rebuilds its state, check that the commands after last_equal_index are "
+            + "deterministic, then restore a backup of the member whose state you trust"
     }
 }
 
@@ -124,7 +178,11 @@ extension Replica {
         else { return }
         switch digest {
         case .hash(let hash): note(StateMark(index: entry.index, hash: hash), at: now)
-        case .frozen(let hash): output.readerJobs.append(.digest(entry.index, hash))
+        case .frozen(let hash):
+            // Until this program's newest version is active, other members may run a program with other types.
+            guard abilities.machine.upperBound <= versions.machine else { return }
+            marks.comparesEncodings = true
+            output.readerJobs.append(.digest(entry.index, hash))
         }
     }
 
