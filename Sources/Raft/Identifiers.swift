@@ -59,19 +59,21 @@ public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible 
     public static let zero = LogIndex(0)
 
     /// The following position.
-    public var next: LogIndex { LogIndex(rawValue + 1) }
+    public var next: LogIndex { LogIndex(rawValue == .max ? .max : rawValue + 1) }
 
     /// The preceding position, or zero if this index is zero.
     public var previous: LogIndex { LogIndex(rawValue == 0 ? 0 : rawValue - 1) }
 
-    /// Returns the index `distance` entries after `index`.
+    /// Returns the index `distance` entries after `index`, or the nearest index that exists.
     public static func + (index: LogIndex, distance: Int) -> LogIndex {
-        LogIndex(index.rawValue + UInt64(distance))
+        let step: UInt64 = UInt64(distance.magnitude)
+        if distance < 0 { return LogIndex(index.rawValue - min(step, index.rawValue)) }
+        return LogIndex(index.rawValue + min(step, .max - index.rawValue))
     }
 
     /// Returns the distance from `b` to `a`, which is negative if `a` comes first.
     public static func - (a: LogIndex, b: LogIndex) -> Int {
-        Int(a.rawValue) - Int(b.rawValue)
+        a < b ? -Int(clamping: b.rawValue - a.rawValue) : Int(clamping: a.rawValue - b.rawValue)
     }
 
     /// Orders indexes by position.
@@ -141,10 +143,9 @@ public struct StreamID: Hashable, Comparable, Sendable {
     /// Creates the id of a member's stream.
     /// - Parameters:
     ///   - member: The member that accepts the commands.
-    ///   - boot: The member's incarnation number, kept by its storage. It must be less than 2^47.
+    ///   - boot: The member's incarnation number, kept by its storage. Only its lower 47 bits count.
     public init(member: MemberID, boot: UInt64) {
-        precondition(boot < 1 << 47, "boot number \(boot) does not fit 47 bits")
-        rawValue = 1 << 63 | UInt64(member.rawValue) << 47 | boot
+        rawValue = 1 << 63 | UInt64(member.rawValue) << 47 | boot & (1 << 47 - 1)
     }
 
     /// Creates an id from its encoded form in a log entry or message.

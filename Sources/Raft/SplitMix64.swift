@@ -31,9 +31,8 @@ public struct SplitMix64: RandomNumberGenerator, Sendable {
     }
 
     /// Returns a random number less than `bound`, uniformly distributed to within 2^-64.
-    /// - Parameter bound: The exclusive upper bound, which must be greater than zero.
+    /// - Parameter bound: The exclusive upper bound. If it is zero, the result is zero.
     public mutating func next(below bound: UInt64) -> UInt64 {
-        precondition(bound > 0, "a random number below zero was asked for")
-        return next().multipliedFullWidth(by: bound).high
+        next().multipliedFullWidth(by: bound).high
     }
 }

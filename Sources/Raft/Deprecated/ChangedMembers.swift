@@ -24,10 +24,8 @@ extension Configuration {
     ///   - learners: Members that are not voters.
     @available(*, deprecated, message: "read RaftNode.configuration, or call changeMembers")
     public init(voters: [MemberID], learners: [MemberID] = []) {
-        let all = voters + learners
-        precondition((1...9).contains(voters.count), "a configuration of \(voters.count) voters")
-        precondition(Set(all).count == all.count, "a member is listed twice in \(all)")
-        self.init(members: all.map { Peer(id: $0, address: "") }, voters: voters)
+        let all: [MemberID] = Set(voters + learners).sorted()
+        self.init(members: all.map { Peer(id: $0, address: "") }, voters: Set(voters).sorted())
     }
 }
 

@@ -106,7 +106,8 @@ public struct ProposalBatch: Sendable {
     public mutating func append(
         as token: CommandToken, encoding body: (inout ByteWriter) -> Void
     ) -> Int {
-        append(.ofToken) {
+        if !token.isValid { isMalformed = true }
+        return append(.ofToken) {
             token.write(to: &$0)
             body(&$0)
         }

@@ -11,22 +11,22 @@ public struct DurationHistogram: Sendable, Hashable {
 
     /// The number of samples in each bucket. The counts are not cumulative.
     public private(set) var counts = [UInt64](repeating: 0, count: bounds.count + 1)
-    /// The sum of all samples, in nanoseconds.
+    /// The sum of all samples, in nanoseconds. It wraps around on overflow.
     public private(set) var nanoseconds: UInt64 = 0
 
     /// Creates an empty histogram.
     public init() {}
 
     /// The total number of samples.
-    public var count: UInt64 { counts.reduce(0, +) }
+    public var count: UInt64 { counts.reduce(0, &+) }
 
     /// Records one or more samples of the same duration.
     /// - Parameters:
     ///   - interval: The duration of each sample.
-    ///   - count: The number of samples.
+    ///   - count: The number of samples. A negative number counts as zero.
     public mutating func add(_ interval: Interval, count: Int = 1) {
-        counts[bucket(of: interval.nanoseconds)] += UInt64(count)
-        nanoseconds += interval.nanoseconds * UInt64(count)
+        counts[bucket(of: interval.nanoseconds)] &+= UInt64(clamping: count)
+        nanoseconds &+= interval.nanoseconds &* UInt64(clamping: count)
     }
 
     mutating func add(_ other: DurationHistogram) {

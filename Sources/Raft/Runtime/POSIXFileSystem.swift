@@ -63,6 +63,8 @@ public final class POSIXFileSystem: FileSystem {
     public func read(
         _ file: FileHandle, at offset: Int, count: Int, into buffer: inout [UInt8]
     ) throws(FileError) -> Int {
+        // The buffer is allocated before the read, so a huge count is limited to what the file has.
+        let count: Int = count > 1 << 26 ? min(count, try size(of: file)) : max(0, count)
         let bytes = try attempt("read", file) { fd throws(SystemError) in
             try Files.pread(fd, count: count, at: offset)
         }

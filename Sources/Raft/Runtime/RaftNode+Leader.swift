@@ -32,7 +32,8 @@ extension RaftNode where Machine: ~Copyable {
                             return try await self.lead(elected.term, body)
                         } catch {
                             if !Task.isCancelled { onError(error) }
-                            try? await Task.sleep(for: retryDelay)
+                            try? await Task.sleep(
+                                for: min(max(retryDelay, .zero), .seconds(1 << 32)))
                         }
                     }
                 }

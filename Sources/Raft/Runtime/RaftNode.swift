@@ -57,7 +57,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
         transport: any Transport, fileSystem: any FileSystem, loop: EventLoop? = nil,
         observe: @escaping @Sendable (NodeEvent) -> Void = { _ in }
     ) throws(RaftError) {
-        if let problem = configuration.problem {
+        if let problem = configuration.problem ?? Machine.machineVersions.problem {
             throw RaftError(.invalidConfiguration, problem)
         }
         let nodeLoop: EventLoop

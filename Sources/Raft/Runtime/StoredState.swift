@@ -21,15 +21,13 @@ public struct StoredState: Sendable {
     /// Reads a range of bytes.
     ///
     /// The read blocks the member. Recently read pages usually come from the page cache.
-    /// - Parameter wanted: The range to read, which must lie within the state.
+    /// - Parameter wanted: The range to read. If it does not lie within the state, the result is `nil`.
     /// - Returns: The bytes, or `nil` if they are unreadable or corrupt. After such a failure, the
     ///   member discards the state machine's results and replaces its state. Code that reads
     ///   through callbacks must check ``RaftNode/isStateSound`` itself.
     /// - Complexity: O(*n*). Reads up to 8 KiB more than requested.
     public func read(_ wanted: Range<Int>) -> [UInt8]? {
-        precondition(
-            wanted.lowerBound >= 0 && wanted.upperBound <= count,
-            "bytes \(wanted) of \(count)")
+        guard wanted.lowerBound >= 0, wanted.upperBound <= count else { return nil }
         let start = range.lowerBound
         return file.read(start + wanted.lowerBound..<start + wanted.upperBound)
     }

@@ -12,13 +12,13 @@
 public struct MachineVersion: Hashable, Comparable, Sendable, ExpressibleByIntegerLiteral,
     CustomStringConvertible
 {
-    /// The version number, which is at least 1.
+    /// The version number. Valid versions start at 1.
     public let rawValue: UInt32
 
     /// Creates a version from its number.
-    /// - Precondition: The number is not zero.
+    ///
+    /// If ``StateMachine/machineVersions`` includes version 0, creating a node throws `invalidConfiguration`.
     public init(_ rawValue: UInt32) {
-        precondition(rawValue > 0, "machine version 0")
         self.rawValue = rawValue
     }
 
@@ -51,6 +51,11 @@ extension MachineVersion: WireCodable {
 }
 
 extension ClosedRange<MachineVersion> {
+    /// Why a state machine cannot declare these versions, if so.
+    package var problem: String? {
+        lowerBound < .first ? "machineVersions includes version 0; versions start at 1" : nil
+    }
+
     /// As a part of a sentence.
     package var words: String {
         lowerBound == upperBound ? "\(lowerBound) alone" : "\(lowerBound) to \(upperBound)"

@@ -32,11 +32,10 @@ public struct ByteReader: Sendable {
     /// Creates a reader over part of an array, without copying it.
     /// - Parameters:
     ///   - bytes: The whole array.
-    ///   - range: The range to read, which must lie within the array.
+    ///   - range: The range to read. If it does not lie within the array, every read throws.
     public init(_ bytes: [UInt8], in range: Range<Int>) {
-        precondition(
-            range.lowerBound >= 0 && range.upperBound <= bytes.count,
-            "range \(range) of \(bytes.count) bytes")
+        let range: Range<Int> =
+            range.lowerBound >= 0 && range.upperBound <= bytes.count ? range : 0..<0
         self.bytes = bytes
         next = range.lowerBound
         limit = range.upperBound

@@ -21,7 +21,8 @@ public enum TCPInquiry {
         tls: TLSContext? = nil, timeoutMilliseconds milliseconds: Int = 1000
     ) throws(RaftError) -> (member: Introduction, contact: String) {
         let (member, contact) = try ask(
-            at: address, about: subject, secret: secret, tls: tls, timeoutMilliseconds: milliseconds
+            at: address, about: subject, secret: secret, tls: tls,
+            timeoutMilliseconds: Int(Int32(clamping: max(0, milliseconds)))
         )
         return (member, Contact(decoding: contact).text)
     }

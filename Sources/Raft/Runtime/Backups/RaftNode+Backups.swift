@@ -6,7 +6,7 @@ extension RaftNode where Machine: ~Copyable {
     /// You can call this method on any member. The file gets its name only when it is complete,
     /// verified and durable, and then replaces an earlier file.
     /// - Parameters:
-    ///   - path: The path of the file, in a directory that exists.
+    ///   - path: The path of the file, in a directory that exists. A path inside a data directory is refused.
     ///   - consistency: With the default, the backup contains every command that was acknowledged
     ///     before the call. With `.stale`, it contains this member's state and needs no majority.
     ///   - timeout: How long to wait for a state of that consistency, as for a read. It does not
@@ -18,7 +18,11 @@ extension RaftNode where Machine: ~Copyable {
     public func backup(
         to path: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(BackupError) -> Backup {
-        let writer = try await writing { () throws(RaftError) in try BackupWriter(file: path) }
+        let data: String = lane.fileSystem.location
+        let writer = try await writing { () throws(RaftError) in
+            try BackupDestination.check(path, isOutside: data)
+            return try BackupWriter(file: path)
+        }
         var index = try await snapshot(consistency, timeout: timeout)
         for _ in 0..<Self.maximumAttempts {
             if try await copySnapshot(at: index, to: writer) {

@@ -111,6 +111,9 @@ public final class RaftHost: Sendable {
         group: GroupID, _ configuration: NodeConfiguration, environment: Machine.Environment,
         fileSystem: any FileSystem, observe: @escaping @Sendable (NodeEvent) -> Void = { _ in }
     ) throws(RaftError) -> RaftNode<Machine> {
+        if let problem = Machine.machineVersions.problem {
+            throw RaftError(.invalidConfiguration, problem)
+        }
         let configuration = try Self.adapt(configuration, to: group)
         let (threads, outbox) = try startThreads()
         let transport = GroupTransport(group: group, outbox: outbox)

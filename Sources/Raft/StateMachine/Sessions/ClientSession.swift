@@ -42,12 +42,12 @@ public struct ClientSession: Sendable {
     }
 
     /// Returns the stamp for retrying an unfinished command.
+    ///
+    /// For a command that has finished or has not begun, members refuse the stamp without executing anything.
     public func stamp(of sequence: UInt64) -> SessionStamp {
-        precondition(
-            sequence > finishedThrough && sequence <= last,
-            "command \(sequence), finished through \(finishedThrough), begun through \(last)")
-        return SessionStamp(
-            session: id, sequence: sequence, acknowledgedThrough: finishedThrough)
+        SessionStamp(
+            session: id, sequence: sequence,
+            acknowledgedThrough: sequence <= last ? finishedThrough : sequence)
     }
 
     /// Marks a command as finished, because its outcome is known or no longer needed.

@@ -28,11 +28,10 @@ public struct CommandToken: Hashable, Sendable {
     public static var minimumRetention: UInt32 { UInt32(SessionLimits().tokenAge) }
 
     /// Creates a token.
-    /// - Precondition: The length is in ``lengths`` and the window is in ``windows``. For
-    ///   client input, use ``init(validating:window:)``.
+    ///
+    /// If the length is not in ``lengths`` or the window is not in ``windows``, a proposal with this token is rejected
+    /// as ``ProposalError/Rejection/malformed``. To find out earlier, use ``init(validating:window:)``.
     public init(_ bytes: [UInt8], window: UInt32 = defaultWindow) {
-        precondition(Self.lengths.contains(bytes.count), "a token of \(bytes.count) bytes")
-        precondition(Self.windows.contains(window), "a window of \(window) ms")
         self.bytes = bytes
         self.window = window
     }
@@ -42,9 +41,11 @@ public struct CommandToken: Hashable, Sendable {
     ///   - bytes: The token's value, whose length must be in ``lengths``.
     ///   - window: The window in milliseconds, which must be in ``windows``.
     public init?(validating bytes: [UInt8], window: UInt32 = defaultWindow) {
-        guard Self.lengths.contains(bytes.count), Self.windows.contains(window) else { return nil }
         self.init(bytes, window: window)
+        guard isValid else { return nil }
     }
+
+    var isValid: Bool { Self.lengths.contains(bytes.count) && Self.windows.contains(window) }
 }
 
 extension CommandToken: WireCodable {
@@ -63,7 +64,7 @@ extension CommandToken: WireCodable {
     /// Writes a 4-byte window, a 1-byte length and the token's bytes.
     public func write(to writer: inout ByteWriter) {
         writer.write(window)
-        writer.write(UInt8(bytes.count))
+        writer.write(UInt8(clamping: bytes.count))
         writer.write(raw: bytes)
     }
 }
