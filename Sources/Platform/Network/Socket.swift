@@ -38,6 +38,9 @@ public struct Socket {
     /// - Returns: What to wait for before the next call; nil when it is done.
     public func shakeHands() throws(TLSError) -> Interest? { try session?.shakeHands() }
 
+    /// The common name in the other side's verified certificate, or `nil` unless there is exactly one.
+    public var peerCommonName: String? { session?.peerCommonName }
+
     /// Why TLS can't go on, after reading or writing has failed.
     public var failure: TLSError? { session?.failure }
 

@@ -59,6 +59,13 @@ final class OpenSSL: @unchecked Sendable {
     let keyUsage: @convention(c) (Object?) -> UInt32
     let subject: @convention(c) (Object?) -> Object?
     let nameText: @convention(c) (Object?, UnsafeMutablePointer<UInt8>?, Int32) -> Text?
+    let peerCertificate: @convention(c) (Object?) -> Object?
+    let findNameEntry: @convention(c) (Object?, Int32, Int32) -> Int32
+    let nameEntry: @convention(c) (Object?, Int32) -> Object?
+    let nameEntryValue: @convention(c) (Object?) -> Object?
+    let copyUTF8:
+        @convention(c) (UnsafeMutablePointer<UnsafeMutablePointer<UInt8>?>?, Object?) -> Int32
+    let freeMemory: @convention(c) (UnsafeMutableRawPointer?, Text?, Int32) -> Void
     let notBefore: @convention(c) (Object?) -> Object?
     let notAfter: @convention(c) (Object?) -> Object?
     let splitTime: @convention(c) (Object?, UnsafeMutableRawPointer?) -> Int32
@@ -159,6 +166,12 @@ final class OpenSSL: @unchecked Sendable {
         keyUsage = try find("X509_get_key_usage")
         subject = try find("X509_get_subject_name")
         nameText = try find("X509_NAME_oneline")
+        peerCertificate = try find("SSL_get0_peer_certificate")
+        findNameEntry = try find("X509_NAME_get_index_by_NID")
+        nameEntry = try find("X509_NAME_get_entry")
+        nameEntryValue = try find("X509_NAME_ENTRY_get_data")
+        copyUTF8 = try find("ASN1_STRING_to_UTF8")
+        freeMemory = try find("CRYPTO_free")
         notBefore = try find("X509_get0_notBefore")
         notAfter = try find("X509_get0_notAfter")
         splitTime = try find("ASN1_TIME_to_tm")

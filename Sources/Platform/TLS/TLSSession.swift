@@ -89,6 +89,24 @@ final class TLSSession {
         link.deallocate()
     }
 
+    /// See ``Socket/peerCommonName``.
+    var peerCommonName: String? {
+        guard let certificate = openSSL.peerCertificate(session),
+            openSSL.verificationResult(session) == 0
+        else { return nil }
+        let subject: OpaquePointer? = openSSL.subject(certificate)
+        // NID_commonName
+        let position: Int32 = openSSL.findNameEntry(subject, 13, -1)
+        guard position >= 0, openSSL.findNameEntry(subject, 13, position) < 0 else { return nil }
+        var text: UnsafeMutablePointer<UInt8>?
+        let count: Int32 = openSSL.copyUTF8(
+            &text, openSSL.nameEntryValue(openSSL.nameEntry(subject, position)))
+        guard count >= 0 else { return nil }
+        defer { openSSL.freeMemory(text, nil, 0) }
+        return String(
+            validating: UnsafeBufferPointer(start: text, count: Int(count)), as: UTF8.self)
+    }
+
     private enum Outcome {
         case blocked(Interest)
         case ended

@@ -71,6 +71,7 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
         }
         let table = try QueryTable<Machine>(queries)
         self.tls = try tls?.credentials()
+        self.tls?.requireName(of: address)
         let listener = try ServiceListener(address)
         self.address = listener.address.description
         self.node = node

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import RaftTransport
 import SwiftRaftPlatform
@@ -63,6 +64,7 @@ import Testing
     }
 
     @Test func `concurrent queries with large answers are each computed once`() async throws {
+        let count = testSize(quick: 80, full: 400)
         let computed = Locked(0)
         let large = RaftQuery("large") { (_: RemoteCounter) in
             computed.withLock { $0 += 1 }
@@ -73,14 +75,14 @@ import Testing
         try await ServedCluster(members: 1, queries: [large]).run { cluster in
             let client = try Client(cluster.addresses, secret: try clientSecret(), options: options)
             try await withThrowingDiscardingTaskGroup { tasks in
-                for _ in 0..<400 {
+                for _ in 0..<count {
                     tasks.addTask {
                         let answer = try await client.query(large)
                         #expect(answer.count == 1 << 20)
                     }
                 }
             }
-            #expect(computed.withLock { $0 } == 400)
+            #expect(computed.withLock { $0 } == count)
         }
     }
 

@@ -101,6 +101,8 @@ import Testing
             try ServedCluster(members: 1, options: options) { directory in
                 _ = try Certificates(in: directory)
                 return files("server", in: directory)
+            } authorize: { client, _ in
+                client.certificateName == "client"
             }
         }
         try await cluster.run { cluster in
@@ -119,6 +121,8 @@ import Testing
             #expect(try await propose(files("client", in: directory)) == 1)
 
             let server = files("server", in: directory)
+            #expect(await failure { try await propose(server) }?.refusal == .unauthorized)
+            #expect(cluster.services[0].metrics.refusals[.authenticationFailed] != nil)
             let peers = try TCPTransport(listen: "127.0.0.1:0", tls: server)
             let error = #expect(throws: RaftError.self) {
                 try ClientService(

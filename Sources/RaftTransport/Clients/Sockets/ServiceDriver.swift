@@ -93,7 +93,8 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
     }
 
     private func accept(_ socket: Socket, from address: SocketAddress) {
-        let client: ClientIdentity = ClientIdentity(address: address.description)
+        let client: ClientIdentity = ClientIdentity(
+            address: address.description, certificateName: socket.peerCommonName)
         lastConnection += 1
         let id = lastConnection
         sockets[id] = try? BufferedSocket(
