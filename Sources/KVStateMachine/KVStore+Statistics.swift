@@ -9,7 +9,7 @@ extension KVStore {
         public var keys = 0
         /// Keys that have a deadline.
         public var keysWithDeadline = 0
-        /// Bytes of keys and values.
+        /// Bytes of keys and values, and the whole cost of the keys that a slot move has staged. Those are not in ``keys``.
         public var payloadBytes = 0
         /// What all keys are taken to need, in bytes: their own, and what it costs to keep one at all.
         ///
@@ -96,17 +96,24 @@ extension KVStore {
     /// Figures for INFO and metrics, of all databases.
     /// - Complexity: O(1).
     public var statistics: Statistics {
-        var sum = ownStatistics
+        var sum: Statistics = visibleData
+        sum.payloadBytes += datasetBytes - sum.datasetBytes
+        sum.expired = expiredCount
         sum.allocatedBytes = allocator.usedBytes + shards.indexBytes
         sum.evicted = lookups.evictedCount
         sum.keyBytes = keyBytes
-        for other in databases {
-            guard let its = other?.store.ownStatistics else { continue }
+        for other in databases { sum.allocatedBytes += other?.store.shards.indexBytes ?? 0 }
+        return sum
+    }
+
+    /// The number and size of the keys that clients can see, which excludes those that a slot move has staged.
+    var visibleData: Statistics {
+        var sum: Statistics = Statistics()
+        for number in visibleDatabases.prefix(max(1, databases.count)) {
+            let its: Statistics = withDatabase(number) { $0.ownStatistics }
             sum.keys += its.keys
             sum.keysWithDeadline += its.keysWithDeadline
             sum.payloadBytes += its.payloadBytes
-            sum.allocatedBytes += other?.store.shards.indexBytes ?? 0
-            sum.expired += its.expired
         }
         return sum
     }

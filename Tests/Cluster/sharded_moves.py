@@ -6,7 +6,7 @@ import itertools
 import re
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import stored_data_sets as sets
 import wire
@@ -284,6 +284,39 @@ def cancelled_plans(cluster: Sharded) -> None:
     expect_equal(cluster.groups(), before, "the groups")
 
 
+def eviction(cluster: Sharded) -> None:
+    """A full group whose only keys with a TTL are still arriving evicts them after the move."""
+    source, target = cluster.groups()[:2]
+    moving, staying = source.key("cache"), target.key("fixed")
+
+    def set_limit(limit: int, policy: str) -> None:
+        for member in cluster.members:
+            with member.connect() as connection:
+                connection.call("CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", policy)
+
+    def has_evicted() -> bool:
+        with suppress(wire.ReplyError):
+            proxy.call("SET", staying, 1)
+        return bool(cluster.owner(moving).id == target.id and count(moving) < 20)
+
+    def count(key: str) -> int:
+        return int(proxy.call("EXISTS", *(f"{key}{number}" for number in range(20))))
+
+    with cluster.proxy() as proxy:
+        proxy.call("FLUSHALL")
+        set_limit(len(cluster.groups()) << 20, "volatile-lru")
+        try:
+            for number in range(20):
+                proxy.call("SET", f"{moving}{number}", "x" * 40_000, "EX", 9999)
+                proxy.call("SET", f"{staying}{number}", "x" * 40_000)
+            cluster.admin("MOVE", slot_of(moving), slot_of(moving), target.id)
+            wait_until("the target evicts moved keys", has_evicted, 60)
+            expect_equal(count(staying), 20, "the number of keys without a TTL")
+        finally:
+            set_limit(0, "noeviction")
+    cluster.settle()
+
+
 CHECKS = [
     values,
     optimistic_locks,
@@ -297,6 +330,7 @@ CHECKS = [
     random_commands,
     bad_plans,
     cancelled_plans,
+    eviction,
 ]
 
 

@@ -29,7 +29,7 @@ package struct EvictionSample {
         freeing bytes: Int, from store: borrowing KVStore, by policy: EvictionPolicy,
         using random: inout SplitMix64
     ) -> (command: KVCommand, freedBytes: Int)? {
-        let total = store.statistics
+        let total: KVStore.Statistics = store.visibleData
         let population = policy == .allKeysLRU ? total.keys : total.keysWithDeadline
         guard policy != .noEviction, population > 0 else { return nil }
         let needed = bytes / (total.datasetBytes / total.keys) + 1
@@ -100,7 +100,7 @@ package struct EvictionSample {
 
     private func command(
         freeing bytes: Int, from store: borrowing KVStore, victims: Int
-    ) -> (command: KVCommand, freedBytes: Int) {
+    ) -> (command: KVCommand, freedBytes: Int)? {
         var words = ["kv.evict", policy == .allKeysLRU ? "ANY" : "VOLATILE"].map { Array($0.utf8) }
         var freed = KVStore.Statistics()
         var keyBytes = 0
@@ -117,9 +117,6 @@ package struct EvictionSample {
             keyBytes += entry.key.count
             if freed.datasetBytes >= bytes || keyBytes >= Self.maximumKeyBytes { break }
         }
-        guard let command = try? KVCommand(words) else {
-            preconditionFailure("'kv.evict' refuses the \(freed.keys) chosen keys")
-        }
-        return (command, freed.datasetBytes)
+        return (try? KVCommand(words)).map { ($0, freed.datasetBytes) }
     }
 }

@@ -45,7 +45,7 @@ package final class Definitions: Sendable {
 
     /// The command that gives a data group a script; nil if the directory does not have it.
     package func load(scriptNamed name: String) -> KVCommand? {
-        scripts[name].map { KVCommand(own: "script", Array("LOAD".utf8), $0) }
+        scripts[name].flatMap { try? KVCommand([Array("SCRIPT".utf8), Array("LOAD".utf8), $0]) }
     }
 
     /// The lowercase names of the scripts that a command, or the commands of a transaction, run with `EVALSHA`.
