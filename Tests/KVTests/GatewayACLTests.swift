@@ -126,13 +126,14 @@ import Testing
         _ = bob.call(
             "FLUSHALL", "CONFIG SET maxmemory 5", "KV.IDEM t FLUSHDB", "SET k v", "ACL LIST")
         _ = bob.call("ACL SETUSER bob -flushall")
-        _ = bob.call("FLUSHALL")
+        _ = bob.call("FLUSHALL", "ACL SETUSER bob > secret")
         let start = "audit: user=bob client=127.0.0.1:50000"
         #expect(
             lines == [
                 "audit: user=default client=127.0.0.1:50000 ACL SETUSER bob on >… +@all ~*",
                 "\(start) FLUSHALL", "\(start) CONFIG SET maxmemory 5", "\(start) FLUSHDB",
                 "\(start) ACL SETUSER bob -flushall", "\(start) refused: FLUSHALL",
+                "\(start) refused: ACL SETUSER bob …",
             ])
     }
 }

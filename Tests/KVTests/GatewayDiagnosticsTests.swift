@@ -62,7 +62,11 @@ import Testing
         _ = client.call(
             "AUTH bob geheim", "HELLO 2 AUTH bob geheim", "ACL SETUSER bob >geheim",
             "ACL SETUSR bob >geheim", "CONFIG SET masterauth geheim", "KV.IDEM t AUTH geheim",
-            "CONFIG SET timeout 1 requirepass geheim", "CONFIG SET requirepass geheim")
+            "CONFIG SET timeout 1 requirepass geheim", "SENTINEL SET m auth-pass geheim",
+            "sentinel set m quorum 2 AUTH-PASS geheim", "SENTINEL CONFIG SET sentinel-pass geheim",
+            "COMMAND GETKEYS MIGRATE h 1 k 0 1 AUTH geheim", "COMMAND GETKEYSANDFLAGS AUTH geheim",
+            "MIGRATE h 1 k 0 1 AUTH2 bob geheim", "ACL DRYRUN bob AUTH geheim",
+            "CONFIG SET requirepass geheim")
         for text in [client.call("SLOWLOG GET -1"), monitor.answer] {
             #expect(text.contains("(redacted)") && !text.contains("geheim"))
         }

@@ -20,9 +20,7 @@ struct CommandSummary {
 
     /// Summarizes a command that a script has called.
     func words(of command: [[UInt8]]) -> [[UInt8]] {
-        words(count: command.count) { index in
-            unsafe command[index].withUnsafeBytes { unsafe shortened($0) }
-        }
+        RequestArguments.with(command) { words(of: $0) }
     }
 
     /// Summarizes a data command from its arguments in their log format.
@@ -73,11 +71,23 @@ struct CommandSummary {
         return rest == 0 ? start : start + "... (\(rest) more bytes)".utf8
     }
 
+    /// The subcommands of `SENTINEL` whose only argument is the name of a master.
+    private static let sentinelQueries: [StaticString] = [
+        "GET-MASTER-ADDR-BY-NAME", "MASTER", "REPLICAS", "SLAVES", "SENTINELS",
+    ]
+
     /// Errs on the side of hiding, because a mistyped command may have its password anywhere.
     private static func isSecret(_ index: Int, in arguments: RequestArguments) -> Bool {
         if arguments.matches(0, "AUTH") { return index > 0 }
         guard index > 1 else { return false }
         if arguments.matches(0, "HELLO") || arguments.matches(0, "ACL") { return true }
+        if arguments.matches(0, "SENTINEL") {
+            return !sentinelQueries.contains { arguments.matches(1, $0) }
+        }
+        // These quote another command, such as MIGRATE with its AUTH option.
+        if arguments.matches(0, "COMMAND") {
+            return index > 2 && CommandCommands.asksForKeys(arguments)
+        }
         guard arguments.matches(0, "CONFIG"), !arguments.matches(1, "GET") else { return false }
         let name: String = arguments.string(at: index - index % 2).lowercased()
         return ConfigParameter(rawValue: name) == nil && name != "requirepass"

@@ -13,11 +13,12 @@ enum AuditLog {
     static func record(_ arguments: RequestArguments, on connection: Connection, isRefused: Bool) {
         guard isAdministrative(arguments) else { return }
         let user = connection.login.user?.name ?? Array("-".utf8)
-        // The value of an unknown parameter may be a secret too.
+        // A mistyped rule or the value of an unknown parameter may be a secret too.
         let mayHaveSecret =
-            arguments.matches(0, "CONFIG")
-            && (isRefused
-                || (2..<arguments.count).contains { arguments.matches($0, "REQUIREPASS") })
+            isRefused && arguments.matches(0, "ACL") && arguments.matches(1, "SETUSER")
+            || arguments.matches(0, "CONFIG")
+                && (isRefused
+                    || (2..<arguments.count).contains { arguments.matches($0, "REQUIREPASS") })
         let count = mayHaveSecret ? 3 : maximumWords
         let words = (0..<min(arguments.count, count)).map { index in
             index == 0
