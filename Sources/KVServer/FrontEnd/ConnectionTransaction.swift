@@ -37,6 +37,8 @@ struct ConnectionTransaction {
 
     /// The longest transaction that can be answered without the log. Only the log runs it in slices.
     private static var longestRead: Int { 64 << 10 }
+    /// An upper bound on what the log needs for a watched key besides its name.
+    static var bytesPerWatchedKey: Int { 16 }
 
     /// True if keys are watched or commands queued.
     var isActive: Bool { isQueuing || byteCount > 0 }
@@ -62,7 +64,7 @@ struct ConnectionTransaction {
     /// Makes the transaction depend on a key's revision. It must have no commands yet.
     mutating func watch(_ key: [UInt8], in database: UInt8, revision: UInt64) {
         unsafe key.withUnsafeBytes { unsafe commands.watch($0, in: database, revision: revision) }
-        byteCount += key.count + 4
+        byteCount += key.count + Self.bytesPerWatchedKey
         watchedCount += 1
     }
 

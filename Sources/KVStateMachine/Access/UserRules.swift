@@ -117,7 +117,13 @@ extension UserRules {
         }
         let isDefault = name == User.defaultName
         var words: [[UInt8]] = []
+        var byteCount: Int = 0
         for rule in try merged(arguments) {
+            // Checking a selector takes quadratic time. A password is logged only as a short hash.
+            let isPassword: Bool =
+                rule.first == UInt8(ascii: ">") || rule.first == UInt8(ascii: "<")
+            byteCount += CommandCall.lengthBytes + (isPassword ? 0 : rule.count)
+            guard byteCount <= UserTable.mostBytesOfUser else { throw .tooManyRules }
             do throws(RuleError) {
                 switch rule.first {
                 case UInt8(ascii: ">"): words.append(hashed(rule, as: "#"))
@@ -173,10 +179,9 @@ extension UserRules {
         var selector: [UInt8]?
         for argument in arguments {
             let isEnd = argument.last == UInt8(ascii: ")")
-            if let begun = selector {
-                let all = begun + " ".utf8 + argument
-                selector = isEnd ? nil : all
-                if isEnd { rules.append(all) }
+            if selector != nil {
+                selector?.append(contentsOf: " ".utf8 + argument)
+                if isEnd, let whole = selector.take() { rules.append(whole) }
             } else if argument.first == UInt8(ascii: "("), !isEnd {
                 selector = argument
             } else {

@@ -122,9 +122,9 @@ package import Raft
 
     /// The most bytes that the argument at an index, from 1 on, may have.
     func limit(ofArgument index: Int) -> Int {
-        if kind == .transaction || spec.number == SlotEnvelope.number {
-            return KVStore.maximumCommandBytes
-        }
+        // These arguments are commands, which the size of a log entry bounds. Release 0.2.0 could commit one that is a little
+        // longer than `maximumCommandBytes`.
+        if kind == .transaction || spec.number == SlotEnvelope.number { return .max }
         return spec.keys.contains(index) ? KVStore.maximumKeyBytes : KVStore.maximumValueBytes
     }
 }

@@ -40,7 +40,7 @@ extension KVError {
     /// A key is to be moved to where it is.
     static let sameDatabase = KVError("ERR source and destination objects are the same")
     /// A command has more bytes than fit a log entry.
-    static let commandTooLarge = KVError(
+    package static let commandTooLarge = KVError(
         "TOOLARGE command exceeds the limit of \(KVStore.maximumCommandBytes) bytes; split it into smaller commands"
     )
     /// Matching a pattern took so many comparisons that it was given up.

@@ -82,7 +82,7 @@ enum CommandCommands {
     }
 
     /// The command inside `KV.IDEM` or `KV.ONCE`, whose keys are those of the whole request. Other commands stay as they are.
-    private static func unwrapped(_ arguments: RequestArguments) -> RequestArguments {
+    static func unwrapped(_ arguments: RequestArguments) -> RequestArguments {
         var start = arguments.matches(0, "KV.IDEM") ? 2 : arguments.matches(0, "KV.ONCE") ? 3 : 0
         guard start > 0, start < arguments.count else { return arguments }
         if arguments.matches(start, start == 2 ? "PX" : "ACK") { start += 2 }

@@ -46,10 +46,13 @@ enum DataCommands {
         ) { unsafe arguments[$0] }
         var id = id
         // A script runs with the permissions of its caller, whose name becomes its last argument.
-        if id.isScript, connection.login.isRestricted, let caller = connection.login.user {
+        if let caller = caller(of: id, on: connection) {
             id.hasCaller = true
             writer.overwrite(id.logged, at: start)
             writer.write(counted: caller.name)
+            guard writer.bytes.count - start <= KVStore.maximumCommandBytes else {
+                throw .commandTooLarge
+            }
         }
         let consistency: ReadConsistency? =
             if case .read = id.kind { connection.consistency } else { nil }
@@ -59,6 +62,12 @@ enum DataCommands {
             hasScripts: id.isScripting && answer.elementCount != nil,
             answerElements: answer.elementCount)
 
+    }
+
+    /// The user whose name is appended to the command; nil unless it is a script of a restricted user.
+    @inline(__always)
+    static func caller(of id: CommandID, on connection: Connection) -> User? {
+        id.isScript && connection.login.isRestricted ? connection.login.user : nil
     }
 
     /// Appends the arguments of a read, each after its length. The store validates them when it answers.

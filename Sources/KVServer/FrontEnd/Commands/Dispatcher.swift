@@ -39,9 +39,10 @@ enum Dispatcher {
         if connection.calls.needsObserver, case .done = step {
             CallObserver.observe(command.id, arguments, on: connection)
         }
+        let isRefused: Bool = connection.info.refusalCount != refusals
+        if isRefused { TransactionCommands.noteRefusal(of: arguments, on: connection) }
         if isAudited, case .done = step {
-            AuditLog.record(
-                arguments, on: connection, isRefused: connection.info.refusalCount != refusals)
+            AuditLog.record(arguments, on: connection, isRefused: isRefused)
         }
         return step
     }

@@ -62,7 +62,7 @@ enum TransactionCommands {
         guard keys.allSatisfy({ $0.count <= KVStore.maximumKeyBytes }) else {
             return connection.refuse(.tooLarge(limit: KVStore.maximumKeyBytes))
         }
-        let byteCount = keys.reduce(0) { $0 + $1.count + 4 }
+        let byteCount = keys.reduce(0) { $0 + $1.count + ConnectionTransaction.bytesPerWatchedKey }
         guard connection.canCollect(byteCount) else {
             return connection.refuse(ErrorText.tooMuchCollected)
         }
@@ -97,6 +97,21 @@ enum TransactionCommands {
         reject(id, Array(text.utf8), on: connection)
     }
 
+    /// Ends the transaction if a refused command is an `EXEC` inside `KV.IDEM` or `KV.ONCE`, as a refused plain `EXEC` does.
+    @inline(never)
+    static func noteRefusal(of arguments: RequestArguments, on connection: Connection) {
+        if connection.transaction.isQueuing, CommandCommands.unwrapped(arguments).matches(0, "EXEC")
+        {
+            end(on: connection)
+        }
+    }
+
+    /// These commands are never queued, so they must work when the memory for queued commands is used up.
+    private static func mayEndTransaction(_ id: CommandID) -> Bool {
+        guard case .gateway(let own) = id.spec.action else { return false }
+        return [.once, .idem, .discard, .reset, .quit].contains(own)
+    }
+
     /// Queues a command after `MULTI`.
     /// - Returns: nil if it is one of those that run at once.
     @inline(never)
@@ -107,8 +122,11 @@ enum TransactionCommands {
         var id = id
         id.database = connection.transaction.database ?? id.database
         // This includes the overhead of an inserted reply.
-        let byteCount = (0..<arguments.count).reduce(48) { unsafe $0 + 4 + arguments[$1].count }
-        guard connection.canCollect(byteCount) else {
+        let overhead: Int = 48 + (DataCommands.caller(of: id, on: connection)?.name.count ?? 0)
+        let byteCount = (0..<arguments.count).reduce(overhead) {
+            unsafe $0 + 4 + arguments[$1].count
+        }
+        guard connection.canCollect(byteCount) || mayEndTransaction(id) else {
             if connection.transaction.bytesInFlight > 0 { return .wait }
             return reject(id, ErrorText.tooMuchCollected, on: connection)
         }
