@@ -58,7 +58,7 @@ extension KVStore {
     mutating func carryOut(
         _ call: inout CommandCall, isInTransaction: Bool = false, steps: Int = .max
     ) -> KVReply {
-        call.isRedis8 = version >= Self.redis8Version
+        call.follow(version)
         if dataLimit > 0, isTooFull(for: call) { return .error(.outOfMemory) }
         if call.command.database != 0, !call.command.spec.spansDatabases {
             return carryOutElsewhere(&call, isInTransaction, steps)

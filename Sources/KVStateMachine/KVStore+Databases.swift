@@ -150,6 +150,7 @@ extension CommandCall {
         command.database = 0
         var call = CommandCall(command, arguments, now: now)
         call.isRedis8 = isRedis8
+        call.hasBoundaryFixes = hasBoundaryFixes
         call.isLogged = isLogged
         call.isInTransaction = isInTransaction
         call.turn = turn

@@ -38,7 +38,7 @@ public struct ReplyLimits: Sendable, Equatable {
     /// How many aggregates may lie inside each other.
     public var maximumDepth: Int
 
-    /// Creates limits, all 1 or more.
+    /// Creates limits. A limit below 1 counts as 1.
     public init(
         maximumBulkBytes: Int = 512 * 1024 * 1024,
         maximumElements: Int = 16 * 1024 * 1024,
@@ -46,14 +46,10 @@ public struct ReplyLimits: Sendable, Equatable {
         maximumReplyBytes: Int = 1024 * 1024 * 1024,
         maximumDepth: Int = 32
     ) {
-        let limits = [
-            maximumBulkBytes, maximumElements, maximumLineBytes, maximumReplyBytes, maximumDepth,
-        ]
-        precondition(limits.allSatisfy { $0 > 0 }, "reply limits \(limits) must be positive")
-        self.maximumBulkBytes = maximumBulkBytes
-        self.maximumElements = maximumElements
-        self.maximumLineBytes = maximumLineBytes
-        self.maximumReplyBytes = maximumReplyBytes
-        self.maximumDepth = maximumDepth
+        self.maximumBulkBytes = max(1, maximumBulkBytes)
+        self.maximumElements = max(1, maximumElements)
+        self.maximumLineBytes = max(1, maximumLineBytes)
+        self.maximumReplyBytes = max(1, maximumReplyBytes)
+        self.maximumDepth = max(1, maximumDepth)
     }
 }

@@ -28,7 +28,7 @@ package struct EntryID: Hashable, Sendable {
     }
 
     /// As in Redis, zeros before the numbers included.
-    private static let longestText = 127
+    static let longestText = 127
 
     /// Reads one of the two numbers.
     static func number(_ text: ByteView) -> UInt64? {

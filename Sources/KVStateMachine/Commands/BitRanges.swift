@@ -63,6 +63,7 @@ extension CommandSpec {
         ) { store, call throws(KVError) in
             let (operation, target) = (try CombinedBits.Operation(&call), call.next().bytes)
             let sources = call.keys()
+            guard operation != .not || sources.count == 1 else { throw .syntax }
             for source in sources where store.entry(of: source)?.isString == false {
                 throw .wrongType
             }

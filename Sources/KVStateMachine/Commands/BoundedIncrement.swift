@@ -32,9 +32,12 @@ private struct BoundedIncrement {
     private var expiry: SetArguments.Expiry = .keep
     /// True for `ENX`: a key that has a TTL keeps it.
     private var keepsExistingTTL: Bool = false
+    /// False before machine version 14, which replies with `inf` for a number beyond the range of `Double`.
+    private let refusesInfinity: Bool
 
     /// Takes what follows the key. Each option may be given once.
     init(_ call: inout CommandCall) throws(KVError) {
+        refusesInfinity = call.hasBoundaryFixes
         var (hasAmount, persists) = (false, false)
         var (lower, upper): (ByteView?, ByteView?)
         var time: (unit: CommandCall.TimeUnit, call: CommandCall)?
@@ -134,10 +137,22 @@ private struct BoundedIncrement {
             var old = DecimalNumber()
             if let value { old = try Self.decimal(value, "value") }
             guard let new = bounds.admit(old + increment, saturating: saturates) else {
-                return (nil, [old.reply, .double(0)])
+                return (nil, [try reply(old, orElse: .infiniteSum), .double(0)])
             }
-            return (new.text, [new.reply, (new - old).reply])
+            let sum: KVReply = try reply(new, orElse: .infiniteSum)
+            let added: KVReply = try reply(
+                new - old, orElse: KVError("ERR applied increment would be Infinity"))
+            return (new.text, [sum, added])
         }
+    }
+
+    /// The number rounded to a `Double`.
+    private func reply(_ number: DecimalNumber, orElse error: @autoclosure () -> KVError)
+        throws(KVError) -> KVReply
+    {
+        let rounded: Double = Double(String(decoding: number.text, as: UTF8.self)) ?? 0
+        guard rounded.isFinite || !refusesInfinity else { throw error() }
+        return .double(rounded)
     }
 }
 
@@ -157,8 +172,4 @@ private struct Bounds<Number: Comparable> {
         if let upper, number > upper { return saturating ? upper : nil }
         return number
     }
-}
-
-extension DecimalNumber {
-    fileprivate var reply: KVReply { .double(Double(String(decoding: text, as: UTF8.self)) ?? 0) }
 }

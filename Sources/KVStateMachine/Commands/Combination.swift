@@ -91,6 +91,13 @@ struct Combination {
             throw .tooManyMembers
         }
         var inputs = inputs
+        if type == .sortedSet, operation != .difference, call.hasBoundaryFixes {
+            // Redis aggregates from the smallest input to the largest. Rounding and sums of infinities depend on the order.
+            let counts: [Int] = inputs.map(\.elements.count)
+            inputs = inputs.indices.sorted { (counts[$0], $0) < (counts[$1], $1) }.map {
+                inputs[$0]
+            }
+        }
         if operation == .intersection {
             let least = inputs.indices.min { inputs[$0].elements.count < inputs[$1].elements.count }
             inputs.swapAt(0, least ?? 0)

@@ -15,6 +15,8 @@ package struct CommandCall {
     var isLogged = true
     /// False if the command is applied under a machine version before 11, which lacks the options of Redis 8.8.
     var isRedis8 = true
+    /// False if the command is applied under a machine version before 14, which differs from Redis for some extreme values.
+    var hasBoundaryFixes: Bool = true
     /// Whether it is one of the commands of a transaction that writes.
     var isInTransaction = false
     /// Which of its script's commands it is, from 1 on; 0 if it is none's: random choices differ.
@@ -203,7 +205,7 @@ package struct CommandCall {
     /// What is copied in the time of a step.
     static let bytesPerStep = 4096
 
-    /// Whether these are arguments that the door lets in: see ``KVCommand/encode(_:count:extent:at:isRedis8:to:argument:)``.
+    /// Whether these are arguments that the door lets in: see ``KVCommand/encode(_:count:extent:at:version:to:argument:)``.
     func isSound() -> Bool {
         var at = 0
         var count = 0

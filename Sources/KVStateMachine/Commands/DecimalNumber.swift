@@ -139,6 +139,19 @@ struct DecimalNumber: Comparable {
         }
         return isNegative ? [UInt8(ascii: "-")] + text : text
     }
+
+    /// The text that an increment stores as its result.
+    /// - Throws: If it has too many digits to be read again.
+    func storedText(for call: CommandCall) throws(KVError) -> [UInt8] {
+        guard call.hasBoundaryFixes else { return text }
+        guard digits.count <= Self.mostDigits else { throw .infiniteSum }
+        // Zero has no sign.
+        return digits.isEmpty ? DecimalNumber().text : text
+    }
+}
+
+extension KVError {
+    static let infiniteSum: KVError = KVError("ERR increment would produce NaN or Infinity")
 }
 
 extension CommandCall {
@@ -148,10 +161,8 @@ extension CommandCall {
         guard let number = DecimalNumber(text) else {
             let isInfinite = Double(text.text)?.isInfinite ?? false
             guard isInfinite else { throw .notAFloat }
-            throw KVError(
-                command.spec.group == .hash
-                    ? "ERR value is NaN or Infinity"
-                    : "ERR increment would produce NaN or Infinity")
+            throw command.spec.group == .hash
+                ? KVError("ERR value is NaN or Infinity") : .infiniteSum
         }
         return number
     }

@@ -38,7 +38,9 @@ extension CommandSpec {
             guard options.replaces || store.find(key) == nil else {
                 throw KVError("BUSYKEY Target key name already exists.")
             }
-            let deadline: Int64? = try options.deadline(of: ttl, at: store.now)
+            var deadline: Int64? = try options.deadline(of: ttl, at: store.now)
+            // Elsewhere the largest number means "no TTL", so SET would not remove this one.
+            if deadline == .max, call.hasBoundaryFixes { deadline = .max - 1 }
             return try RestoreWork(key.bytes.bytes, deadline: deadline, payload: payload.bytes)
         },
     ]

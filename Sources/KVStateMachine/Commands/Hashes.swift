@@ -208,11 +208,12 @@ extension KVStore {
             let old: HashField? = hash.find(field)
             if let old {
                 guard let number = DecimalNumber(old.value) else {
+                    if call.hasBoundaryFixes, old.value.isInfinity { throw .infiniteSum }
                     throw KVError("ERR hash value is not a float")
                 }
                 sum = number + increment
             }
-            let text = sum.text
+            let text: [UInt8] = try sum.storedText(for: call)
             unsafe text.withUnsafeBytes {
                 _ = unsafe hash.set(field, ByteView($0), deadline: old?.deadline)
             }

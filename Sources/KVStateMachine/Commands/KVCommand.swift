@@ -42,9 +42,10 @@ public struct KVCommand: Sendable {
     /// - Parameter database: 0 to 15.
     /// - Throws: What a client would be told.
     public init(_ words: [[UInt8]], database: UInt8 = 0) throws(KVError) {
-        precondition(database < KVStore.databaseCount, "database \(database)")
+        guard database < KVStore.databaseCount else { throw .noDatabase }
         guard var command = CommandID(named: words.first ?? []),
-            command.kind == .read || command.kind == .write
+            command.kind == .read || command.kind == .write,
+            command.spec.number != SlotEnvelope.number
         else {
             throw KVError("ERR unknown command")
         }
@@ -54,16 +55,16 @@ public struct KVCommand: Sendable {
     }
 
     /// Makes a command of the store from its words, as many as it may have.
-    init(_ command: CommandID, _ words: [[UInt8]], isRedis8: Bool = true) throws(KVError) {
+    init(_ command: CommandID, _ words: [[UInt8]], version: MachineVersion? = nil) throws(KVError) {
         var writer = ByteWriter()
         _ = try Self.encode(
-            command, Array(words.dropFirst()), at: 0, isRedis8: isRedis8, to: &writer)
+            command, Array(words.dropFirst()), at: 0, version: version, to: &writer)
         reader = ByteReader(writer.bytes)
     }
 
-    /// Writes a command whose arguments stand in arrays: see ``encode(_:count:extent:at:isRedis8:to:argument:)``.
+    /// Writes a command whose arguments stand in arrays: see ``encode(_:count:extent:at:version:to:argument:)``.
     package static func encode(
-        _ command: CommandID, _ arguments: [[UInt8]], at now: Int64, isRedis8: Bool = true,
+        _ command: CommandID, _ arguments: [[UInt8]], at now: Int64, version: MachineVersion? = nil,
         to writer: inout ByteWriter
     ) throws(KVError) -> CommandSpec.AnswerSize {
         var bytes: [UInt8] = []
@@ -77,7 +78,7 @@ public struct KVCommand: Sendable {
                 try unsafe encode(
                     command, count: arguments.count + 1,
                     extent: bytes.count + CommandCall.lengthBytes * arguments.count, at: now,
-                    isRedis8: isRedis8, to: &writer
+                    version: version, to: &writer
                 ) {
                     unsafe UnsafeRawBufferPointer(rebasing: bytes[ends[$0 - 1]..<ends[$0]])
                 }
@@ -113,12 +114,13 @@ public struct KVCommand: Sendable {
     ///   - count: How many words there are, the name included; as many as the command may have.
     ///   - extent: At least as many bytes as all words have, each with a length of 32 bits.
     ///   - now: The cluster time in milliseconds.
-    ///   - isRedis8: False for a script under a machine version before 11, which checks arguments by its own rules.
+    ///   - version: For a call by a script, the machine version whose rules apply; nil for the newest rules.
     ///   - writer: Holds something else than the command if that is refused.
     ///   - argument: Gives the word at an index from 1 on.
     /// - Throws: What the client is to be told.
     package static func encode(
-        _ command: CommandID, count: Int, extent: Int, at now: Int64, isRedis8: Bool = true,
+        _ command: CommandID, count: Int, extent: Int, at now: Int64,
+        version: MachineVersion? = nil,
         to writer: inout ByteWriter,
         argument: (Int) -> UnsafeRawBufferPointer
     ) throws(KVError) -> CommandSpec.AnswerSize {
@@ -150,7 +152,7 @@ public struct KVCommand: Sendable {
             Result { () throws(KVError) in
                 let arguments = unsafe ByteView(bytes)[start + numberBytes..<bytes.count]
                 var call = CommandCall(command, arguments, now: now)
-                call.isRedis8 = isRedis8
+                if let version { call.follow(version) }
                 if count > KVStore.maximumUnslicedArguments { try call.checkArgumentCount() }
                 return try check(&call)
             }

@@ -62,6 +62,15 @@ extension KVStore {
     }
 }
 
+extension CommandCall {
+    /// Makes the call follow the rules of a machine version instead of the newest ones.
+    @inline(__always)
+    mutating func follow(_ version: MachineVersion) {
+        isRedis8 = version >= KVStore.redis8Version
+        hasBoundaryFixes = version >= KVStore.boundedInputVersion
+    }
+}
+
 extension Range<Int> {
     /// What is left without a slice at one end.
     func removing(_ slice: Range<Int>, at end: ListEnd) -> Range<Int> {

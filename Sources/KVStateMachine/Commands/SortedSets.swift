@@ -232,6 +232,12 @@ extension KVStore {
             var (added, changed): (Int64, Int64) = (0, 0)
             while !call.isEmpty {
                 let (score, member) = (try call.double(), call.next())
+                // With NX, nothing is added to an existing score, so the sum cannot be NaN.
+                if options.increments, !options.updates, call.hasBoundaryFixes,
+                    tree.elements.score(of: member) != nil
+                {
+                    return .null
+                }
                 switch try tree.add(member, score, options) {
                 case .added: added += 1
                 case .changed: changed += 1

@@ -138,7 +138,10 @@ private struct GroupChange {
         case "delconsumer": action = .removeConsumer(try call.name())
         case _:
             let isStart = subcommand == "setid" && call.take("-")
-            let id = isStart ? .zero : call.take("$") ? nil : try call.entryID()
+            let isEnd: Bool =
+                subcommand == "setid" && !isStart && call.hasBoundaryFixes && call.take("+")
+            let id: EntryID? =
+                isStart ? .zero : isEnd ? .greatest : call.take("$") ? nil : try call.entryID()
             var makesStream = false
             while !call.isEmpty {
                 if subcommand == "create", call.take("MKSTREAM") {

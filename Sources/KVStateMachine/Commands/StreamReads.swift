@@ -136,7 +136,14 @@ struct StreamRequest {
         guard number / 2 <= Self.mostStreams else { throw .tooManyStreams }
         var keys: [ByteView] = []
         for _ in 0..<number / 2 { keys.append(try call.name()) }
-        for key in keys { streams.append((key, try start(call.next(), isRedis8: isRedis8))) }
+        for key in keys {
+            var start: Start = try start(call.next(), isRedis8: isRedis8)
+            // In Redis, the greatest id is another spelling of `>`.
+            if case .entries(after: .greatest) = start, hasGroup, call.hasBoundaryFixes {
+                start = .undelivered
+            }
+            streams.append((key, start))
+        }
     }
 
     private func start(_ text: ByteView, isRedis8: Bool) throws(KVError) -> Start {

@@ -185,7 +185,9 @@ private enum NewEntryID {
         if text.matches("*") {
             self = .any
         } else if text.count > 2, text[text.count - 2..<text.count].matches("-*") {
-            guard let milliseconds = EntryID.number(text[0..<text.count - 2]) else {
+            guard let milliseconds = EntryID.number(text[0..<text.count - 2]),
+                text.count <= EntryID.longestText || !call.hasBoundaryFixes
+            else {
                 throw .invalidEntryID
             }
             self = .first(of: milliseconds)

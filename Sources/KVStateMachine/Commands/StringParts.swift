@@ -60,11 +60,11 @@ extension CommandSpec {
                 guard entry.isString else { throw .wrongType }
                 guard let old = DecimalNumber(entry.value) else {
                     guard call.isRedis8, entry.value.isInfinity else { throw .notAFloat }
-                    throw KVError("ERR increment would produce NaN or Infinity")
+                    throw .infiniteSum
                 }
                 sum = old + increment
             }
-            let text = sum.text
+            let text: [UInt8] = try sum.storedText(for: call)
             unsafe text.withUnsafeBytes { unsafe store.store(key, at: position, ByteView($0)) }
             return .bytes(text)
         },

@@ -290,6 +290,10 @@ extension KVStore {
 
     /// Answers a transaction that only reads, beside the log.
     func answerTransaction(_ call: inout CommandCall) -> KVAnswer {
+        guard call.command.kind == .transaction else {
+            return .reply(
+                .error(KVError("ERR '\(call.command.name)' writes, so it cannot be a query")))
+        }
         var reading = TransactionReading(KeptArguments(call))
         return .inParts(in: self) {
             reading.proceed(&$1, in: $0)

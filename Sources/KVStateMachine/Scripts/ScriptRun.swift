@@ -295,7 +295,7 @@ struct ScriptRun: LongWork {
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
         command.database = database
-        let encoded: KVCommand = try KVCommand(command, words, isRedis8: isRedis8)
+        let encoded: KVCommand = try KVCommand(command, words, version: store.version)
         try store.checkSlot(ofScriptCall: encoded)
         return carryOut(encoded, isRead: spec.kind == .read, on: &store)
     }
@@ -308,7 +308,7 @@ struct ScriptRun: LongWork {
         isReading = isRead
         let reply = command.withCall(at: store.now) { call -> KVReply in
             call.turn = turn
-            call.isRedis8 = store.semantics.isRedis8
+            call.follow(store.version)
             guard store.isReady(for: call) else {
                 waiting = command
                 return .null

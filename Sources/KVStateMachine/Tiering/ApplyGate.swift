@@ -43,7 +43,7 @@ extension KVStore {
         cache.hasUsedLoadedItem = false
         if cache.coldBytes > 0, cache.gate.mayWait, !plan.isEmpty {
             var (logged, lease): (CommandCall, ValueLease?) = (call, cache.gate.lease)
-            logged.isRedis8 = version >= Self.redis8Version
+            logged.follow(version)
             let isReady: Bool = cache.isReady(&lease, isUrgent: true) {
                 plan.probe(logged, in: self)
             }
