@@ -84,14 +84,23 @@ extension KVClient {
         /// Creates the default options.
         public init() {}
 
-        func check() {
-            precondition(1...64 ~= connections, "connections is \(connections); expected 1 to 64")
-            precondition(1...512 ~= window, "window is \(window); expected 1 to 512")
-            precondition(maximumCalls > 0, "maximumCalls is \(maximumCalls)")
-            precondition(
-                .seconds(1)...(.seconds(86_400)) ~= sessionLifetime,
-                "sessionLifetime is \(sessionLifetime); expected 1 second to a day")
-            precondition(!isExclusive || connections == 1, "exclusive with \(connections)")
+        /// Why a client cannot use these options; nil if it can.
+        var problem: String? {
+            guard 1...64 ~= connections else {
+                return "connections is \(connections); expected 1 to 64"
+            }
+            guard 1...512 ~= window else { return "window is \(window); expected 1 to 512" }
+            guard maximumCalls > 0 else {
+                return "maximumCalls is \(maximumCalls); expected 1 or more"
+            }
+            guard .seconds(1)...(.seconds(86_400)) ~= sessionLifetime else {
+                return
+                    "sessionLifetime is \(sessionLifetime / .seconds(1)) seconds; expected 1 second to a day"
+            }
+            guard !isExclusive || connections == 1 else {
+                return "connections is \(connections); an exclusive client has 1"
+            }
+            return retries.problem
         }
     }
 }
@@ -99,9 +108,7 @@ extension KVClient {
 extension Duration {
     /// In nanoseconds, 0 to a year, which is as good as for ever.
     var nanoseconds: UInt64 {
-        let (seconds, attoseconds) = components
-        if seconds < 0 || attoseconds < 0 { return 0 }
-        if seconds > 365 * 86_400 { return 365 * 86_400 * 1_000_000_000 }
+        let (seconds, attoseconds) = max(.zero, min(self, .seconds(365 * 86_400))).components
         return UInt64(seconds) * 1_000_000_000 + UInt64(attoseconds) / 1_000_000_000
     }
 

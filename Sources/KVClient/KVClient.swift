@@ -39,8 +39,9 @@ public final class KVClient: Sendable {
     ///     default port is 6379. A host name stands for all its addresses, and is resolved again
     ///     for each new connection.
     ///   - options: Timeouts, credentials, TLS and other settings.
-    /// - Throws: ``ClientError/cannotConnect(endpoint:reason:)`` if an endpoint is malformed, the
-    ///   TLS files cannot be loaded, or the system cannot create an event loop.
+    /// - Throws: ``ClientError/cannotConnect(endpoint:reason:)`` if an endpoint is malformed, an
+    ///   option is out of range, the TLS files cannot be loaded, or the system
+    ///   cannot create an event loop.
     public convenience init(
         endpoints: [String], options: Options = Options()
     ) throws(ClientError) {
@@ -52,6 +53,9 @@ public final class KVClient: Sendable {
     package init(
         endpoints: [String], options: Options, listener: (@Sendable (Value) -> Void)?
     ) throws(ClientError) {
+        if let problem = options.problem {
+            throw .cannotConnect(endpoint: "", reason: "invalid option: \(problem)")
+        }
         var options = options
         let list: EndpointList
         do throws(EndpointList.Invalid) {
@@ -96,6 +100,7 @@ public final class KVClient: Sendable {
     public func call(
         _ arguments: [[UInt8]], timeout: Duration? = nil
     ) async throws(ClientError) -> Value {
+        if arguments.isEmpty { throw .notExecuted(endpoint: "", message: "a command needs a name") }
         guard let blocking = BlockingCommand(arguments) else {
             return try await sender.call(arguments, timeout: timeout).get()
         }

@@ -21,8 +21,14 @@ import Synchronization
                 }
             }
             await run("values", client) { try await ValueChecks(client: client).run() }
+            await run("round trips", client) { try await RoundTripChecks(client: client).run() }
+            await run("arguments", client) {
+                try await ArgumentChecks(client: client, endpoints: endpoints).run()
+            }
             await run("transactions", client) { try await BatchChecks(client, endpoints).run() }
-            await run("locks", client) { try await LockChecks(client: client).run() }
+            await run("locks", client) {
+                try await LockChecks(client: client, endpoints: endpoints).run()
+            }
             await run("waiting", client) { try await WaitingChecks(client, endpoints).run() }
             await run("manual", client) { try await manual(client) }
         }

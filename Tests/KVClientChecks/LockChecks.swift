@@ -5,11 +5,55 @@ import KVClient
 /// Locks and their fencing tokens.
 struct LockChecks {
     let client: KVClient
+    let endpoints: [String]
 
     func run() async throws {
         try await aFormerHolderCanDoNothing()
         try await holdersExcludeEachOther()
         try await aLockIsExtendedUntilItIsLost()
+        try await aCancelledCallerKeepsTheLockUntilItsClosureEnds()
+        try await successNeedsProofThatTheLockWasHeld()
+    }
+
+    private func aCancelledCallerKeepsTheLockUntilItsClosureEnds() async throws {
+        let changes = try await client.changes(prefix: "d", from: .now)
+        let holder = Task {
+            try await client.withLock("d", ttl: .seconds(3)) { _ in
+                // This work ignores cancellation.
+                try await Task {
+                    try await client.rpush("started", elements: [1])
+                    try await client.blpop(keys: ["finish"])
+                }.value
+                return Task.isCancelled
+            }
+        }
+        try await client.blpop(keys: ["started"])
+        holder.cancel()
+        let events = changes.map(\.kind).filter { $0 == .set || $0 == .expired }
+        expect(try await events.prefix(2).collect(), [.set, .set])
+        try await client.rpush("finish", elements: [1])
+        expect(try await holder.value, true)
+        expect(try await client.exists(keys: ["d"]), 0)
+    }
+
+    private func successNeedsProofThatTheLockWasHeld() async throws {
+        await expectError("lock 'e' was lost") {
+            try await client.withLock("e", ttl: .seconds(500)) { _ in
+                try await client.del(keys: ["e"])
+                _ = try await client.lock("e", ttl: .seconds(500))
+            }
+        }
+        expect(try await client.exists(keys: ["e"]), 1)
+        await expectError("lock 'f' was lost") {
+            try await client.withLock("f", ttl: .seconds(500)) { lock in
+                _ = try await lock.extend(ttl: .milliseconds(1))
+                try await client.withLock("f") { _ in }
+            }
+        }
+        let other = try KVClient(endpoints: endpoints)
+        await expectError("lock 'g' was lost") {
+            try await other.withLock("g", ttl: .seconds(500)) { _ in await other.close() }
+        }
     }
 
     private func aFormerHolderCanDoNothing() async throws {

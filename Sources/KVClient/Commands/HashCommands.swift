@@ -10,6 +10,13 @@ extension KV {
         CommandBuilder("HSET", key).fields(fields).returningInt
     }
 
+    /// Sets fields whose names may be any bytes, and returns how many of them are new.
+    public static func hset(_ key: some StoredBytes, pairs: [(any StoredBytes, any Encodable)])
+        -> Command<Int>
+    {
+        CommandBuilder("HSET", key).pairs(pairs).returningInt
+    }
+
     /// Sets a field unless it exists, and returns whether it did.
     public static func hsetnx(
         _ key: some StoredBytes, field: some StoredBytes, to value: some Encodable
@@ -29,11 +36,11 @@ extension KV {
         _ key: some StoredBytes, fields: [any StoredBytes], as type: T.Type = String.self
     ) -> Command<[T?]> {
         CommandBuilder("HMGET", key).add(all: fields).returningEach {
-            try $0.nonNull?.asValue(type)
+            try $0.asValueIfPresent(type)
         }
     }
 
-    /// Returns all fields of a hash with their values. The field names must be UTF-8.
+    /// Returns all fields of a hash with their values. The field names must be UTF-8, and must differ as Swift strings.
     public static func hgetall<T: Decodable & Sendable>(
         _ key: some StoredBytes, as type: T.Type = String.self
     ) -> Command<[String: T]> {
@@ -41,7 +48,20 @@ extension KV {
             let pairs = try reply.asPairs().map {
                 (try $0.asValue(String.self), try $1.asValue(type))
             }
-            return Dictionary(pairs) { $1 }
+            return try Dictionary(pairs) { _, _ in
+                throw CodingFailure(
+                    "two field names differ only in their Unicode form; use hgetall(_:fieldsAs:as:)"
+                )
+            }
+        }
+    }
+
+    /// Returns all fields of a hash with their values, as pairs that keep each name exactly as it is stored.
+    public static func hgetall<Field: Decodable & Sendable, T: Decodable & Sendable>(
+        _ key: some StoredBytes, fieldsAs fieldType: Field.Type, as type: T.Type = String.self
+    ) -> Command<[(field: Field, value: T)]> {
+        CommandBuilder("HGETALL", key).returning { reply in
+            try reply.asPairs().map { (try $0.asValue(fieldType), try $1.asValue(type)) }
         }
     }
 
@@ -55,7 +75,7 @@ extension KV {
         _ key: some StoredBytes, fields: [any StoredBytes], as type: T.Type = String.self
     ) -> Command<[T?]> {
         CommandBuilder("HGETDEL", key).countedFields(fields).returningEach {
-            try $0.nonNull?.asValue(type)
+            try $0.asValueIfPresent(type)
         }
     }
 

@@ -42,7 +42,16 @@ extension KV {
         keys: [any StoredBytes], from end: ListEnd, count: Int = 1, as type: T.Type = String.self
     ) -> Command<(key: String, elements: [T])?> {
         CommandBuilder("LMPOP").countedKeys(keys).add(end.rawValue).option("COUNT", count)
-            .returningPops(type)
+            .returningPops(type) { try $0.asText() }
+    }
+
+    /// Runs `lmpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    public static func lmpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], from end: ListEnd, count: Int = 1, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) -> Command<(key: Key, elements: [T])?> {
+        CommandBuilder("LMPOP").countedKeys(keys).add(end.rawValue).option("COUNT", count)
+            .returningPops(type) { try $0.asValue(keyType) }
     }
 
     /// Returns the length of a list.
@@ -118,7 +127,17 @@ extension KV {
     public static func blpop<T: Decodable & Sendable>(
         keys: [any StoredBytes], timeout: Duration? = nil, as type: T.Type = String.self
     ) -> Command<(key: String, element: T)?> {
-        CommandBuilder("BLPOP").keys(keys).timeout(timeout).returningPop(type)
+        CommandBuilder("BLPOP").keys(keys).timeout(timeout).returningPop(type) { try $0.asText() }
+    }
+
+    /// Runs `blpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    public static func blpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) -> Command<(key: Key, element: T)?> {
+        CommandBuilder("BLPOP").keys(keys).timeout(timeout).returningPop(type) {
+            try $0.asValue(keyType)
+        }
     }
 
     /// Waits until one of the lists has an element, and pops its last element.
@@ -127,7 +146,17 @@ extension KV {
     public static func brpop<T: Decodable & Sendable>(
         keys: [any StoredBytes], timeout: Duration? = nil, as type: T.Type = String.self
     ) -> Command<(key: String, element: T)?> {
-        CommandBuilder("BRPOP").keys(keys).timeout(timeout).returningPop(type)
+        CommandBuilder("BRPOP").keys(keys).timeout(timeout).returningPop(type) { try $0.asText() }
+    }
+
+    /// Runs `brpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    public static func brpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) -> Command<(key: Key, element: T)?> {
+        CommandBuilder("BRPOP").keys(keys).timeout(timeout).returningPop(type) {
+            try $0.asValue(keyType)
+        }
     }
 
     /// Waits until one of the lists has elements, and pops up to `count` of them.
@@ -139,7 +168,17 @@ extension KV {
     ) -> Command<(key: String, elements: [T])?> {
         CommandBuilder("BLMPOP").timeout(timeout).countedKeys(keys).add(end.rawValue).option(
             "COUNT", count
-        ).returningPops(type)
+        ).returningPops(type) { try $0.asText() }
+    }
+
+    /// Runs `blmpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    public static func blmpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], from end: ListEnd, count: Int = 1, timeout: Duration? = nil,
+        keyAs keyType: Key.Type, as type: T.Type = String.self
+    ) -> Command<(key: Key, elements: [T])?> {
+        CommandBuilder("BLMPOP").timeout(timeout).countedKeys(keys).add(end.rawValue).option(
+            "COUNT", count
+        ).returningPops(type) { try $0.asValue(keyType) }
     }
 
     /// Waits until a list has an element, moves it to another list, and returns it.
@@ -155,21 +194,21 @@ extension KV {
 }
 
 extension CommandBuilder {
-    fileprivate func returningPop<T: Decodable & Sendable>(_ type: T.Type)
-        -> KV.Command<(key: String, element: T)?>
-    {
+    fileprivate func returningPop<Key, T: Decodable & Sendable>(
+        _ type: T.Type, key: @escaping @Sendable (Value) throws -> Key
+    ) -> KV.Command<(key: Key, element: T)?> {
         returning { reply in
             guard let parts = try reply.nonNull?.asArray(minimumCount: 2) else { return nil }
-            return (try parts[0].asText(), try parts[1].asValue(type))
+            return (try key(parts[0]), try parts[1].asValue(type))
         }
     }
 
-    fileprivate func returningPops<T: Decodable & Sendable>(_ type: T.Type)
-        -> KV.Command<(key: String, elements: [T])?>
-    {
+    fileprivate func returningPops<Key, T: Decodable & Sendable>(
+        _ type: T.Type, key: @escaping @Sendable (Value) throws -> Key
+    ) -> KV.Command<(key: Key, elements: [T])?> {
         returning { reply in
             guard let parts = try reply.nonNull?.asArray(minimumCount: 2) else { return nil }
-            return (try parts[0].asText(), try parts[1].asArray().map { try $0.asValue(type) })
+            return (try key(parts[0]), try parts[1].asArray().map { try $0.asValue(type) })
         }
     }
 }

@@ -125,7 +125,19 @@ extension KV {
     public static func bzpopmin<T: Decodable & Sendable>(
         keys: [any StoredBytes], timeout: Duration? = nil, as type: T.Type = String.self
     ) -> Command<(key: String, member: T, score: Double)?> {
-        CommandBuilder("BZPOPMIN").keys(keys).timeout(timeout).returningScoredPop(type)
+        CommandBuilder("BZPOPMIN").keys(keys).timeout(timeout).returningScoredPop(type) {
+            try $0.asText()
+        }
+    }
+
+    /// Runs `bzpopmin` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    public static func bzpopmin<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) -> Command<(key: Key, member: T, score: Double)?> {
+        CommandBuilder("BZPOPMIN").keys(keys).timeout(timeout).returningScoredPop(type) {
+            try $0.asValue(keyType)
+        }
     }
 
     /// Waits until one of the sorted sets has a member, and pops the one with the highest score.
@@ -134,7 +146,19 @@ extension KV {
     public static func bzpopmax<T: Decodable & Sendable>(
         keys: [any StoredBytes], timeout: Duration? = nil, as type: T.Type = String.self
     ) -> Command<(key: String, member: T, score: Double)?> {
-        CommandBuilder("BZPOPMAX").keys(keys).timeout(timeout).returningScoredPop(type)
+        CommandBuilder("BZPOPMAX").keys(keys).timeout(timeout).returningScoredPop(type) {
+            try $0.asText()
+        }
+    }
+
+    /// Runs `bzpopmax` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    public static func bzpopmax<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) -> Command<(key: Key, member: T, score: Double)?> {
+        CommandBuilder("BZPOPMAX").keys(keys).timeout(timeout).returningScoredPop(type) {
+            try $0.asValue(keyType)
+        }
     }
 
     /// Returns up to `count` random members. A negative count allows repeats.
@@ -209,7 +233,10 @@ extension CommandBuilder {
         let isByRank = range.order == .rank
         return add(all: reversed && !isByRank ? Array(range.bounds.reversed()) : range.bounds)
             .flag(range.order.rawValue, if: !isByRank).flag("REV", if: reversed)
-            .add(all: limit.map { ["LIMIT", "\($0.lowerBound)", "\($0.count)"] } ?? [])
+            .add(
+                all: limit.map {
+                    ["LIMIT", "\($0.lowerBound)", "\($0.clamped(to: 0..<Int.max).count)"]
+                } ?? [])
     }
 
     fileprivate func combining(_ weights: [Double], _ aggregate: KV.Aggregate) -> Self {
@@ -223,12 +250,12 @@ extension CommandBuilder {
         returning { try $0.asScored(type) }
     }
 
-    fileprivate func returningScoredPop<T: Decodable & Sendable>(_ type: T.Type)
-        -> KV.Command<(key: String, member: T, score: Double)?>
-    {
+    fileprivate func returningScoredPop<Key, T: Decodable & Sendable>(
+        _ type: T.Type, key: @escaping @Sendable (Value) throws -> Key
+    ) -> KV.Command<(key: Key, member: T, score: Double)?> {
         returning { reply in
             guard let parts = try reply.nonNull?.asArray(minimumCount: 3) else { return nil }
-            return (try parts[0].asText(), try parts[1].asValue(type), try parts[2].asDouble())
+            return (try key(parts[0]), try parts[1].asValue(type), try parts[2].asDouble())
         }
     }
 }

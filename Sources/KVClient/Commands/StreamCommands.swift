@@ -13,6 +13,15 @@ extension KV {
         ).returning { try $0.asStreamID() }
     }
 
+    /// Adds an entry whose fields keep their order and may have any bytes as names, and returns its ID.
+    public static func xadd(
+        _ key: some StoredBytes, pairs: [(any StoredBytes, any Encodable)], id: StreamID? = nil,
+        trim: StreamTrim? = nil
+    ) -> Command<StreamID> {
+        CommandBuilder("XADD", key).add(all: trim?.words ?? []).add(id?.description ?? "*")
+            .pairs(pairs).returning { try $0.asStreamID() }
+    }
+
     /// Returns the number of entries in a stream.
     public static func xlen(_ key: some StoredBytes) -> Command<Int> {
         CommandBuilder("XLEN", key).returningInt

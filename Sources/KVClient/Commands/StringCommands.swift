@@ -62,7 +62,7 @@ extension KV {
     public static func mget<T: Decodable & Sendable>(
         keys: [any StoredBytes], as type: T.Type = String.self
     ) -> Command<[T?]> {
-        CommandBuilder("MGET").keys(keys).returningEach { try $0.nonNull?.asValue(type) }
+        CommandBuilder("MGET").keys(keys).returningEach { try $0.asValueIfPresent(type) }
     }
 
     /// Sets several keys atomically.

@@ -82,7 +82,7 @@ package struct ClientCore: Sendable {
         endpoints: [String], options: KVClient.Options, tokenPrefix: [UInt8], seed: UInt64,
         preamble: [[[UInt8]]] = [], requestsForwarding: Bool = false
     ) {
-        options.check()
+        precondition(options.problem == nil, "the caller must check the options")
         precondition(!endpoints.isEmpty, "a client needs an endpoint")
         precondition(tokenPrefix.count <= 40, "\(tokenPrefix.count) bytes before every token")
         self.endpoints = endpoints

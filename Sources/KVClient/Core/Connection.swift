@@ -48,16 +48,14 @@ public struct Connection: Sendable {
     private var ends: [UInt64] = []
     private var endsStart = 0
 
-    /// Creates the state of a new connection.
+    /// Creates the state of a new connection. A maximum below 1 counts as 1.
     public init(
         limits: ReplyLimits = ReplyLimits(), maximumOutstanding: Int = 4096,
         maximumOutputBytes: Int = 1024 * 1024
     ) {
-        precondition(maximumOutstanding > 0, "maximumOutstanding is \(maximumOutstanding)")
-        precondition(maximumOutputBytes > 0, "maximumOutputBytes is \(maximumOutputBytes)")
         self.parser = ReplyParser(limits: limits)
-        self.maximumOutstanding = maximumOutstanding
-        self.maximumOutputBytes = maximumOutputBytes
+        self.maximumOutstanding = max(1, maximumOutstanding)
+        self.maximumOutputBytes = max(1, maximumOutputBytes)
     }
 
     /// The number of commands without a reply.
@@ -71,9 +69,10 @@ public struct Connection: Sendable {
 
     /// Adds a command of at least one argument.
     ///
-    /// - Returns: false, and nothing is added, while too many commands or bytes wait.
+    /// - Returns: false, and nothing is added, if the command is empty or too many commands or bytes wait.
     public mutating func send(_ arguments: [[UInt8]]) -> Bool {
-        guard outstanding < maximumOutstanding, outputCount < maximumOutputBytes else {
+        guard !arguments.isEmpty, outstanding < maximumOutstanding, outputCount < maximumOutputBytes
+        else {
             return false
         }
         append(arguments)
@@ -93,14 +92,13 @@ public struct Connection: Sendable {
         try body(unsafe output.span.bytes.extracting(droppingFirst: outputStart))
     }
 
-    /// Removes the first `count` bytes of the output, 0 ≤ `count` ≤ ``outputCount``.
+    /// Removes the first `count` bytes of the output, and at most ``outputCount``.
     public mutating func consumeOutput(_ count: Int) {
-        precondition(
-            count >= 0 && count <= outputCount, "\(count) bytes of \(outputCount) have left")
+        let count: Int = max(0, min(count, outputCount))
         sentBytes += UInt64(count)
         outputStart += count
         guard outputStart == output.count else { return }
-        output.removeAll(keepingCapacity: output.capacity <= 4 * maximumOutputBytes)
+        output.removeAll(keepingCapacity: output.capacity / 4 <= maximumOutputBytes)
         outputStart = 0
     }
 

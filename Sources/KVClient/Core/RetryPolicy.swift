@@ -29,17 +29,23 @@ public struct RetryPolicy: Sendable, Equatable {
     /// The longest delay, in milliseconds.
     public var maximumDelayMilliseconds: Int
 
-    /// Creates a policy from the values of its properties.
+    /// Creates a policy from the values of its properties. ``KVClient`` refuses values that are out of range.
     public init(
         rounds: Int = 3, baseDelayMilliseconds: Int = 50, maximumDelayMilliseconds: Int = 1000
     ) {
-        precondition(rounds > 0, "rounds is \(rounds)")
-        precondition(
-            0 <= baseDelayMilliseconds && baseDelayMilliseconds <= maximumDelayMilliseconds,
-            "delays from \(baseDelayMilliseconds) to \(maximumDelayMilliseconds) ms")
         self.rounds = rounds
         self.baseDelayMilliseconds = baseDelayMilliseconds
         self.maximumDelayMilliseconds = maximumDelayMilliseconds
+    }
+
+    /// Why a client cannot use this policy; nil if it can.
+    var problem: String? {
+        guard rounds > 0 else { return "retries.rounds is \(rounds); expected 1 or more" }
+        guard baseDelayMilliseconds >= 0, maximumDelayMilliseconds >= 0 else {
+            return
+                "retries has delays from \(baseDelayMilliseconds) to \(maximumDelayMilliseconds) ms; expected 0 or more"
+        }
+        return nil
     }
 
     /// Decides what to do after one failed attempt.
@@ -54,10 +60,9 @@ public struct RetryPolicy: Sendable, Equatable {
         after error: ClientError, effect: CommandEffect, attempt: Int, endpointCount: Int,
         random: UInt64
     ) -> Decision {
-        precondition(attempt > 0, "attempt is \(attempt)")
-        precondition(endpointCount > 0, "endpointCount is \(endpointCount)")
+        let (attempt, endpointCount): (Int, Int) = (max(1, attempt), max(1, endpointCount))
         guard isSafeToRepeat(after: error, effect) else { return .giveUp }
-        guard attempt < rounds * endpointCount || isToBeFoundOut(after: error, effect) else {
+        guard attempt / endpointCount < rounds || isToBeFoundOut(after: error, effect) else {
             return .giveUp
         }
         // Within a round the next endpoint may simply be healthier: no reason to wait.
@@ -69,7 +74,8 @@ public struct RetryPolicy: Sendable, Equatable {
     /// The delay after so many rounds in vain, 1 or more, in milliseconds.
     func delay(afterRounds rounds: Int, random: UInt64) -> Int {
         let doublings = min(rounds - 1, 20)
-        let ceiling = min(maximumDelayMilliseconds, baseDelayMilliseconds << doublings)
+        let longest: Int = Duration.milliseconds(maximumDelayMilliseconds).milliseconds
+        let ceiling = min(longest, min(longest, max(0, baseDelayMilliseconds)) << doublings)
         let half = ceiling / 2
         let jitter = Int(random % UInt64(ceiling - half + 1))
         return half + jitter

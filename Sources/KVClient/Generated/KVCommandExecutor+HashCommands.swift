@@ -12,6 +12,15 @@ extension KVCommandExecutor {
         try await execute(KV.hset(key, fields: fields))
     }
 
+    /// Sets fields whose names may be any bytes, and returns how many of them are new.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func hset(_ key: some StoredBytes, pairs: [(any StoredBytes, any Encodable & Sendable)])
+        async throws(ClientError) -> Int
+    {
+        try await execute(KV.hset(key, pairs: pairs))
+    }
+
     /// Sets a field unless it exists, and returns whether it did.
     /// - Throws: ``ClientError``.
     @discardableResult
@@ -37,12 +46,20 @@ extension KVCommandExecutor {
         try await execute(KV.hmget(key, fields: fields, as: type))
     }
 
-    /// Returns all fields of a hash with their values. The field names must be UTF-8.
+    /// Returns all fields of a hash with their values. The field names must be UTF-8, and must differ as Swift strings.
     /// - Throws: ``ClientError``.
     public func hgetall<T: Decodable & Sendable>(
         _ key: some StoredBytes, as type: T.Type = String.self
     ) async throws(ClientError) -> [String: T] {
         try await execute(KV.hgetall(key, as: type))
+    }
+
+    /// Returns all fields of a hash with their values, as pairs that keep each name exactly as it is stored.
+    /// - Throws: ``ClientError``.
+    public func hgetall<Field: Decodable & Sendable, T: Decodable & Sendable>(
+        _ key: some StoredBytes, fieldsAs fieldType: Field.Type, as type: T.Type = String.self
+    ) async throws(ClientError) -> [(field: Field, value: T)] {
+        try await execute(KV.hgetall(key, fieldsAs: fieldType, as: type))
     }
 
     /// Deletes fields, and returns how many of them existed.

@@ -48,6 +48,16 @@ extension KVCommandExecutor {
         try await execute(KV.lmpop(keys: keys, from: end, count: count, as: type))
     }
 
+    /// Runs `lmpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func lmpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], from end: KV.ListEnd, count: Int = 1, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) async throws(ClientError) -> (key: Key, elements: [T])? {
+        try await execute(KV.lmpop(keys: keys, from: end, count: count, keyAs: keyType, as: type))
+    }
+
     /// Returns the length of a list.
     /// - Throws: ``ClientError``.
     public func llen(_ key: some StoredBytes) async throws(ClientError) -> Int {
@@ -136,6 +146,16 @@ extension KVCommandExecutor {
         try await execute(KV.blpop(keys: keys, timeout: timeout, as: type))
     }
 
+    /// Runs `blpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func blpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) async throws(ClientError) -> (key: Key, element: T)? {
+        try await execute(KV.blpop(keys: keys, timeout: timeout, keyAs: keyType, as: type))
+    }
+
     /// Waits until one of the lists has an element, and pops its last element.
     ///
     /// It returns nil when the timeout has passed. Without a timeout, it waits indefinitely.
@@ -145,6 +165,16 @@ extension KVCommandExecutor {
         keys: [any StoredBytes], timeout: Duration? = nil, as type: T.Type = String.self
     ) async throws(ClientError) -> (key: String, element: T)? {
         try await execute(KV.brpop(keys: keys, timeout: timeout, as: type))
+    }
+
+    /// Runs `brpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func brpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) async throws(ClientError) -> (key: Key, element: T)? {
+        try await execute(KV.brpop(keys: keys, timeout: timeout, keyAs: keyType, as: type))
     }
 
     /// Waits until one of the lists has elements, and pops up to `count` of them.
@@ -158,6 +188,18 @@ extension KVCommandExecutor {
     ) async throws(ClientError) -> (key: String, elements: [T])? {
         try await execute(
             KV.blmpop(keys: keys, from: end, count: count, timeout: timeout, as: type))
+    }
+
+    /// Runs `blmpop` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func blmpop<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], from end: KV.ListEnd, count: Int = 1, timeout: Duration? = nil,
+        keyAs keyType: Key.Type, as type: T.Type = String.self
+    ) async throws(ClientError) -> (key: Key, elements: [T])? {
+        try await execute(
+            KV.blmpop(
+                keys: keys, from: end, count: count, timeout: timeout, keyAs: keyType, as: type))
     }
 
     /// Waits until a list has an element, moves it to another list, and returns it.

@@ -161,6 +161,16 @@ extension KVCommandExecutor {
         try await execute(KV.bzpopmin(keys: keys, timeout: timeout, as: type))
     }
 
+    /// Runs `bzpopmin` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func bzpopmin<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) async throws(ClientError) -> (key: Key, member: T, score: Double)? {
+        try await execute(KV.bzpopmin(keys: keys, timeout: timeout, keyAs: keyType, as: type))
+    }
+
     /// Waits until one of the sorted sets has a member, and pops the one with the highest score.
     ///
     /// It returns nil when the timeout has passed. Without a timeout, it waits indefinitely.
@@ -170,6 +180,16 @@ extension KVCommandExecutor {
         keys: [any StoredBytes], timeout: Duration? = nil, as type: T.Type = String.self
     ) async throws(ClientError) -> (key: String, member: T, score: Double)? {
         try await execute(KV.bzpopmax(keys: keys, timeout: timeout, as: type))
+    }
+
+    /// Runs `bzpopmax` and returns the key as another type, such as `[UInt8]` for a key that is not UTF-8.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func bzpopmax<Key: Decodable & Sendable, T: Decodable & Sendable>(
+        keys: [any StoredBytes], timeout: Duration? = nil, keyAs keyType: Key.Type,
+        as type: T.Type = String.self
+    ) async throws(ClientError) -> (key: Key, member: T, score: Double)? {
+        try await execute(KV.bzpopmax(keys: keys, timeout: timeout, keyAs: keyType, as: type))
     }
 
     /// Returns up to `count` random members. A negative count allows repeats.

@@ -13,6 +13,16 @@ extension KVCommandExecutor {
         try await execute(KV.xadd(key, fields: fields, id: id, trim: trim))
     }
 
+    /// Adds an entry whose fields keep their order and may have any bytes as names, and returns its ID.
+    /// - Throws: ``ClientError``.
+    @discardableResult
+    public func xadd(
+        _ key: some StoredBytes, pairs: [(any StoredBytes, any Encodable & Sendable)],
+        id: KV.StreamID? = nil, trim: KV.StreamTrim? = nil
+    ) async throws(ClientError) -> KV.StreamID {
+        try await execute(KV.xadd(key, pairs: pairs, id: id, trim: trim))
+    }
+
     /// Returns the number of entries in a stream.
     /// - Throws: ``ClientError``.
     public func xlen(_ key: some StoredBytes) async throws(ClientError) -> Int {

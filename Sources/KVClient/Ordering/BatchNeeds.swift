@@ -4,14 +4,17 @@
 struct BatchNeeds {
     /// Whether a command changes the state of the connection, or blocks it.
     private(set) var needsOwnConnection = false
-    /// Why the batch must be refused as a whole: it sets up a state for commands that are not in
-    /// it, and those would run without that state.
+    /// Why the batch must be refused as a whole: a command is empty, or the batch sets up a state
+    /// for commands that are not in it, and those would run without that state.
     private(set) var refusal: String?
 
     init(_ commands: [Command]) {
         var (isQueuing, isWatching) = (false, false)
         for command in commands {
-            precondition(!command.isEmpty, "a command needs a name")
+            guard !command.isEmpty else {
+                refusal = "a command needs a name"
+                return
+            }
             switch command.carried.name {
             case "MULTI" where command.count == 1: isQueuing = true
             case "EXEC", "DISCARD":

@@ -50,7 +50,7 @@ extension KV {
         /// - Parameter type: The type that was stored.
         /// - Throws: An error that shows the value and why it does not fit the type.
         public func value<T: Decodable>(as type: T.Type = String.self) throws -> T? {
-            try payload.map { try ValueCoding.decode(type, from: $0) }
+            try ValueCoding.decodeIfPresent(type, from: payload)
         }
 
         fileprivate init?(_ item: PushInbox.Item) {

@@ -15,7 +15,9 @@ extension KV {
     /// A published message.
     public struct Message: Sendable, Equatable {
         /// The channel that the message was published on.
-        public let channel: String
+        public var channel: String { String(decoding: channelBytes, as: UTF8.self) }
+        /// The channel's exact name, which need not be UTF-8 if a pattern has matched it.
+        public let channelBytes: [UInt8]
         /// The pattern that matched the channel; nil for a subscription to the channel itself.
         public let pattern: String?
         /// The message's bytes.
@@ -38,10 +40,11 @@ extension KV.PubSubEvent {
         }
         guard let parts = push.elements, let kind = parts.first?.text,
             kind == "message" && parts.count == 3 || kind == "pmessage" && parts.count == 4,
-            let channel = parts[parts.count - 2].text, let payload = try? parts.last?.asBytes()
+            let channel = try? parts[parts.count - 2].asBytes(),
+            let payload = try? parts.last?.asBytes()
         else { return nil }
         let pattern = kind == "pmessage" ? parts[1].text : nil
-        self = .message(KV.Message(channel: channel, pattern: pattern, payload: payload))
+        self = .message(KV.Message(channelBytes: channel, pattern: pattern, payload: payload))
     }
 }
 

@@ -97,7 +97,7 @@ struct CommandBuilder: Sendable {
     var returningDouble: KV.Command<Double> { returning { try $0.asDouble() } }
 
     func returningOptional<T: Decodable & Sendable>(_ type: T.Type) -> KV.Command<T?> {
-        returning { try $0.nonNull?.asValue(type) }
+        returning { try $0.asValueIfPresent(type) }
     }
 
     func returningEach<T>(_ decode: @escaping @Sendable (Value) throws -> T) -> KV.Command<[T]> {
@@ -132,8 +132,8 @@ extension Duration {
     /// In milliseconds, rounded up, from 0 to more than a million years.
     var wholeMilliseconds: Int {
         guard self > .zero else { return 0 }
-        let (seconds, attoseconds) = components
+        let (seconds, attoseconds) = min(self, .seconds(1 << 45)).components
         let fraction = (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000
-        return Int(min(seconds, 1 << 45) * 1000 + fraction)
+        return Int(seconds * 1000 + fraction)
     }
 }

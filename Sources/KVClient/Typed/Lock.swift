@@ -19,6 +19,8 @@ extension KV {
         let key: [UInt8]
         /// The value of the key, which no other holder has.
         let owner: String
+        /// The first TTL, counted from before the request that acquired the lock.
+        let firstLease: TimeBudget
 
         /// Restarts the lock's TTL.
         /// - Parameter ttl: The new TTL.
@@ -58,23 +60,10 @@ extension KV {
             }
         }
 
-        private var lost: LockError { .lost(key: String(decoding: key, as: UTF8.self)) }
+        var lost: LockError { .lost(key: String(decoding: key, as: UTF8.self)) }
 
-        private func renewal(_ ttl: Duration) -> Command<Bool> {
+        func renewal(_ ttl: Duration) -> Command<Bool> {
             KV.setifeq(key, to: owner, expected: owner, expires: .after(ttl))
-        }
-
-        /// Extends the lock until the task is cancelled, or the lock may have expired.
-        func keepAlive(ttl: Duration) async throws -> Never {
-            var lease = TimeBudget(ttl)
-            while true {
-                try await Task.sleep(for: ttl / 3)
-                let next = TimeBudget(ttl)
-                let isHeld = try? await client.execute(renewal(ttl), timeout: lease.left)
-                try Task.checkCancellation()
-                guard isHeld == true else { throw lost }
-                lease = next
-            }
         }
     }
 
@@ -82,7 +71,7 @@ extension KV {
     public enum LockError: Error, Equatable, CustomStringConvertible {
         /// Another client held the lock for the whole waiting time.
         case unavailable(key: String)
-        /// The lock has expired or was deleted, or it could not be extended in time.
+        /// The lock has expired or was deleted, or it could not be extended or confirmed in time.
         case lost(key: String)
 
         /// What happened, and to which lock.
@@ -112,12 +101,14 @@ extension KVClient {
         let budget = TimeBudget(wait)
         var delay = ContentionDelay()
         while true {
+            let lease: TimeBudget = TimeBudget(ttl)
             if try await set(key, to: owner, expires: .after(ttl), .ifAbsent) {
                 // The revision is a log index. It is this holder's if the key still has its value.
                 let token = try await revision(key)
                 if try await get(key) == owner.storedBytes {
                     return KV.Lock(
-                        fencingToken: token, client: self, key: key.storedBytes, owner: owner)
+                        fencingToken: token, client: self, key: key.storedBytes, owner: owner,
+                        firstLease: lease)
                 }
             }
             if budget.isSpent { return nil }
@@ -127,7 +118,9 @@ extension KVClient {
 
     /// Runs a closure while holding a lock, and releases the lock afterwards.
     ///
-    /// The client extends the lock three times per TTL. If that fails, it cancels the closure.
+    /// The client extends the lock three times per TTL. If that fails, it cancels the closure. If you
+    /// cancel the calling task, the closure is cancelled too, but keeps the lock until it ends. The call
+    /// succeeds only if the cluster confirms that the lock was held from start to end.
     /// - Parameters:
     ///   - key: The lock's key. Use it for nothing else.
     ///   - ttl: How long the lock outlives this process. Choose several seconds, so that the lock
@@ -143,19 +136,6 @@ extension KVClient {
         guard let lock = try await lock(key, ttl: ttl, wait: wait) else {
             throw KV.LockError.unavailable(key: String(decoding: key.storedBytes, as: UTF8.self))
         }
-        let result = await withThrowingTaskGroup(of: Success.self) { group in
-            group.addTask { try await body(lock) }
-            group.addTask { try await lock.keepAlive(ttl: ttl) }
-            defer { group.cancelAll() }
-            var first = await group.nextResult()
-            // If the caller cancels, the closure decides the result.
-            if case .failure(is CancellationError)? = first, Task.isCancelled {
-                first = await group.nextResult()
-            }
-            return first ?? .failure(CancellationError())
-        }
-        // A new task is not cancelled with this one. If the release fails, the TTL frees the lock.
-        await Task { _ = try? await lock.release() }.value
-        return try result.get()
+        return try await LockKeeper(lock, ttl: ttl).run(body)
     }
 }

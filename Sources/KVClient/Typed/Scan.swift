@@ -77,10 +77,24 @@ extension KVCommandExecutor {
         _ key: some StoredBytes, matching pattern: String? = nil, pageSize: Int = 100,
         as type: T.Type = String.self
     ) -> KV.Scan<(field: String, value: T)> {
+        hscan(key, matching: pattern, pageSize: pageSize, fieldsAs: String.self, as: type)
+    }
+
+    /// Iterates over the fields of a hash whose names may not be UTF-8, with their values.
+    /// - Parameters:
+    ///   - key: The hash.
+    ///   - pattern: A glob pattern that the field names must match.
+    ///   - pageSize: About how many fields each request examines.
+    ///   - fieldType: The type of the field names, such as `[UInt8]`.
+    ///   - type: The type of the values.
+    public func hscan<Field: Decodable & Sendable, T: Decodable & Sendable>(
+        _ key: some StoredBytes, matching pattern: String? = nil, pageSize: Int = 100,
+        fieldsAs fieldType: Field.Type, as type: T.Type = String.self
+    ) -> KV.Scan<(field: Field, value: T)> {
         KV.Scan(
             executor: self, start: CommandBuilder("HSCAN", key), pattern: pattern,
             pageSize: pageSize
-        ) { try $0.asPairs().map { (try $0.asValue(String.self), try $1.asValue(type)) } }
+        ) { try $0.asPairs().map { (try $0.asValue(fieldType), try $1.asValue(type)) } }
     }
 
     /// Iterates over the members of a set.

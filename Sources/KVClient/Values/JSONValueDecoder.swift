@@ -77,6 +77,13 @@ struct JSONValueDecoder: Decoder, SingleValueDecodingContainer {
             try member(key).decode(type)
         }
 
+        /// For a property of type `T??`, a missing name is the outer nil, and `null` is the inner one.
+        func decodeIfPresent<T: Decodable>(_ type: T.Type, forKey key: Key) throws -> T? {
+            guard contains(key), try !decodeNil(forKey: key) || type is any OptionalValue.Type
+            else { return nil }
+            return try decode(type, forKey: key)
+        }
+
         func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type, forKey key: Key) throws
             -> KeyedDecodingContainer<Nested>
         {

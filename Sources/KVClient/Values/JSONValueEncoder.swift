@@ -15,9 +15,7 @@ final class JSONValueEncoder: Encoder, SingleValueEncodingContainer {
     private init(at path: [any CodingKey]) { codingPath = path }
 
     static func json(of value: any Encodable, at path: [any CodingKey]) throws -> JSON {
-        guard path.count <= ValueCoding.maximumDepth else {
-            throw CodingFailure("nesting deeper than \(ValueCoding.maximumDepth) levels")
-        }
+        guard path.count <= ValueCoding.maximumDepth else { throw tooDeep }
         let type = type(of: value)
         if type == String.self { return .string(value as? String) }
         if type == Bool.self { return .bool(value as? Bool) }
@@ -30,15 +28,26 @@ final class JSONValueEncoder: Encoder, SingleValueEncodingContainer {
             return .verbatim(text.hasSuffix(".0") ? String(text.dropLast(2)) : text)
         }
         if let integer = value as? any FixedWidthInteger { return .verbatim(integer.description) }
+        if let optional = value as? any OptionalValue, case .missing(depth: 1...) = optional.content
+        {
+            throw CodingFailure(
+                "JSON cannot tell the inner nil of \(type) from the outer one", at: path)
+        }
         let encoder = JSONValueEncoder(at: path)
         try value.encode(to: encoder)
-        return encoder.json
+        return try encoder.json()
     }
 
-    private var json: JSON {
+    private static var tooDeep: CodingFailure {
+        CodingFailure("nesting deeper than \(ValueCoding.maximumDepth) levels")
+    }
+
+    private func json() throws -> JSON {
         if let single { return single }
-        if let elements { return .array(elements.map(\.json)) }
-        return .object(members.sorted { $0.key < $1.key }.map { ($0.key, $0.value.json) })
+        // The decoder also counts a container that is empty.
+        guard codingPath.count < ValueCoding.maximumDepth else { throw Self.tooDeep }
+        if let elements { return .array(try elements.map { try $0.json() }) }
+        return .object(try members.sorted { $0.key < $1.key }.map { ($0.key, try $0.value.json()) })
     }
 
     func container<Key: CodingKey>(keyedBy: Key.Type) -> KeyedEncodingContainer<Key> {

@@ -38,11 +38,23 @@ extension KV {
 
     /// An entry of a stream.
     public struct StreamEntry: Sendable, Equatable {
+        /// A field exactly as it is stored.
+        public struct Field: Sendable, Equatable {
+            /// The field's name.
+            public let name: [UInt8]
+            /// The field's value.
+            public let value: [UInt8]
+        }
+
         /// The key of the stream.
-        public let stream: String
+        public let streamBytes: [UInt8]
+        /// The key of the stream as text. Bytes that are not UTF-8 become U+FFFD.
+        public var stream: String { String(decoding: streamBytes, as: UTF8.self) }
         /// The entry's ID.
         public let id: StreamID
         /// The entry's fields; empty for a pending entry that was deleted from the stream.
+        public let pairs: [Field]
+        /// The fields by name. Of names that are equal as Swift strings, it has only the last; ``pairs`` has all.
         public let fields: [String: [UInt8]]
 
         /// Decodes the value of a field, or returns nil if the entry has no such field.
@@ -53,7 +65,8 @@ extension KV {
         public func value<T: Decodable>(of field: String, as type: T.Type = String.self) throws
             -> T?
         {
-            try fields[field].map { try ValueCoding.decode(type, from: $0) }
+            let pair: Field? = pairs.last { $0.name.elementsEqual(field.utf8) }
+            return try ValueCoding.decodeIfPresent(type, from: pair?.value)
         }
     }
 
@@ -126,12 +139,15 @@ extension Value {
     }
 
     func asEntries(of stream: [UInt8]) throws -> [KV.StreamEntry] {
-        let name = String(decoding: stream, as: UTF8.self)
-        return try asArray().map { entry in
+        try asArray().map { entry in
             let parts = try entry.asArray(minimumCount: 2)
-            let fields = try parts[1].asPairs().map { (try $0.asText(), try $1.asBytes()) }
+            let pairs: [KV.StreamEntry.Field] = try parts[1].asPairs().map {
+                KV.StreamEntry.Field(name: try $0.asBytes(), value: try $1.asBytes())
+            }
+            let fields = pairs.map { (String(decoding: $0.name, as: UTF8.self), $0.value) }
             return KV.StreamEntry(
-                stream: name, id: try parts[0].asStreamID(), fields: Dictionary(fields) { $1 })
+                streamBytes: stream, id: try parts[0].asStreamID(), pairs: pairs,
+                fields: Dictionary(fields) { $1 })
         }
     }
 

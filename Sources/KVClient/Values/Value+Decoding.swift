@@ -33,6 +33,10 @@ extension Value {
         try ValueCoding.decode(type, from: asBytes())
     }
 
+    func asValueIfPresent<T: Decodable>(_ type: T.Type) throws -> T? {
+        try ValueCoding.decodeIfPresent(type, from: nonNull?.asBytes())
+    }
+
     var nonNull: Value? { self == .null ? nil : self }
 
     /// The elements of an array. Null counts as an empty array.
@@ -62,7 +66,7 @@ extension Value {
     func asScriptResult<T: Decodable>(_ type: T.Type) throws -> T? {
         if self == .null { return nil }
         if type == Bool.self, let integer { return (integer != 0) as? T }
-        guard elements != nil else { return try asValue(type) }
+        guard elements != nil else { return try asValueIfPresent(type) }
         return try JSONValueDecoder(json: asJSON(), codingPath: []).decode(type)
     }
 

@@ -9,29 +9,39 @@ enum ValueCoding {
     static let maximumDepth = 64
 
     static func encode(_ value: any Encodable) throws -> [UInt8] {
-        if let text = value as? String { return Array(text.utf8) }
+        if type(of: value) == String.self, let text = value as? String { return Array(text.utf8) }
         // A cast alone would accept an empty array of any type.
-        if type(of: value) == [UInt8].self || type(of: value) == [UInt8]?.self,
-            let bytes = value as? [UInt8]
-        {
-            return bytes
-        }
+        if type(of: value) == [UInt8].self, let bytes = value as? [UInt8] { return bytes }
+        if let optional = value as? any OptionalValue { return try OptionalCoding.encode(optional) }
+        return try json(of: value)
+    }
+
+    static func json(of value: any Encodable) throws -> [UInt8] {
         var bytes: [UInt8] = []
         try JSONValueEncoder.json(of: value, at: []).append(to: &bytes)
         return bytes
     }
 
+    /// Decodes a value that may be absent. A `String?` that was nil counts as an absent `String`.
+    static func decodeIfPresent<T: Decodable>(_ type: T.Type, from bytes: [UInt8]?) throws -> T? {
+        guard let bytes, type != String.self || bytes != OptionalCoding.nilText else { return nil }
+        return try decode(type, from: bytes)
+    }
+
     static func decode<T: Decodable>(_ type: T.Type, from bytes: [UInt8]) throws -> T {
         if type == [UInt8].self, let value = bytes as? T { return value }
         do {
-            guard type == String.self else {
-                let json = try JSON(text: bytes, maximumDepth: maximumDepth, integersOnly: false)
-                return try JSONValueDecoder(json: json, codingPath: []).decode(type)
+            if type == String.self, let text = try OptionalCoding.text(from: bytes) as? T {
+                return text
             }
-            guard let value = String(validating: bytes, as: UTF8.self) as? T else {
-                throw CodingFailure("invalid UTF-8; read it as [UInt8]")
+            if let optional = type as? any OptionalValue.Type,
+                let decoded = try OptionalCoding.decode(optional, from: bytes),
+                let value = decoded as? T
+            {
+                return value
             }
-            return value
+            let json = try JSON(text: bytes, maximumDepth: maximumDepth, integersOnly: false)
+            return try JSONValueDecoder(json: json, codingPath: []).decode(type)
         } catch {
             let start = String(decoding: bytes.prefix(200), as: UTF8.self)
             let shown = JSONEscaping.terminal.quoted(start) + (bytes.count > 200 ? "…" : "")
