@@ -43,23 +43,22 @@ struct ExportCommand: Equatable {
             for endpoint in arguments.endpoints {
                 let server: ServerLink.Server = ServerLink.Server(
                     place: endpoint, tls: tls, user: arguments.user, password: arguments.password)
-                var received: Int = 0
+                let output: ExportOutput = ExportOutput(file)
                 do {
                     let link: ServerLink = try request(from: server, arguments)
-                    let header: String = try download(from: link, to: file, received: &received)
-                    try file?.commitUnverified()
-                    return report(header, byteCount: received)
+                    try output.copy(try download(from: link))
+                    return
                 } catch is ClusterIsSharded {
-                    return try write(try await ShardedExport(from: endpoint, arguments), to: file)
+                    return try write(try await ShardedExport(from: endpoint, arguments), to: output)
                 } catch let error as ServerLink.Broken {
                     // That a member has no leader says more than that another one is down.
-                    if failure.code != .noLeader || received > 0 {
+                    if failure.code != .noLeader || output.byteCount > 0 {
                         failure = Self.complaint(error.reason, from: endpoint)
                     }
                 } catch {
                     throw error as? Complaint ?? Complaint("cannot export: \(error)", .failure)
                 }
-                guard received > 0 else { continue }
+                guard output.byteCount > 0 else { continue }
                 brokenDownloads += 1
                 guard let file, brokenDownloads < Self.maximumBrokenDownloads else { throw failure }
                 try file.restart()
@@ -97,68 +96,40 @@ struct ExportCommand: Equatable {
         return link
     }
 
-    /// Writes the file and verifies its checksum.
-    /// - Returns: The file's first nine bytes.
-    private func download(
-        from link: ServerLink, to file: SnapshotDestination?, received: inout Int
-    ) throws -> String {
+    /// Returns the file's parts, and verifies its checksum before the last one.
+    private func download(from link: ServerLink) throws -> ExportOutput.Parts {
         let line: String = try link.line()
         if line.hasPrefix("-") { throw Self.refusal(String(line.dropFirst())) }
         guard line.hasPrefix("$"), let length = Int(line.dropFirst()), length >= 18 else {
             throw Complaint("unexpected reply to SYNC. Is the server kvd?", .failure)
         }
         var checksum: CRC64 = CRC64()
-        var header: [UInt8] = []
-        while received < length - 8 {
-            while link.received.isEmpty { try link.receive() }
-            let part: [UInt8] = Array(link.received.prefix(length - 8 - received))
-            link.received.removeFirst(part.count)
-            checksum.update(part[...])
-            header += part.prefix(9 - header.count)
-            try write(part, to: file)
-            received += part.count
+        var left: Int = length
+        return {
+            if left == 0 { return [] }
+            if left > 8 {
+                while link.received.isEmpty { try link.receive() }
+                let part: [UInt8] = Array(link.received.prefix(left - 8))
+                link.received.removeFirst(part.count)
+                checksum.update(part[...])
+                left -= part.count
+                return part
+            }
+            while link.received.count < 8 { try link.receive() }
+            let stored: UInt64 = link.received.reversed().reduce(0) { $0 << 8 | UInt64($1) }
+            guard link.received.count == 8, stored == checksum.value else {
+                throw ServerLink.Broken(reason: "the file arrived with a wrong checksum")
+            }
+            left = 0
+            return link.received
         }
-        while link.received.count < 8 { try link.receive() }
-        let stored: UInt64 = link.received.reversed().reduce(0) { $0 << 8 | UInt64($1) }
-        guard link.received.count == 8, stored == checksum.value else {
-            throw ServerLink.Broken(reason: "the file arrived with a wrong checksum")
-        }
-        try write(link.received, to: file)
-        received += 8
-        return header.text
     }
 
-    private func write(_ export: ShardedExport, to file: SnapshotDestination?) throws(Complaint) {
-        var (header, byteCount): ([UInt8], Int) = ([], 0)
-        do {
-            try export.convert(to: format) { part in
-                header += part.prefix(9 - header.count)
-                byteCount += part.count
-                try write(part, to: file)
-            }
-        } catch {
+    private func write(_ export: ShardedExport, to output: ExportOutput) throws(Complaint) {
+        do { try output.copy(export.parts(in: format)) } catch {
             let cause: any Error = (error as? KVError).map { Self.refusal($0.message) } ?? error
             throw cause as? Complaint ?? Complaint("cannot export: \(cause)", .inputOutput)
         }
-        try file?.commitUnverified()
-        report(header.text, byteCount: byteCount)
-    }
-
-    private func write(_ bytes: [UInt8], to file: SnapshotDestination?) throws(Complaint) {
-        if let file { return try file.append(bytes) }
-        guard Console.write(bytes, to: .standardOutput) else {
-            throw Complaint("cannot write to standard output", .inputOutput)
-        }
-    }
-
-    private func report(_ header: String, byteCount: Int) {
-        let version: Int = Int(header.drop { !$0.isNumber }) ?? 0
-        let servers: String =
-            version <= RDBOutput.newestSharedVersion
-            ? "Redis and Valkey" : RDBDialect(version: version) == .valkey ? "Valkey" : "Redis"
-        Console.show(
-            "Exported \(byteCount) bytes in RDB version \(version), for \(servers).\n",
-            to: .standardError)
     }
 
     /// The error for an error reply: ``ServerLink/Broken`` if another attempt may succeed.

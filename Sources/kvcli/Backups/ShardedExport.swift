@@ -26,16 +26,19 @@ struct ShardedExport {
         snapshots = backup.snapshots
     }
 
-    /// Produces the file in parts. If the data does not fit the format, it throws `KVError` before the first part.
-    func convert(to format: RDBExport.Format, _ write: ([UInt8]) throws -> Void) throws {
+    /// Produces the file in parts. If the data does not fit the format, the first part throws `KVError`.
+    func parts(in format: RDBExport.Format) -> ExportOutput.Parts {
         let export: RDBExport = RDBExport(
             ofSnapshotIn: format, snapshotCount: snapshots.count, partBytes: 1 << 20)
-        while true {
-            switch try export.next() {
-            case .read(let range): export.receive(try snapshots[export.currentSnapshot].read(range))
-            case .announce: break
-            case .send(let bytes): try write(bytes)
-            case .done: return
+        return {
+            while true {
+                switch try export.next() {
+                case .read(let range):
+                    export.receive(try snapshots[export.currentSnapshot].read(range))
+                case .announce: break
+                case .send(let bytes): return bytes
+                case .done: return []
+                }
             }
         }
     }

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import SwiftRaftRDB
+
+/// Finds the stream entries of an exported file that not every server can read.
+///
+/// A listpack element ends with its own length, seven bits per byte. For a length that fills those bytes exactly, some
+/// servers expect one more byte than Redis 8.8 does, so no encoding suits them all.
+struct ExportWarning {
+    private var count: Int = 0
+    private var first: String?
+
+    /// Without the element's header of 5 bytes. All servers agree on 2⁷ − 1, and 2²⁸ − 1 is above kvd's limits.
+    private static let disputedLengths: [Int] = [1 << 14 - 1 - 5, 1 << 21 - 1 - 5]
+
+    /// Reads a file to its end.
+    /// - Parameter next: Returns the next bytes, and none at the end.
+    init(reading next: @escaping () throws -> [UInt8]) throws {
+        var failure: (any Error)?
+        var decoder: RDBFileDecoder = RDBFileDecoder(
+            RDBInput(limits: ImportItem.limits) {
+                do { return failure == nil ? try next() : [] } catch { failure = error }
+                return []
+            })
+        var owner: (key: [UInt8], database: Int) = ([], 0)
+        // A file that this kvcli cannot decode, such as that of a newer kvd, is still exported.
+        while let record = try? decoder.next() {
+            if case .key(let key, let database, _, _) = record { owner = (key, database) }
+            guard case .element(.stream(.entry(let id, let fields))) = record,
+                let field = fields.first(where: { Self.disputedLengths.contains($0.count) })
+            else { continue }
+            count += 1
+            first =
+                first
+                ?? "entry \(id) of the stream \(owner.key.quoted) in database \(owner.database) has a field or"
+                + " value of exactly \(field.count.counting("byte"))"
+        }
+        if let failure { throw failure }
+        while try !next().isEmpty {}
+    }
+
+    /// nil if there is nothing to warn about.
+    var text: String? {
+        first.map {
+            "Warning: \($0) (affected entries: \(count.grouped)). Redis 7.0 encodes that length differently, and"
+                + " aborts when it loads or reads such an entry. Use Redis 8.8 or Valkey 9.1, or delete the entries and export again."
+        }
+    }
+}
