@@ -74,6 +74,15 @@ final class HeldDeadlines {
         index < command.count ? Int(UInt32(command[index].text) ?? 0) : 0
     }
 
+    /// One example of each command that ``release(in:_:)`` needs for keys.
+    var releaseCommands: [[String]] {
+        guard holdsKeys || holdsFields else { return [] }
+        let key: String = ImportLock.key
+        return [
+            ["EVAL", "", "0"], ["SCAN", "0"], ["PEXPIRETIME", key], ["PEXPIREAT", key, "1"],
+        ]
+    }
+
     /// Gives all keys and fields their own expiry times back. Doing so twice does no harm.
     func release(in target: ImportTarget, _ report: ImportReport) throws {
         guard holdsKeys || holdsFields else { return }

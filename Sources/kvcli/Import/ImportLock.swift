@@ -11,6 +11,12 @@ import SwiftRaftPlatform
 /// each batch instead, so such an import can still write one batch.
 enum ImportLock {
     static let key = "kvcli:import:unfinished"
+    /// Why the data must not have that key.
+    static let nameConflict: String = "kvcli uses this key to mark an unfinished import"
+    /// One example of each command that the lock uses.
+    static let commands: [[String]] = [
+        ["SET", key, ""], ["GET", key], ["DEL", key], ["KV.REVISION", key],
+    ]
 
     /// Another import holds the lock, or has taken it by deleting all data.
     struct Lost: Error {}
@@ -25,9 +31,14 @@ enum ImportLock {
         try setKey(in: target)
     }
 
+    /// Whether a command deletes or moves a whole database, and the lock with it.
+    static func isAffected(by command: [[UInt8]]) -> Bool {
+        ["FLUSHALL", "FLUSHDB", "SWAPDB"].contains(command[0].keyword)
+    }
+
     /// Adds a command while the lock is held. The lock survives a command that deletes or moves a whole database.
     static func add(_ command: [[UInt8]], database: Int, to target: ImportTarget) throws {
-        guard ["FLUSHALL", "FLUSHDB", "SWAPDB"].contains(command[0].keyword) else {
+        guard isAffected(by: command) else {
             return try target.add(command, database: database)
         }
         guard !target.isSharded else {

@@ -22,8 +22,7 @@ final class ImportTarget {
     private var session = (id: "", number: 0, used: ContinuousClock.now)
     /// By slot; an unsharded cluster has only slot 0.
     private var batch: [UInt16: ImportTransaction] = [:]
-    private var size: (commands: Int, bytes: Int) = (0, 0)
-    private var lastDatabase: Int = 0
+    private var size: BatchSize = BatchSize()
 
     private static let lockSlot: SlotUse = SlotUse(["GET".word, ImportLock.key.word])
 
@@ -72,20 +71,17 @@ final class ImportTarget {
 
     private func append(_ command: [[UInt8]], _ database: Int, to slot: UInt16) {
         batch[slot, default: ImportTransaction()].add(command, database: isSharded ? nil : database)
-        size.commands += database == lastDatabase ? 1 : 2
-        size.bytes += command.reduce(0) { $0 + $1.count + 8 }
-        lastDatabase = database
+        size.add(command, database: database)
     }
 
-    /// Of more commands the replies would be too long for kvd to keep for a second attempt.
     func commitIfFull() throws {
-        if size.commands >= 400 || size.bytes >= 256 << 10 { try commit() }
+        if size.isFull { try commit() }
     }
 
     func commit() throws {
         if batch.isEmpty { return }
         let transactions: [ImportTransaction] = Array(batch.values)
-        (batch, size) = ([:], (0, 0))
+        (batch, size) = ([:], BatchSize())
         let prefixes: [[[UInt8]]] = try prepareWrites(transactions.count)
         var replies: ArraySlice<Value> = try exchange(
             zip(transactions, prefixes).flatMap { $0.request(prefix: $1) },
@@ -141,6 +137,36 @@ final class ImportTarget {
                 + " must have all rights there", .failure)
     }
 
+    /// Runs commands that change nothing. The replies may be errors.
+    func ask(_ commands: [[String]]) throws -> [Value] {
+        try exchange(commands.flatMap { $0.map(\.word).request }, commands.count)
+    }
+
+    /// Returns the replies of the member in use, and then those of each other member that answers promptly.
+    func askEachMember(_ commands: [[String]]) throws -> [[Value]] {
+        let own: [Value] = try ask(commands)
+        return [own]
+            + members.dropFirst().compactMap { member in
+                whileWaiting()
+                guard let link = try? ServerLink(member, timeout: .seconds(1)) else { return nil }
+                return try? commands.map { try link.call($0.map(\.word)) }
+            }
+    }
+
+    /// Returns the error if the user may not run a command. It queues the command in a transaction, and discards that.
+    func denial(of command: [[UInt8]]) throws -> String? {
+        let reply: Value = try retrying { link in
+            // If MULTI were refused, a command in the same request would run.
+            if let text = try link.call(["MULTI".word]).errorText {
+                throw ServerLink.Broken(reason: text)
+            }
+            let reply: Value = try link.call(command)
+            if try link.call(["DISCARD".word]).errorText != nil { self.link = nil }
+            return [reply]
+        }[0]
+        return reply.errorText.flatMap { $0.hasPrefix("NOPERM") ? $0 : nil }
+    }
+
     private func connect() throws -> ServerLink {
         let link: ServerLink = try ServerLink(members[0], timeout: timeout)
         guard try !isSharded || link.call(["KV.FORWARD".word]).integer == 1 else {
@@ -152,13 +178,21 @@ final class ImportTarget {
     private func exchange(_ request: [UInt8], _ count: Int, within limit: Duration? = nil) throws
         -> [Value]
     {
+        try retrying(within: limit) { link in
+            try link.send(request)
+            return try link.replies(count)
+        }
+    }
+
+    private func retrying(within limit: Duration? = nil, _ attempt: (ServerLink) throws -> [Value])
+        throws -> [Value]
+    {
         let end = ContinuousClock.now + (limit ?? max(timeout, .seconds(120)))
         while true {
             do {
                 let link = try link ?? connect()
                 self.link = link
-                try link.send(request)
-                let replies = try link.replies(count)
+                let replies: [Value] = try attempt(link)
                 guard let error = replies.first(where: \.isPassingError) else { return replies }
                 throw ServerLink.Broken(reason: error.text ?? "")
             } catch let error as ServerLink.Broken {

@@ -10,7 +10,7 @@ struct ImportTransaction {
     private var database: Int?
 
     /// Each primary of a Redis Cluster sends the deletion of a library, and an AOF may record a producer's deleted entry.
-    private static let harmlessErrors: Set<String> = [
+    static let harmlessErrors: Set<String> = [
         "ERR Library not found", "ERR No such message in stream",
     ]
 

@@ -20,6 +20,9 @@ final class Importer {
     private let deadlines: HeldDeadlines = HeldDeadlines()
     /// It is nil for an import from files.
     private var origin: RedisOrigin?
+    private var unsupportedCount: Int = 0
+
+    private static let flushes: [[String]] = [["FLUSHALL"], ["FUNCTION", "FLUSH"]]
 
     init(target: ImportTarget, options: Options, _ report: ImportReport) throws {
         (self.target, self.options, self.report) = (target, options, report)
@@ -42,7 +45,6 @@ final class Importer {
     private var follows: Bool { origin?.sources.isEmpty == false }
 
     private func check(_ files: [ImportFile]) throws -> [Part] {
-        var count: Int = 0
         let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
         let parts: [Part] = try files.map { file in
             // As in Redis, only the last file of an AOF may end in the middle of a write.
@@ -52,11 +54,7 @@ final class Importer {
             do {
                 try reader.read(bytes(of: file, "Checking")) { [self] item in
                     try splitter.split(item) { item in
-                        guard case .unsupported(let what) = item, !options.skipsUnsupported else {
-                            return
-                        }
-                        count += 1
-                        if count <= 20 { report.say("Not supported by kvd: \(what)") }
+                        if case .unsupported(let what) = item { noteUnsupported(what) }
                     }
                 }
             } catch let damage as DataReader.Damage {
@@ -73,13 +71,57 @@ final class Importer {
             }
             return (file, reader)
         }
-        guard count == 0 else {
+        if unsupportedCount == 0 { try runTrial(of: parts) }
+        guard unsupportedCount == 0 else {
             throw Complaint(
-                "\(files.count == 1 ? files[0].name : "the data") has \(count.counting("item")) that kvd does not"
+                "\(files.count == 1 ? files[0].name : "the data") has \(unsupportedCount.counting("item")) that kvd does not"
                     + " support. Nothing was written. To import the rest, add --skip-unsupported",
                 .invalidInput)
         }
         return parts
+    }
+
+    private func noteUnsupported(_ what: String) {
+        if options.skipsUnsupported { return }
+        unsupportedCount += 1
+        if unsupportedCount <= 20 { report.say("Not supported by kvd: \(what)") }
+    }
+
+    /// This is a pass of its own, because the commands of a stream are complete only from the second pass on.
+    private func runTrial(of parts: [Part]) throws {
+        let trial: TrialRun = try TrialRun(for: target, replaysAOF: replaysAOF(parts))
+        try trial.require(ImportLock.commands + [["DBSIZE"], ["FUNCTION", "LIST"]])
+        if options.replaces { try trial.require(Self.flushes) }
+        try read(parts, "Trial run") { [self] item in
+            guard case .command(let command, let database) = item,
+                let failure = try trial.failure(of: command, database: database)
+            else { return }
+            noteUnsupported(failure)
+        }
+        try trial.require(deadlines.releaseCommands)
+        try trial.finish(report)
+    }
+
+    private func replaysAOF(_ parts: [Part]) -> Bool {
+        origin == nil && parts.contains { $0.reader.hasCommands }
+    }
+
+    /// Produces the commands as they are sent to the cluster.
+    private func read(_ parts: [Part], _ activity: String, into sink: @escaping ImportItem.Sink)
+        throws
+    {
+        let holds: Bool = follows || replaysAOF(parts)
+        let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
+        for (file, reader) in parts {
+            try reader.read(bytes(of: file, activity)) { [self] item in
+                try splitter.split(item) { item in
+                    guard holds, case .command(let command, let database) = item else {
+                        return try sink(item)
+                    }
+                    try sink(.command(deadlines.hold(command), database: database))
+                }
+            }
+        }
     }
 
     private func bytes(of file: ImportFile, _ activity: String) -> (Int) throws -> [UInt8] {
@@ -126,8 +168,7 @@ final class Importer {
     private func begin() throws {
         if options.replaces {
             // By itself, as a kvd that is full refuses a transaction that adds data.
-            try target.add(["FLUSHALL".word], database: 0)
-            try target.add(["FUNCTION".word, "FLUSH".word], database: 0)
+            for flush in Self.flushes { try target.add(flush.map(\.word), database: 0) }
             try target.commit()
         }
         try ImportLock.acquire(in: target)
@@ -139,25 +180,16 @@ final class Importer {
     }
 
     private func copy(_ parts: [Part]) throws {
-        let replaysAOF: Bool = origin == nil && parts.contains { $0.reader.hasCommands }
-        let holds: Bool = follows || replaysAOF
-        let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
-        for (file, reader) in parts {
-            try reader.read(bytes(of: file, "Copying")) { [self] item in
-                try splitter.split(item) { item in
-                    switch item {
-                    case .command(let command, let database):
-                        try ImportLock.add(
-                            holds ? deadlines.hold(command) : command, database: database,
-                            to: target)
-                        try target.commitIfFull()
-                    case .unsupported(let what): try report.leaveOut(what)
-                    }
-                }
+        try read(parts, "Copying") { [self] item in
+            switch item {
+            case .command(let command, let database):
+                try ImportLock.add(command, database: database, to: target)
+                try target.commitIfFull()
+            case .unsupported(let what): try report.leaveOut(what)
             }
         }
         try target.commit()
-        if replaysAOF { try deadlines.release(in: target, report) }
+        if replaysAOF(parts) { try deadlines.release(in: target, report) }
         try ImportLock.release(in: target)
         report.say("Copied \(try target.keyCount().counting("key")).")
     }

@@ -80,6 +80,13 @@ final class CommandTranslator {
         if command.reduce(0, { $0 + $1.count + 4 }) > ImportItem.maximumCommandBytes {
             return "it has more than 62 MiB"
         }
+        guard id.spec.wordCounts.contains(command.count) else {
+            return KVError.wrongArity(id).message
+        }
+        let namesLock: Bool = command.indices.contains {
+            id.spec.keys.contains($0) && command[$0].elementsEqual(ImportLock.key.utf8)
+        }
+        if namesLock, database == 0 { return ImportLock.nameConflict }
         // `GEORADIUS … STORE` counts as a read here. The gateway turns it into a write.
         guard id.kind == .write else { return nil }
         // The store's own check of the arguments, on the command as it will be sent.

@@ -4,8 +4,8 @@ import SwiftRaftRDB
 
 /// Turns an RDB file, an AOF file, or an AOF file with an RDB preamble into the commands that build its data.
 ///
-/// Read a file twice with the same reader: once to check the file, and once to write it. The first pass collects what
-/// ``StreamCommands`` needs in the second.
+/// Use the same reader for all passes over a file. The first pass collects what
+/// ``StreamCommands`` needs in the later ones.
 final class DataReader {
     /// Where and why a file cannot be read.
     struct Damage: Error {

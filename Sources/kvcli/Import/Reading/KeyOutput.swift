@@ -15,6 +15,7 @@ struct KeyOutput {
         (self.key, self.database, self.sink) = (key, database, sink)
         if !ImportItem.databases.contains(database) { skip("kvd has only 16 databases") }
         if key.count > KVStore.maximumKeyBytes { skip("its name has 64 KiB or more") }
+        if database == 0, key.elementsEqual(ImportLock.key.utf8) { skip(ImportLock.nameConflict) }
     }
 
     var isSkipped: Bool { obstacle != nil }
@@ -29,9 +30,16 @@ struct KeyOutput {
             skip("it has an element of more than 62 MiB")
         }
         guard !isSkipped else { return }
+        let command: [[UInt8]] =
+            name.utf8.split(separator: 32).map { [UInt8]($0) } + [key] + arguments
+        // The other types come in small parts, within the limits that the decoder enforces.
+        if name.hasPrefix("X") {
+            do throws(KVError) { _ = try KVCommand(command) } catch {
+                return skip("\(name) would fail with \(error.message.word.printable(atMost: 200))")
+            }
+        }
         hasCommands = true
-        let words: [[UInt8]] = name.utf8.split(separator: 32).map { [UInt8]($0) }
-        try sink(.command(words + [key] + arguments, database: database))
+        try sink(.command(command, database: database))
     }
 
     /// Reports a skipped key, and deletes the part of it that has been written.

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import RESP
+import Raft
+
+/// The settings of a cluster that decide what it can import. `Int.max` means no limit.
+struct TargetLimits {
+    /// A data group, or the whole of an unsharded cluster.
+    struct Group {
+        /// What messages call it.
+        var name: String = "the cluster"
+        var slots: [ClosedRange<Int>] = []
+        var datasetBytes: Int = .max
+        var keyBytes: Int = .max
+    }
+
+    /// Never empty.
+    var groups: [Group] = [Group()]
+    /// The limit on the queued commands of a transaction.
+    var queuedBytes: Int = .max
+    var version: MachineVersion = KVStore.machineVersions.upperBound
+}
+
+extension TargetLimits {
+    /// The fields of a member's `INFO`, and its setting `maxmemory-clients`.
+    private typealias Settings = [String: String]
+
+    /// Asks the members. A setting that no member reveals counts as no limit.
+    init(of target: ImportTarget) throws {
+        let questions: [[String]] = [
+            ["INFO", "memory", "raft"], ["CONFIG", "GET", "maxmemory-clients"],
+        ]
+        let members: [Settings] = try target.askEachMember(questions).map { replies in
+            var settings: Settings = EndpointReport.fields(of: replies[0])
+            settings["maxmemory-clients"] = replies[1].elements?.last?.text
+            return settings
+        }
+        self.init()
+        queuedBytes = Self.least("maxmemory-clients", of: members) / 4
+        let active: Int = Self.least("raft_machine_version", of: Array(members.prefix(1)))
+        version = min(version, MachineVersion(UInt32(clamping: active)))
+        groups[0].datasetBytes = Self.least("maxmemory", of: members)
+        groups[0].keyBytes = Self.least("resident_key_limit", of: members)
+        guard target.isSharded,
+            let list = GroupList(try target.ask([["KV.GROUP", "LIST"]])[0]), !list.groups.isEmpty
+        else { return }
+        groups = list.groups.map { Self.share(of: $0, in: list, members) }
+    }
+
+    /// Each node divides its limits equally among its replicas, and a group has the smallest share of its nodes.
+    private static func share(of group: GroupList.Group, in list: GroupList, _ members: [Settings])
+        -> Group
+    {
+        var share: Group = Group(name: "group \(group.id)", slots: group.slots)
+        for id in group.members {
+            // A node that is down still counts. It probably has the settings of the others.
+            let node: [Settings] =
+                members.first { $0["raft_id"] == "\(id)" }.map { [$0] } ?? members
+            let replicas: Int = list.groups.count { $0.members.contains(id) }
+            share.datasetBytes = min(
+                share.datasetBytes, least("maxmemory_member", of: node) / replicas)
+            share.keyBytes = min(
+                share.keyBytes, least("resident_memory_limit", of: node) / 2 / replicas)
+        }
+        return share
+    }
+
+    private static func least(_ name: String, of members: [Settings]) -> Int {
+        members.compactMap { Int($0[name] ?? "") }.filter { $0 > 0 }.min() ?? .max
+    }
+}
