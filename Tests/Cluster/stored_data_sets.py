@@ -107,6 +107,55 @@ def collections(tag):
     ]
 
 
+def newer_data(tag):
+    """What release 0.2.0 added, and values of every type that span several pages on disk."""
+    long = [f"{number:04}" * 50 for number in range(120)]
+    return [
+        *words(f"""
+            HSET {tag}:expiring z 1 a 2 m 3
+            HEXPIREAT {tag}:expiring {YEAR_2100} FIELDS 2 z m
+            HEXPIRE {tag}:large-hash {CENTURY} FIELDS 1 field7
+            XGROUP CREATE {tag}:events group 0 MKSTREAM
+            XCFGSET {tag}:events IDMP-DURATION 86400 IDMP-MAXSIZE 7
+        """),
+        *(["XADD", f"{tag}:events", f"{n + 1}-1", "text", item] for n, item in enumerate(long)),
+        *words(f"""
+            XADD {tag}:events IDMP producer message * a 1
+            XREADGROUP GROUP group consumer COUNT 3 STREAMS {tag}:events >
+            XNACK {tag}:events group FAIL IDS 1 2-1
+            XDEL {tag}:events 3-1
+        """),
+        *(["SET", f"{tag}:cold:{item[:4]}", item] for item in long[:20]),
+        ["RPUSH", f"{tag}:paged-list", *long],
+        ["SADD", f"{tag}:paged-set", *long],
+        [
+            "HSET",
+            f"{tag}:paged-hash",
+            *(word for n in range(600) for word in (n, long[n % 9][:40])),
+        ],
+        ["ZADD", f"{tag}:paged-zset", *(word for pair in enumerate(long) for word in pair)],
+    ]
+
+
+#: Changes, in the log, to values that are in the snapshot.
+CHANGES = words("""
+    APPEND snapshotted:cold:0001 more
+    DEL snapshotted:cold:0002
+    LSET snapshotted:paged-list 60 changed
+    HDEL snapshotted:paged-hash 300
+    ZPOPMIN snapshotted:paged-zset
+""")
+
+
+def for_shards(commands):
+    """The commands without other databases, and without any that span slots."""
+    for command in commands:
+        if command[0] == "MSET":
+            yield from (["SET", *command[n : n + 2]] for n in range(1, len(command), 2))
+        elif command[0] not in ("SELECT", "MOVE", "MULTI", "EXEC"):
+            yield command
+
+
 def pipeline(connection, commands):
     """Sends commands together, so that reads among them go through the log; their replies."""
     connection.send_bytes(b"".join(wire.encode(*command) for command in commands))
@@ -171,7 +220,29 @@ def read_all(connection, databases=16):
     keys = {}
     for database in reversed(range(databases)):
         call("SELECT", database)
-        for key in call("KEYS", "*"):
-            found = [call("TYPE", key), value(call, key), call("PEXPIRETIME", key)]
-            keys[f"{database} {text(key)}"] = text(found)
+        names = call("KEYS", "*")
+        replies = (
+            pipeline(connection, [[command, key] for key in names])
+            for command in ("TYPE", "GET", "PEXPIRETIME")
+        )
+        for key, kind, string, time in zip(names, *replies, strict=True):
+            content = string if kind == "string" else value(call, key)
+            keys[f"{database} {text(key)}"] = text([kind, content, time])
     return keys
+
+
+def read_details(connection):
+    """What `read_all` omits in database 0: the order and TTLs of fields, and all stream state."""
+    call = connection.call
+    details = {}
+    for key in call("KEYS", "*:*"):
+        match call("TYPE", key):
+            case "hash":
+                names = call("HKEYS", key)
+                details[text(key)] = [
+                    names,
+                    call("HPEXPIRETIME", key, "FIELDS", len(names), *names),
+                ]
+            case "stream":
+                details[text(key)] = call("XINFO", "STREAM", key, "FULL")
+    return {key: text(found) for key, found in details.items()}

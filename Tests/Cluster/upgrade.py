@@ -21,9 +21,11 @@ from counting import wait_counting
 from membership import Group, clients, kvcli
 from script import Skipped, run, say, spread
 
-#: The latest release, and the first commit with today's peer protocol and file formats, which has no hashes yet.
-COMMITS = ("ff76d86", "022ab0df3cff")
+#: Releases 0.2.0 and 0.1.0, and the first commit with today's peer protocol and file formats, which has no hashes yet.
+COMMITS = ("762ec3ee", "ff76d86", "022ab0df3cff")
 HASH_VERSION = 3
+#: That of release 0.2.0, from which on all releases bootstrap from a backup in the same way.
+SHARED_RESTORE_VERSION = 13
 VALUE = "v" * 20_000
 
 
@@ -137,8 +139,8 @@ class Upgrade:
                 return False
 
 
-def restore_together(backup, older):
-    """Members of both programs would begin with different session ids, so they refuse to bootstrap from one backup."""
+def restore_together(backup, older, is_compatible):
+    """Members of both programs bootstrap from one backup, or refuse to if they would begin with different session ids."""
     with Cluster(size=2) as cluster:
         cluster.members[0].command = [str(older)]
         for member in cluster.members:
@@ -146,6 +148,9 @@ def restore_together(backup, older):
                 [binary("kvcli"), "snapshot", "restore", backup, "--data-dir", member.data],
                 check=True, capture_output=True)
             member.start()
+        if is_compatible:
+            cluster.start().wait_equal()
+            return say("a backup of the older program: restored by a mixed cluster")
         newer = cluster.members[1]
         expect(newer.wait(20) == 2 and "older release" in newer.tail(1), f"a mixed restore: {newer.tail(1)}")
         cluster.end()
@@ -159,7 +164,7 @@ def upgrade_from(older):
         upgrade = Upgrade(cluster, older)
         before = upgrade.version()
         if int(before) >= HASH_VERSION:
-            restore_together(upgrade.backup(), older)
+            restore_together(upgrade.backup(), older, int(before) >= SHARED_RESTORE_VERSION)
         upgrade.stage("a newer follower", upgrade.one_newer)
         upgrade.stage("a newer leader", upgrade.newer_leads)
         expect(upgrade.has_hashes() == (int(before) >= HASH_VERSION), "HSET must work if and only if all members know it")
