@@ -8,7 +8,6 @@ checks that a data directory opens after a script has made that older kvd crash 
 from contextlib import suppress
 
 import environment  # noqa: F401
-
 import wire
 from cluster import Cluster, binary, expect
 from conda_tools import tool
