@@ -28,6 +28,31 @@ enum ASCII {
         byte >= space && byte != 127 || byte == tab
     }
 
+    /// Whether text is a host with an optional port (RFC 3986 §3.2). The host may be empty.
+    static func isAuthority(_ text: ArraySlice<UInt8>) -> Bool {
+        var host: ArraySlice<UInt8> = text.prefix { $0 != colon }
+        var port: ArraySlice<UInt8> = text[host.endIndex...]
+        if text.first == UInt8(ascii: "["), let end = text.firstIndex(of: UInt8(ascii: "]")) {
+            (host, port) = (text[..<end].dropFirst(), text[end...].dropFirst())
+        }
+        return host.allSatisfy(isHostCharacter) && port.first ?? colon == colon
+            && port.dropFirst().allSatisfy { decimalDigit($0) != nil }
+    }
+
+    private static func isHostCharacter(_ byte: UInt8) -> Bool {
+        decimalDigit(byte) != nil || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte | 0x20)
+            || ".-:_~%!$&'()*+,;=".utf8.contains(byte)
+    }
+
+    /// The elements of a comma-separated list of tokens.
+    static func tokens(of list: ArraySlice<UInt8>) -> [ArraySlice<UInt8>] {
+        list.split { $0 == UInt8(ascii: ",") || $0 == space || $0 == tab }
+    }
+
+    static func decimalDigit(_ byte: UInt8) -> Int? {
+        byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9") ? Int(byte) - 48 : nil
+    }
+
     static func hexadecimalDigit(_ byte: UInt8) -> Int? {
         switch byte {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): Int(byte) - 48

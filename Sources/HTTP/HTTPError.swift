@@ -14,6 +14,10 @@ public enum HTTPError: Error, Sendable, Hashable, CustomStringConvertible {
     case repeatedField(String)
     /// An HTTP/1.1 request does not say whom it is for.
     case missingHost
+    /// `Host` is not a name or an address with an optional port.
+    case malformedHost
+    /// `Transfer-Encoding` is empty or names a coding after `chunked`, so the body has no known end.
+    case chunkedIsNotLast
     /// The length is no number.
     case malformedLength
     /// The body is said to be chunked and to have a length: two readers could end it at different places.
@@ -39,7 +43,8 @@ public enum HTTPError: Error, Sendable, Hashable, CustomStringConvertible {
     public var status: HTTPStatus {
         switch self {
         case .malformedRequestLine, .malformedTarget, .bareLineFeed, .malformedField,
-            .repeatedField, .missingHost, .malformedLength, .ambiguousLength, .malformedChunk:
+            .repeatedField, .missingHost, .malformedHost, .chunkedIsNotLast, .malformedLength,
+            .ambiguousLength, .malformedChunk:
             .badRequest
         case .bodyTooLarge: .contentTooLarge
         case .targetTooLong: .targetTooLong
@@ -55,11 +60,14 @@ public enum HTTPError: Error, Sendable, Hashable, CustomStringConvertible {
         switch self {
         case .malformedRequestLine: "invalid request line: expected METHOD /path HTTP/1.1"
         case .malformedTarget:
-            "invalid request target: expected a percent-encoded path that starts with /"
+            "invalid request target: expected a percent-encoded path that starts with /, or an http URL"
         case .bareLineFeed: "a line of the request does not end in CR LF"
         case .malformedField: "invalid header: expected \"Name: value\" in printable characters"
         case .repeatedField(let name): "duplicate header \(name)"
         case .missingHost: "missing Host header"
+        case .malformedHost: "invalid Host header: expected HOST or HOST:PORT"
+        case .chunkedIsNotLast:
+            "invalid Transfer-Encoding: expected chunked, once and as the last coding"
         case .malformedLength: "invalid Content-Length: expected a number"
         case .ambiguousLength: "Content-Length and Transfer-Encoding cannot be combined"
         case .malformedChunk: "invalid chunk: expected a size, that many bytes, and CR LF"

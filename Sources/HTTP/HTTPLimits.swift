@@ -11,6 +11,8 @@ public struct HTTPLimits: Sendable, Equatable {
 
     /// The most header fields.
     static let maximumFields = 100
+    /// The most empty lines before a request.
+    static let maximumEmptyLines: Int = 8
     /// The most bytes of the line before a chunk.
     static let maximumChunkLineBytes = 256
 

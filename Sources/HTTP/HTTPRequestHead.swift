@@ -30,12 +30,13 @@ public struct HTTPRequestHead: Sendable, Equatable {
 
     private let bytes: [UInt8]
     private let targetRange: Range<Int>
+    private let authority: Range<Int>?
     private let fields: [Field]
 
     init(
         method: HTTPMethod, body: Body, keepsAlive: Bool, expectsContinue: Bool,
         takesChunks: Bool, bytes: [UInt8],
-        target: Range<Int>, fields: [Field]
+        target: Range<Int>, authority: Range<Int>?, fields: [Field]
     ) {
         self.method = method
         self.body = body
@@ -44,11 +45,26 @@ public struct HTTPRequestHead: Sendable, Equatable {
         self.takesChunks = takesChunks
         self.bytes = bytes
         targetRange = target
+        self.authority = authority
         self.fields = fields
     }
 
     /// What the request is about: a path from the root, and perhaps a query.
     public var target: HTTPTarget { HTTPTarget(bytes[targetRange]) }
+
+    /// The host and port of the request. Those of a URL in the request line override `Host` (RFC 9112 §3.2.2).
+    public var host: ArraySlice<UInt8>? { authority.map { bytes[$0] } ?? self["host"] }
+
+    /// Whether any line of a header field lists a token.
+    /// - Parameters:
+    ///   - token: The token in lowercase.
+    ///   - name: The field's name in lowercase.
+    public func lists(_ token: StaticString, in name: StaticString) -> Bool {
+        fields.contains { field in
+            Self.matches(bytes[field.name], name)
+                && ASCII.tokens(of: bytes[field.value]).contains { Self.matches($0, token) }
+        }
+    }
 
     /// The value of a header field, whose name is given in small letters; nil if it is not there.
     public subscript(name: StaticString) -> ArraySlice<UInt8>? {

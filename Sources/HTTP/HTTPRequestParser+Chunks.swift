@@ -57,11 +57,14 @@ extension HTTPRequestParser {
         var end = line.lowerBound
         while end < line.upperBound, let digit = ASCII.hexadecimalDigit(bytes[end]) {
             // More would not fit, and is more than any limit.
-            guard end - line.lowerBound < 15 else { throw .malformedChunk }
+            guard size < 1 << 56 else { throw .malformedChunk }
             size = size << 4 | digit
             end += 1
         }
-        guard end > line.lowerBound, end == line.upperBound || bytes[end] == UInt8(ascii: ";"),
+        let next: Int =
+            (end..<line.upperBound).first { bytes[$0] != ASCII.space && bytes[$0] != ASCII.tab }
+            ?? end
+        guard end > line.lowerBound, end == line.upperBound || bytes[next] == UInt8(ascii: ";"),
             (end..<line.upperBound).allSatisfy({ ASCII.isFieldCharacter(bytes[$0]) })
         else { throw .malformedChunk }
         return size

@@ -1,18 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension HTTPRequestParser {
-    /// What the first line of a request says.
-    struct RequestLine: Sendable {
-        let method: HTTPMethod
-        let target: Range<Int>
-        let isVersion1_1: Bool
-    }
-
     /// Reads lines until the empty one.
     mutating func parseHead(_ bytes: Span<UInt8>) throws(HTTPError) -> Result {
-        guard bytes.count > 0 else { return .incomplete }
-        // Whoever speaks something else may wait for an answer before it ends a line.
-        guard ASCII.isTokenCharacter(bytes[0]) else { throw .malformedRequestLine }
+        guard try skipEmptyLines(bytes) else { return .incomplete }
         while true {
             if let requestLine {
                 let tooLarge = HTTPError.headTooLarge(limit: limits.maximumHeadBytes)
@@ -29,35 +20,24 @@ extension HTTPRequestParser {
                 guard
                     let line = try nextLine(bytes, limit: limit, .targetTooLong(limit: limit))
                 else { return .incomplete }
-                requestLine = try Self.requestLine(bytes, line)
+                requestLine = try RequestLine(bytes, line)
             }
         }
     }
 
-    private static func requestLine(
-        _ bytes: Span<UInt8>, _ line: Range<Int>
-    ) throws(HTTPError) -> RequestLine {
-        guard let first = line.first(where: { bytes[$0] == ASCII.space }),
-            let last = line.last(where: { bytes[$0] == ASCII.space }), first < last,
-            (line.lowerBound..<first).allSatisfy({ ASCII.isTokenCharacter(bytes[$0]) })
-        else { throw .malformedRequestLine }
-        let version = text(bytes, last + 1..<line.upperBound)
-        guard version == "HTTP/1.1" || version == "HTTP/1.0" else {
-            let isVersion = version.hasPrefix("HTTP/") && version.utf8.count == 8
-            throw isVersion ? .unknownVersion : .malformedRequestLine
+    /// Skips the empty lines that some clients send after a body (RFC 9112 §2.2).
+    /// - Returns: True if the request line has begun.
+    private mutating func skipEmptyLines(_ bytes: Span<UInt8>) throws(HTTPError) -> Bool {
+        while requestLine == nil {
+            guard lineStart < bytes.count else { return false }
+            if ASCII.isTokenCharacter(bytes[lineStart]) { break }
+            // A client of another protocol may wait for a reply before it ends a line.
+            guard bytes[lineStart] == ASCII.carriageReturn,
+                lineStart < 2 * HTTPLimits.maximumEmptyLines
+            else { throw .malformedRequestLine }
+            guard try nextLine(bytes, limit: 0, .malformedRequestLine) != nil else { return false }
         }
-        let name = text(bytes, line.lowerBound..<first)
-        guard let method = name == "GET" ? .get : HTTPMethod(rawValue: name) else {
-            throw .unknownMethod
-        }
-        let target = first + 1..<last
-        guard !target.isEmpty, bytes[target.lowerBound] == UInt8(ascii: "/"),
-            // Visible, and no fragment.
-            target.allSatisfy({
-                bytes[$0] > 32 && bytes[$0] < 127 && bytes[$0] != UInt8(ascii: "#")
-            })
-        else { throw .malformedTarget }
-        return RequestLine(method: method, target: target, isVersion1_1: version == "HTTP/1.1")
+        return true
     }
 
     static func field(
@@ -76,12 +56,6 @@ extension HTTPRequestParser {
             value = value.dropLast()
         }
         return HTTPRequestHead.Field(name: line.lowerBound..<colon, value: value)
-    }
-
-    private static func text(_ bytes: Span<UInt8>, _ range: Range<Int>) -> String {
-        unsafe bytes.extracting(range).withUnsafeBufferPointer {
-            unsafe String(decoding: $0, as: UTF8.self)
-        }
     }
 
     /// Understands the fields that say how to read on.
@@ -112,7 +86,7 @@ extension HTTPRequestParser {
             keepsAlive: line.isVersion1_1 && !known.closes,
             expectsContinue: line.isVersion1_1 && known.expectsContinue,
             takesChunks: line.isVersion1_1, bytes: copy,
-            target: line.target, fields: fields)
+            target: line.target, authority: line.authority, fields: fields)
         requestLine = nil
         fields.removeAll(keepingCapacity: true)
         return .head(head, consumed: consumed)
@@ -126,6 +100,7 @@ private struct KnownFields {
     var hasHost = false
     var closes = false
     var expectsContinue = false
+    private var hasIdempotencyKey: Bool = false
     private var hasOrigin = false
     private var hasAuthorization = false
 
@@ -135,6 +110,9 @@ private struct KnownFields {
         }
         if matches(name, "host") {
             try once(&hasHost, "Host")
+            guard ASCII.isAuthority(value) else { throw .malformedHost }
+        } else if matches(name, "idempotency-key") {
+            try once(&hasIdempotencyKey, "Idempotency-Key")
         } else if matches(name, "origin") {
             try once(&hasOrigin, "Origin")
         } else if matches(name, "authorization") {
@@ -144,13 +122,17 @@ private struct KnownFields {
             length = try Self.number(value)
         } else if matches(name, "transfer-encoding") {
             try once(&isChunked, "Transfer-Encoding")
+            let codings: [ArraySlice<UInt8>] = ASCII.tokens(of: value)
+            guard !codings.isEmpty, !codings.dropLast().contains(where: { matches($0, "chunked") })
+            else { throw .chunkedIsNotLast }
             guard matches(value, "chunked") else { throw .unknownCoding }
         } else if matches(name, "expect") {
-            guard matches(value, "100-continue") else { throw .unknownExpectation }
-            expectsContinue = true
+            for expectation in ASCII.tokens(of: value) {
+                guard matches(expectation, "100-continue") else { throw .unknownExpectation }
+                expectsContinue = true
+            }
         } else if matches(name, "connection") {
-            let words = value.split { $0 == UInt8(ascii: ",") || $0 == ASCII.space }
-            if words.contains(where: { matches($0, "close") }) { closes = true }
+            if ASCII.tokens(of: value).contains(where: { matches($0, "close") }) { closes = true }
         }
     }
 

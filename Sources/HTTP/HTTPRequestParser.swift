@@ -59,7 +59,10 @@ public struct HTTPRequestParser: Sendable {
     public init(limits: HTTPLimits = HTTPLimits()) { self.limits = limits }
 
     /// Whether the client owes the rest of a request, of which it has sent something.
-    public var isInside: Bool { state != .head || scanned > 0 }
+    public var isInside: Bool { state != .head || requestLine != nil || scanned > lineStart }
+
+    /// The method of a request whose header fields are incomplete or were refused.
+    public var pendingMethod: HTTPMethod? { requestLine?.method }
 
     /// Reads on, from the start of `bytes`.
     ///

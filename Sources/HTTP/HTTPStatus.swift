@@ -5,6 +5,7 @@ public enum HTTPStatus: Int, CaseIterable, Sendable {
     case switchingProtocols = 101
     case ok = 200
     case noContent = 204
+    case notModified = 304
     case badRequest = 400
     case unauthorized = 401
     case forbidden = 403
@@ -12,6 +13,7 @@ public enum HTTPStatus: Int, CaseIterable, Sendable {
     case methodNotAllowed = 405
     case requestTimeout = 408
     case conflict = 409
+    case preconditionFailed = 412
     case contentTooLarge = 413
     case targetTooLong = 414
     case expectationFailed = 417
@@ -31,6 +33,7 @@ public enum HTTPStatus: Int, CaseIterable, Sendable {
         case .switchingProtocols: "Switching Protocols"
         case .ok: "OK"
         case .noContent: "No Content"
+        case .notModified: "Not Modified"
         case .badRequest: "Bad Request"
         case .unauthorized: "Unauthorized"
         case .forbidden: "Forbidden"
@@ -38,6 +41,7 @@ public enum HTTPStatus: Int, CaseIterable, Sendable {
         case .methodNotAllowed: "Method Not Allowed"
         case .requestTimeout: "Request Timeout"
         case .conflict: "Conflict"
+        case .preconditionFailed: "Precondition Failed"
         case .contentTooLarge: "Content Too Large"
         case .targetTooLong: "URI Too Long"
         case .expectationFailed: "Expectation Failed"

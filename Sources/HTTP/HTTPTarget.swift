@@ -2,14 +2,14 @@
 
 /// The path and the query of a request, as they were sent.
 public struct HTTPTarget: Sendable, Equatable {
-    /// The path, percent-encoded; begins with `/`.
+    /// The path, percent-encoded; begins with `/`, except in `OPTIONS *`.
     public let path: ArraySlice<UInt8>
     /// What follows the first `?`; empty if nothing does.
     public let query: ArraySlice<UInt8>
 
     init(_ bytes: ArraySlice<UInt8>) {
         let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.endIndex
-        path = bytes[..<mark]
+        path = mark == bytes.startIndex ? [UInt8(ascii: "/")] : bytes[..<mark]
         query = bytes[mark...].dropFirst()
     }
 

@@ -21,8 +21,8 @@ public struct WebSite: Sendable {
     /// Why a request is refused whatever it asks for; nil if it isn't.
     /// - Parameter knownHost: One that need not be looked at again.
     func refusal(of head: HTTPRequestHead, knownHost: [UInt8]?) -> WebError? {
-        var host: String? { head["host"].map { String(decoding: $0, as: UTF8.self).lowercased() } }
-        if head["host"] != knownHost?[...], let host, !knows(host) {
+        var host: String? { head.host.map { String(decoding: $0, as: UTF8.self).lowercased() } }
+        if head.host != knownHost?[...], let host, !knows(host) {
             return WebError(
                 .misdirected, "FOREIGNHOST",
                 "unknown host name \(host); use the member's IP address, or add the name to"

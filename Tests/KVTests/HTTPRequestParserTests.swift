@@ -80,7 +80,7 @@ struct ParsedHTTP: Equatable, CustomStringConvertible {
         ("GET / HTTP/1.1\r\nHost: x\n\r\n", .bareLineFeed),
         ("\u{16}\u{3}\u{1}", .malformedRequestLine), ("GET /\r\n", .malformedRequestLine),
         ("GET  / HTTP/1.1\r\n", .malformedTarget), ("GET /a b HTTP/1.1\r\n", .malformedTarget),
-        ("GET http://x/ HTTP/1.1\r\n", .malformedTarget), ("GET /ä HTTP/1.1\r\n", .malformedTarget),
+        ("GET ftp://x/ HTTP/1.1\r\n", .malformedTarget), ("GET /ä HTTP/1.1\r\n", .malformedTarget),
         ("BREW / HTTP/1.1\r\n", .unknownMethod), ("get / HTTP/1.1\r\n", .unknownMethod),
         ("GET / HTTP/2.0\r\n", .unknownVersion),
         ("GET / HTTP/1.1\r\n\r\n", .missingHost),

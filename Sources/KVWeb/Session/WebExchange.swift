@@ -34,6 +34,8 @@ final class WebExchange {
     enum Awaited {
         /// Whether the client is who it says.
         case signIn
+        /// Whether the connection is back in its initial state.
+        case reset
         /// Whether the client may ask at all.
         case permit
         /// Whether it may use a command, which lacks its arguments: any other complaint says that it may.
@@ -72,6 +74,13 @@ final class WebExchange {
 }
 
 extension WebExchange {
+    /// The state of the request's `MULTI`.
+    enum Transaction {
+        case none, begun
+        /// A command after `MULTI` was refused, so `EXEC` may not have run.
+        case mayBeOpen
+    }
+
     /// How far it has come. Apart from the rest, as every part of a reply looks at it.
     struct Progress {
         /// The replies that the gateway owes, the next first.
@@ -84,6 +93,7 @@ extension WebExchange {
         var isSendingValue = false
         /// Whether the connection ends with it.
         var closes = false
+        var transaction: Transaction = .none
         /// In how many milliseconds the key expires.
         var lifetime: Int64?
         /// Which revision it has.

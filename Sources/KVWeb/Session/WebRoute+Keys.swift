@@ -62,12 +62,6 @@ extension WebRoute {
         of key: [UInt8], _ head: HTTPRequestHead, _ query: [(name: String, value: [UInt8])],
         options: [String] = []
     ) throws(WebError) -> KeyChange {
-        // A condition must not be passed over.
-        guard head["if-match"] == nil, head["if-none-match"] == nil else {
-            throw WebError(
-                .badRequest, "BADREQUEST",
-                "If-Match and If-None-Match are not supported; use ?if-revision=REVISION or ?nx")
-        }
         var change = KeyChange(key: key)
         if let token = head["idempotency-key"] {
             guard CommandToken.lengths.contains(token.count) else {
@@ -84,6 +78,9 @@ extension WebRoute {
                         .badRequest, "BADREQUEST",
                         "invalid if-revision '\(text)': expected an X-KV-Revision value, or 0 for a missing key"
                     )
+                }
+                guard change.revision == nil || change.revision == String(revision) else {
+                    throw QueryParameters.refusal("repeated query parameter 'if-revision'")
                 }
                 change.revision = String(revision)
             case "nx" where options.contains(name):

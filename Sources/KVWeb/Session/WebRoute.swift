@@ -38,7 +38,7 @@ enum WebRoute {
     /// Another member, or one less, or another leader: the command that says so.
     case change([String])
     /// What may be asked for from other pages of the cluster.
-    case options
+    case options(allowedMethods: String?)
 
     static let keyPrefix = "/v1/kv/"
 
@@ -46,13 +46,20 @@ enum WebRoute {
     /// - Parameter database: Is set to the database of a request about keys.
     /// - Throws: What the client is to be told.
     init(_ head: HTTPRequestHead, database: inout Int?) throws(WebError) {
+        do throws(WebError) {
+            self = try WebRoute(resourceOf: head, database: &database)
+        } catch {
+            // Every resource refuses OPTIONS, and names the methods that it has.
+            guard head.method == .options else { throw error }
+            self = .options(allowedMethods: error.allowedMethods)
+        }
+        if isWrite { try Preconditions.check(write: head) }
+    }
+
+    private init(resourceOf head: HTTPRequestHead, database: inout Int?) throws(WebError) {
         let target = head.target
         guard var query = target.parameters else {
             throw WebError(.badRequest, "BADREQUEST", "invalid percent-encoding in the query")
-        }
-        if head.method == .options {
-            self = .options
-            return
         }
         if target.path.starts(with: Self.keyPrefix.utf8) {
             database = try Self.takeDatabase(from: &query)

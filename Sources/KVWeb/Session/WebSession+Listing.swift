@@ -12,11 +12,16 @@ extension WebSession {
         guard let count = exchange?.listing.text.count,
             count >= WebOutput.limit || isLast && progress.isAnswered
         else { return isLast }
+        // For an HTTP/1.0 client, the body ends with the connection.
+        let isChunked: Bool = exchange?.head.takesChunks == true
         if !progress.isAnswered {
-            beginResponse(.ok, "application/json", length: nil, [("Transfer-Encoding", "chunked")])
+            beginResponse(
+                .ok, "application/json", length: nil,
+                isChunked ? [("Transfer-Encoding", "chunked")] : [])
         }
-        if exchange?.head.method != .head, let text = exchange?.listing.text {
+        if sendsBodies, let text = exchange?.listing.text {
             output.append {
+                guard isChunked else { return $0 += text }
                 $0 += "\(String(count, radix: 16))\r\n".utf8
                 $0 += text
                 $0 += (isLast ? "\r\n0\r\n\r\n" : "\r\n").utf8

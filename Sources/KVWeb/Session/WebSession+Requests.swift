@@ -16,12 +16,8 @@ extension WebSession {
             // Whoever it is, it is told nothing more.
             return fail(refusal, closes: true)
         }
-        if knownHost == nil { knownHost = head["host"].map { Array($0) } }
+        if knownHost == nil { knownHost = head.host.map { Array($0) } }
         let hasBody: Bool = head.body != .length(0)
-        // It would be answered before its end, which may be none.
-        if hasBody, head.method != .put, !head.target.path.starts(with: "/v1/key/".utf8) {
-            return fail(.unexpectedBody, closes: true)
-        }
         let route: WebRoute
         do throws(WebError) {
             route = try WebRoute(head, database: &exchange.database)
@@ -79,13 +75,11 @@ extension WebSession {
         let credentials = Credentials(head)
         if credentials != self.credentials {
             // First of all: a wrong password leaves a connection what it was.
-            RequestWriter.append(["RESET"], to: &commands)
-            progress.awaited.append(.permit)
+            resetConnection()
             if let credentials {
                 gate([Array("AUTH".utf8), credentials.user, credentials.password], .signIn)
             }
             self.credentials = credentials
-            database = 0
         }
         if let wanted = exchange?.database, wanted != database {
             gate(StoreCommand("SELECT", wanted).words, .database)
@@ -95,6 +89,14 @@ extension WebSession {
         if case .read = exchange?.route, !hasReadStale { return }
         RequestWriter.append([isStale ? "READONLY" : "READWRITE"], to: &commands)
         progress.awaited.append(.permit)
+    }
+
+    /// Ends the transaction, login and database selection of the gateway's connection.
+    mutating func resetConnection() {
+        RequestWriter.append(["RESET"], to: &commands)
+        progress.awaited.append(.reset)
+        progress.transaction = .none
+        (credentials, database) = (nil, 0)
     }
 
     /// Adds a command without whose success nothing that follows may be carried out.
@@ -195,7 +197,7 @@ extension WebSession {
         switch exchange.route {
         case .page(let page): show(page)
         case .liveness: respond(.ok, "text/plain; charset=utf-8", "ok\n")
-        case .options: allowPages()
+        case .options(let methods): allowPages(methods)
         case .question(.readiness(let verbose)): question = .readiness(verbose: verbose)
         case .write, .edit:
             if case .chunked = exchange.head.body {

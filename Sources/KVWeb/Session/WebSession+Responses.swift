@@ -11,12 +11,17 @@ extension WebSession {
         guard let awaited = progress.awaited.first else { return }
         if awaited == .events { return takeEvent(part) }
         if awaited == .snapshotPart { return takeSnapshotPart(part) }
+        if case .error = part, progress.transaction == .begun { progress.transaction = .mayBeOpen }
         switch (part, awaited) {
+        case (.error, .reset): progress.closes = true
         case (.error, .signIn), (.error, .transaction), (.error, .database):
             (gates, commands) = ([], [])
             if awaited == .signIn { credentials = nil }
             progress.awaited = [awaited]
-        case (_, .signIn), (_, .transaction): gates.removeFirst()
+        case (_, .signIn): gates.removeFirst()
+        case (_, .transaction):
+            gates.removeFirst()
+            progress.transaction = .begun
         case (_, .database):
             gates.removeFirst()
             database = exchange?.database ?? 0
@@ -42,7 +47,7 @@ extension WebSession {
         case (_, .round): proceed()
         case (.error(let text), _) where awaited != .right || !text.hasPrefix("ERR"):
             fail(WebError(reply: text))
-        case (_, .signIn), (_, .transaction), (_, .database): break
+        case (_, .signIn), (_, .transaction), (_, .database), (_, .reset): break
         case (_, .permit), (_, .right):
             if progress.awaited.isEmpty,
                 case .question(let question) = exchange?.route
@@ -81,13 +86,27 @@ extension WebSession {
     }
 
     private mutating func beginValue(_ part: ReplyReader.Part) {
-        guard case .value(let count) = part, let exchange, !progress.isAnswered else { return }
+        guard case .value(let count) = part, !progress.isAnswered, meetsPreconditions() else {
+            return
+        }
         var fields = expiryFields
         if let revision = progress.revision {
             fields.append(("X-KV-Revision", String(revision)))
         }
         beginResponse(.ok, Self.valueLines, length: count, fields)
-        progress.isSendingValue = exchange.head.method != .head
+        progress.isSendingValue = sendsBodies
+    }
+
+    /// Call it before a 200 response.
+    /// - Returns: False if it has sent 304 or 412 instead.
+    private mutating func meetsPreconditions() -> Bool {
+        do throws(WebError) {
+            guard let exchange, try Preconditions.isNotModified(exchange.head) else { return true }
+            respond(.notModified)
+        } catch {
+            fail(error)
+        }
+        return false
     }
 
     /// Sends a response without a body.
@@ -107,8 +126,9 @@ extension WebSession {
         _ status: HTTPStatus, _ type: String, _ body: [UInt8],
         _ fields: [(name: String, value: String)] = []
     ) {
+        guard status != .ok || meetsPreconditions() else { return }
         beginResponse(status, type, length: body.count, fields)
-        if exchange?.head.method != .head { output.append { $0 += body } }
+        if sendsBodies { output.append { $0 += body } }
         concludeExchange()
     }
 
@@ -123,7 +143,7 @@ extension WebSession {
         }
         if error.code == "TRYAGAIN" { fields.append(("Retry-After", "1")) }
         if let methods = error.allowedMethods { fields.append(("Allow", methods)) }
-        if error.status == .upgradeRequired { fields.append(WebSocketHandshake.versionField) }
+        if error.status == .upgradeRequired { fields += WebSocketHandshake.versionFields }
         respond(error.status, "application/json", error.json, fields)
         if closes { isClosing = true }
     }
@@ -150,6 +170,7 @@ extension WebSession {
     ) {
         var head = HTTPResponseHead(status, length: length)
         head.fields = fields
+        if let date { head.fields.append(("Date", date)) }
         if let exchange {
             // The rest of a request that was refused is not waited for.
             if !progress.isWhole, exchange.head.body != .length(0) { progress.closes = true }
@@ -170,10 +191,11 @@ extension WebSession {
     }
 
     /// Tells a browser what pages of other members may ask for.
-    mutating func allowPages() {
+    mutating func allowPages(_ methods: String?) {
+        let allow: [(name: String, value: String)] = methods.map { [("Allow", $0)] } ?? []
         beginResponse(
             .noContent, nil, length: nil,
-            [
+            allow + [
                 ("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE"),
                 ("Access-Control-Allow-Headers", "Authorization, Content-Type, Idempotency-Key"),
                 ("Access-Control-Max-Age", "600"),

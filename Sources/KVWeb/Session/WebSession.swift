@@ -37,6 +37,9 @@ package struct WebSession: ~Copyable {
     /// The database that the gateway's connection has selected.
     var database: Int = 0
 
+    /// The value of the `Date` header. The caller keeps it current.
+    package var date: String?
+
     var commands: [UInt8] = []
     var question: WebQuestion?
     var output = WebOutput()
@@ -66,6 +69,8 @@ package struct WebSession: ~Copyable {
     }
     /// Whether a request is under way, or the next may begin: not while the client leaves responses lying.
     private var goesOnReading: Bool { exchange == nil ? takesReplies : !progress.isWhole }
+    /// False while the request is a `HEAD`.
+    var sendsBodies: Bool { exchange?.head.method ?? parser.pendingMethod != .head }
     /// Whether the client gets events.
     package var isWatching: Bool {
         progress.isAnswered && progress.awaited.first == .events
@@ -78,7 +83,7 @@ package struct WebSession: ~Copyable {
     /// closed, or the response may be lost.
     package var hasRefusedInput: Bool {
         guard isClosing, !hasInputEnded else { return false }
-        return socket != nil || isReceiving
+        return socket != nil || isReceiving || !unread.isEmpty
     }
 
     /// Whether the client neither sends nor awaits anything.
@@ -115,11 +120,13 @@ package struct WebSession: ~Copyable {
     package var tooSlow: [UInt8]? {
         guard isReceiving, !isClosing, !hasOutput else { return nil }
         return Self.response(
-            WebError(.requestTimeout, "TIMEOUT", "timed out waiting for the rest of the request"))
+            WebError(.requestTimeout, "TIMEOUT", "timed out waiting for the rest of the request"),
+            date: date)
     }
 
-    private static func response(_ error: WebError) -> [UInt8] {
+    private static func response(_ error: WebError, date: String? = nil) -> [UInt8] {
         var session = WebSession(maximumValueBytes: 1)
+        session.date = date
         session.fail(error, closes: true)
         var bytes: [UInt8] = []
         _ = unsafe session.send {
@@ -248,7 +255,9 @@ package struct WebSession: ~Copyable {
             !progress.isSendingValue || progress.awaited.isEmpty
         else { return }
         if progress.closes { return isClosing = true }
-        if progress.isWhole, progress.awaited.isEmpty { (exchange, progress) = (nil, .over) }
+        guard progress.isWhole, progress.awaited.isEmpty else { return }
+        if progress.transaction == .mayBeOpen { return resetConnection() }
+        (exchange, progress) = (nil, .over)
     }
 }
 

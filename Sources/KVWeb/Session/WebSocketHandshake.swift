@@ -13,18 +13,15 @@ struct WebSocketHandshake: Equatable {
 
     /// - Returns: nil if the request asks for none.
     init?(_ head: HTTPRequestHead) throws(WebError) {
-        func words(_ name: StaticString) -> [String] {
-            String(decoding: head[name] ?? [], as: UTF8.self).lowercased()
-                .split { $0 == "," || $0 == " " }.map(String.init)
-        }
-        guard words("upgrade").contains("websocket") else { return nil }
-        guard words("sec-websocket-version") == [Self.version] else {
+        // An HTTP/1.0 request cannot upgrade (RFC 9110 §7.8).
+        guard head.takesChunks, head.lists("websocket", in: "upgrade") else { return nil }
+        guard head["sec-websocket-version"]?.elementsEqual(Self.version.utf8) == true else {
             throw WebError(
                 .upgradeRequired, "BADREQUEST",
                 "unsupported WebSocket version; use version \(Self.version)")
         }
         let key = head["sec-websocket-key"] ?? []
-        guard head.keepsAlive, head.body == .length(0), words("connection").contains("upgrade"),
+        guard head.keepsAlive, head.body == .length(0), head.lists("upgrade", in: "connection"),
             let bytes = Base64.decode(key), bytes.count == Self.keyBytes
         else {
             throw WebError(
@@ -48,5 +45,7 @@ struct WebSocketHandshake: Equatable {
     }
 
     /// What a client that asks for another version is told.
-    static let versionField = ("Sec-WebSocket-Version", version)
+    static let versionFields: [(name: String, value: String)] = [
+        ("Upgrade", "websocket"), ("Connection", "Upgrade"), ("Sec-WebSocket-Version", version),
+    ]
 }

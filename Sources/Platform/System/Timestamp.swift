@@ -12,10 +12,25 @@ public struct Timestamp: CustomStringConvertible {
     public var description: String {
         let (day, time) = milliseconds.floorDivided(by: 86_400_000)
         let (year, month, dayOfMonth) = Self.date(ofDay: day)
-        let seconds = time / 1000
         return "\(Self.padded(year, 4))-\(Self.padded(month, 2))-\(Self.padded(dayOfMonth, 2))"
-            + "T\(Self.padded(seconds / 3600, 2)):\(Self.padded(seconds / 60 % 60, 2))"
-            + ":\(Self.padded(seconds % 60, 2)).\(Self.padded(time % 1000, 3))Z"
+            + "T\(Self.clock(time / 1000)).\(Self.padded(time % 1000, 3))Z"
+    }
+
+    /// Such as `Sat, 21 Nov 2026 12:00:00 GMT` (RFC 9110 §5.6.7).
+    public var httpDate: String {
+        let (day, time): (Int64, Int64) = milliseconds.floorDivided(by: 86_400_000)
+        let date: (year: Int64, month: Int64, day: Int64) = Self.date(ofDay: day)
+        let weekday: Substring = "ThuFriSatSunMonTueWed".dropFirst(
+            3 * Int(day.floorDivided(by: 7).1)
+        ).prefix(3)
+        let month: Substring = "JanFebMarAprMayJunJulAugSepOctNovDec".prefix(3 * Int(date.month))
+            .suffix(3)
+        return
+            "\(weekday), \(Self.padded(date.day, 2)) \(month) \(Self.padded(date.year, 4)) \(Self.clock(time / 1000)) GMT"
+    }
+
+    private static func clock(_ seconds: Int64) -> String {
+        "\(padded(seconds / 3600, 2)):\(padded(seconds / 60 % 60, 2)):\(padded(seconds % 60, 2))"
     }
 
     /// The Gregorian date of a day counted from 1970-01-01 (Howard Hinnant, "chrono-Compatible

@@ -31,6 +31,7 @@ final class HTTPConnection: IOHandler, GatewayClient {
         self.id = id
         self.socket = socket
         self.server = server
+        session.date = HTTPServer.date
         registration = try server.loop.register(
             socket.descriptor, interest: .read, handler: self)
     }
@@ -125,7 +126,9 @@ final class HTTPConnection: IOHandler, GatewayClient {
     }
 
     /// Closes the connection if its client has timed out or the lingering period has ended.
-    func look() {
+    /// - Parameter date: The `Date` of responses until the next call.
+    func look(at date: String) {
+        session.date = date
         if session.isOverdue(at: server.seconds)
             || lingersUntil.map({ $0 <= server.seconds }) ?? false
         {

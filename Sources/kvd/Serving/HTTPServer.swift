@@ -47,6 +47,9 @@ final class HTTPServer {
     /// Seconds on the monotonic clock.
     var seconds: UInt64 { loop.now / 1_000_000_000 }
 
+    /// The current time for the `Date` header.
+    static var date: String { Timestamp(milliseconds: SystemClock.wallMilliseconds()).httpDate }
+
     /// Serves a client, or refuses it if there are too many. Call it from any thread.
     func accept(_ socket: Socket, from address: SocketAddress) {
         updateSite()
@@ -105,7 +108,8 @@ final class HTTPServer {
         if now >= nextCheck {
             nextCheck = now + Self.checkNanoseconds
             updateSite()
-            for connection in connections { connection.look() }
+            let date: String = Self.date
+            for connection in connections { connection.look(at: date) }
             // A connection that was too slow has left the front end.
             hasWork = true
         }
