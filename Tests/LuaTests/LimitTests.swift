@@ -56,6 +56,20 @@ import Testing
         #expect(describe(script.reply).hasPrefix("-ERR not enough memory"))
     }
 
+    @Test func `a coroutine inside xpcall can be resumed at the end of the stack`() {
+        let text = """
+            local calls = {}
+            for i = 1, 100 do calls[i] = pcall end
+            calls[101], calls[102], calls[103] = xpcall, coroutine.yield, type
+            local co = coroutine.create(function() pcall(unpack(calls)) end)
+            coroutine.resume(co)
+            local function resume(...) coroutine.resume(co) end
+            pcall(resume, unpack({}, 1, 199886))
+            return 1
+            """
+        #expect(run(text) == "1")
+    }
+
     @Test func `garbage is of no matter`() {
         #expect(end("local s for i = 1, 1500 do s = ('x'):rep(1000) .. i end return #s") == "1004")
         for text in [
