@@ -186,7 +186,7 @@ let package = Package(
                 "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
                 "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],
-            exclude: ["Logs"],
+            exclude: ["Logs", "Fuzzers/Seeds", "Fuzzers/Program"],
             swiftSettings: common),
     ],
     swiftLanguageModes: [.v6]
@@ -254,4 +254,18 @@ if Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
             name: "Scheduler", dependencies: ["Raft", "RaftTransport"],
             path: "Examples/Scheduler/Sources", exclude: ["main.swift"], swiftSettings: common),
     ]
+}
+
+// The coverage-guided fuzzers, which Tests/Simulation/fuzz.py builds. They take the place of KVTests, because two
+// targets cannot share files.
+if Context.environment["SWIFT_RAFT_FUZZ"] == "1" {
+    package.targets.removeAll { $0.name == "KVTests" }
+    package.targets.append(
+        .executableTarget(
+            name: "raftfuzz", dependencies: ["KVWeb"], path: "Tests/KVTests",
+            sources: [
+                "Fuzzers/Input", "Fuzzers/Program", "Fuzzers/Targets", "CommandFuzzer.swift",
+                "FakeNode.swift", "GatewayHarness.swift",
+            ],
+            swiftSettings: common + [.enableExperimentalFeature("Extern")]))
 }

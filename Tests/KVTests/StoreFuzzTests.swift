@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Fuzzing
-import RESP
 import Raft
 import SwiftRaftLua
 import Testing
@@ -47,31 +46,6 @@ extension StoreBench {
         #expect(choices[0] == choices[1] && choices[0][0] != choices[0][1])
     }
 
-    @Test func `commands do the same in one go as in parts and after snapshots`() throws {
-        for seed in FuzzingRounds(10) {
-            var fuzzer = CommandFuzzer(seed: seed)
-            let whole = try StoreBench.furnished()
-            var parted = try whole.restored()
-            for _ in 0..<300 {
-                let command = fuzzer.command()
-                whole.now += fuzzer.pick([0, 0, 1, 40])
-                parted.now = whole.now
-                let replies = (
-                    whole.apply(command), parted.apply(command, steps: fuzzer.pick([1, 3, 256]))
-                )
-                try #require(replies.0 == replies.1, "seed \(seed): \(command)")
-                try #require(whole.stateHash == parted.stateHash, "seed \(seed): \(command)")
-                // Commands are refused by it, and the hash does not cover it.
-                let sizes = (whole.store.datasetBytes, parted.store.datasetBytes)
-                try #require(sizes.0 == sizes.1, "seed \(seed): \(command)")
-                if fuzzer.chance(100) { parted = try parted.restored() }
-            }
-            whole.store._checkInvariants()
-            parted = try parted.restored()
-            try #require(whole.captured == parted.captured, "seed \(seed)")
-        }
-    }
-
     @Test func `an altered snapshot is refused, or is a sound store`() throws {
         let tokens: [[UInt8]] = [[0], [255], [255, 255, 255, 255, 127], [255, 255, 0, 0, 0]]
         for seed in FuzzingRounds(2) {
@@ -91,52 +65,5 @@ extension StoreBench {
                 try #require(restored.captured == bytes, "seed \(seed)")
             }
         }
-    }
-
-    @Test func `altered requests are answered in whole replies, and others are served`() throws {
-        let tokens = [
-            "\r\n", "\n", "*", "$", "-1", "*0\r\n", "$0\r\n\r\n", "\"", "9999999999999999999",
-        ].map(\.bytes)
-        for seed in FuzzingRounds(3) {
-            var fuzzer = CommandFuzzer(seed: seed)
-            let harness = GatewayHarness()
-            let bystander = harness.connect()
-            bystander.send(CommandFuzzer.furnishing.flatMap(Self.request))
-            _ = bystander.call()
-            for _ in 0..<100 {
-                // An endless script would have all its steps here.
-                let commands = (0..<8).map { _ in fuzzer.words { $0.group != .scripting } }
-                var bytes = commands.map { Self.stopsOthers($0) ? ["PING".bytes] : $0 }
-                    .flatMap(Self.request)
-                if fuzzer.chance(5) { bytes = "MULTI\r\n".bytes + bytes + "EXEC\r\n".bytes }
-                while fuzzer.chance(2) { bytes.alter(with: tokens, using: &fuzzer.random) }
-                let client = harness.connect()
-                let cut = Int.random(in: bytes.indices, using: &fuzzer.random)
-                for piece in [bytes[...cut], bytes[(cut + 1)...]]
-                where !piece.isEmpty && !client.isClosed {
-                    client.send(Array(piece))
-                    harness.run()
-                }
-                var parser = ReplyParser()
-                parser.append(client.receivedBytes)
-                let text = String(decoding: bytes, as: UTF8.self).debugDescription
-                #expect(throws: Never.self, "seed \(seed): \(text)") {
-                    while try parser.next() != nil {}
-                }
-                try #require(parser.bufferedBytes == 0, "seed \(seed): \(text)")
-                if !client.isClosed { client.hangUp() }
-            }
-            #expect(bystander.call("DEL nothing") == ":0", "seed \(seed)")
-        }
-    }
-
-    /// True for `CLIENT KILL` and `CLIENT PAUSE`, whose purpose is that other clients are not served.
-    private static func stopsOthers(_ words: [[UInt8]]) -> Bool {
-        let name = words.prefix(2).map { String(decoding: $0, as: UTF8.self).lowercased() }
-        return name == ["client", "kill"] || name == ["client", "pause"]
-    }
-
-    private static func request(_ words: [[UInt8]]) -> [UInt8] {
-        "*\(words.count)\r\n".bytes + words.flatMap { "$\($0.count)\r\n".bytes + $0 + [13, 10] }
     }
 }
