@@ -25,6 +25,20 @@ enum BoundaryCommands {
             XIDMPRECORD stream2 1 1 \(lastID)
             """.split(separator: "\n").map { String($0).words }
 
+    /// For each collection type, a value (3) that is stored on disk in several parts.
+    static let longValues: [[[UInt8]]] = {
+        let names: [String] = (0..<40).map {
+            "\($0)" + String(repeating: "x", count: $0 < 3 ? 0 : 900)
+        }
+        let pairs: String = names.enumerated().map { "\($0) \($1)" }.joined(separator: " ")
+        var lines: [String] = ["RPUSH list", "SADD set", "HSET hash", "ZADD sorted-set"].map {
+            "\($0)3 \(pairs)"
+        }
+        lines += names.enumerated().map { "XADD stream3 \($0)-1 a \($1)" }
+        lines += ["XGROUP CREATE stream3 a 0", "XREADGROUP GROUP a a COUNT 20 STREAMS stream3 >"]
+        return lines.map(\.words)
+    }()
+
     private static let integers: [Int64] = [
         .min, -Int64.max, -0x4000_0000_0000_0000, -1, 0, 0x8000_0000, 0x1_0000_0000,
         0x4000_0000_0000_0000,

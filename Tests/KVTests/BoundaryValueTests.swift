@@ -15,13 +15,13 @@ import Testing
     ]
 
     private static func sample<Item>(_ items: [Item], from start: Int = 0) -> [Item] {
-        let step = testSize(quick: 97, full: 1)
+        let step = testSize(quick: 47, full: 1)
         return stride(from: start % step, to: items.count, by: step).map { items[$0] }
     }
 
     /// Fills the last database, from which each call gets fresh copies.
     private func furnished(_ bench: StoreBench) throws -> StoreBench {
-        for words in BoundaryCommands.furnishing {
+        for words in BoundaryCommands.furnishing + BoundaryCommands.longValues {
             try #require(bench.apply(try KVCommand(words, database: 15)).text == nil)
         }
         return bench
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test(arguments: groups, 0...2)
+    @Test(arguments: groups, 0...3)
     func `boundary arguments have the same effect in memory and in slices on cold values`(
         group: CommandSpec.Group, keys: Int
     ) throws {
@@ -53,12 +53,12 @@ import Testing
         }
         for id in ids {
             let calls = BoundaryCommands.calls(of: id.spec, onKeys: keys)
-            for (turn, call) in Self.sample(calls, from: Int(id.place) + 32 * keys).enumerated() {
+            for (turn, call) in Self.sample(calls, from: Int(id.place) + 12 * keys).enumerated() {
                 let words = call.map(\.bytes)
                 readUnchecked(id, words, on: plain)
                 guard let direct = try? KVCommand(words) else { continue }
                 let script = ["EVAL", "return redis.pcall(unpack(ARGV))", "0"].map(\.bytes)
-                let command = turn % 3 == keys ? try KVCommand(script + words) : direct
+                let command = turn % 4 == keys ? try KVCommand(script + words) : direct
                 for bench in [plain, cold] { try copyKeys(of: call, on: bench) }
                 cold.settle()
                 let isSame = plain.apply(command) == cold.apply(command, steps: 8)
