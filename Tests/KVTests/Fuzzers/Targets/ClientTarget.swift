@@ -88,7 +88,9 @@ struct ClientTarget: FuzzTarget {
 
     /// Returns the number of replies, and throws unless all are complete.
     private func replies(_ pieces: [[UInt8]]) throws -> Int {
-        var parser = ReplyParser(limits: ReplyLimits(maximumDepth: 2 * KVReply.maximumDepth))
+        // An error can quote an argument, and a script can return a status of any length.
+        var parser = ReplyParser(
+            limits: ReplyLimits(maximumLineBytes: .max, maximumDepth: 2 * KVReply.maximumDepth))
         var count = 0
         for piece in pieces {
             parser.append(piece)

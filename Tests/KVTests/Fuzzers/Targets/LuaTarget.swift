@@ -13,7 +13,10 @@ struct LuaTarget: FuzzTarget {
         var machine = LuaMachine(limits: Self.limits, seed: 1, isRedis8: true)
         let words = ["a".bytes, "1".bytes]
         if input.starts(with: "#!lua name".utf8) {
-            guard let library = try? LuaLibrary(input, on: &machine) else { return false }
+            var meter = CompileMeter()
+            guard let library = try? LuaLibrary(input, on: &machine, meter: &meter) else {
+                return false
+            }
             for function in library.functions.prefix(3) {
                 try compare(on: &machine) {
                     $0.start(function, of: library, keys: words, arguments: words)

@@ -28,8 +28,11 @@ final class TreeService {
     private var engine = ServiceEngine(
         for: TreeMachine.self, secret: nil, options: ClientServiceOptions(),
         clientAddress: { peer, _ in peer.address }, random: { 1 })
-    private let queries = QueryTable(
-        RaftQuery<TreeMachine, TreeMachine.Tree, [TreeMachine.Tree?]>("pair") { [$0.latest, $1] })
+    private var queries = QueryScheduler(
+        QueryTable(
+            RaftQuery<TreeMachine, TreeMachine.Tree, [TreeMachine.Tree?]>("pair") {
+                [$0.latest, $1]
+            }))
     private var applier = Applier<TreeMachine>(())
     private var sequence: UInt64 = 1
     private var session = SessionID(0)
@@ -97,9 +100,8 @@ final class TreeService {
             }
             engine.finish(work.tickets, results, of: TreeMachine.self)
         }
-        for query in work.queries {
-            guard let read = queries.prepare(query, &engine) else { continue }
-            engine.finish(query.ticket, read(applier.machine, applier.index))
+        for batch in queries.schedule(work.queries, &engine) {
+            queries.finish(batch, batch.run(on: applier.machine, at: applier.index), &engine)
         }
     }
 
