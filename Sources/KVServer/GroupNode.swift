@@ -41,6 +41,9 @@ package protocol GroupNode: AnyObject {
     func transferLeadership(
         to successor: MemberID?, completion: @escaping (Result<MemberID, TransferError>) -> Void)
 
+    func skipCommand(
+        at position: CommandPosition, completion: @escaping (Result<Void, SkipError>) -> Void)
+
     func changeMembers(
         _ changes: [MembershipChange],
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void)
@@ -60,6 +63,13 @@ package struct NodeRead {
 extension GroupNode {
     package var writeTimes: DurationHistogram { DurationHistogram() }
     package var readTimes: DurationHistogram { DurationHistogram() }
+
+    /// Refuses, as a node does that records no crashes.
+    package func skipCommand(
+        at position: CommandPosition, completion: @escaping (Result<Void, SkipError>) -> Void
+    ) {
+        status { _ in completion(.failure(.notHalted)) }
+    }
 
     /// Returns a value that `body` computes from the local state.
     func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value {

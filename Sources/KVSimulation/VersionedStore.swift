@@ -56,6 +56,16 @@ struct VersionedStore: TieredStateMachine, ~Copyable {
         KVStore.mayBeRepeated(command)
     }
 
+    static func label(of command: borrowing KVCommand) -> CommandLabel {
+        KVStore.label(of: command)
+    }
+
+    /// Replies with a refusal that all workloads expect of any write.
+    mutating func skip(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply? {
+        _ = store.skip(command, noteVersion(context))
+        return .error(KVError("BUSY the command was skipped; not executed"))
+    }
+
     mutating func apply(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply {
         store.apply(command, noteVersion(context))
     }

@@ -15,6 +15,9 @@ extension KVStore {
     @inline(__always)
     mutating func beginAdmitted(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply?
     {
+        #if DEBUG
+            unsafe Self.beforeCommand?(copy command)
+        #endif
         news.begin(command)
         guard command.isLong(context.steps) else {
             arrive(at: context)

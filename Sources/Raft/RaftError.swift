@@ -73,8 +73,9 @@ public enum ProposalError: Error, Hashable, Sendable {
         case leaderBehind
         /// The command is too large for a log entry, or cannot be encoded.
         case tooLarge
-        /// The state machine cannot decode the command, or the command has a stamp or token but may
-        /// not be repeated. In the log, such a command would stop every member.
+        /// Some member cannot run the command. It cannot be decoded, it needs a later machine
+        /// version, it has a stamp or token but may not be repeated, or it crashed the members and
+        /// was skipped.
         case malformed
         /// The member has stopped or is stopping.
         case stopped

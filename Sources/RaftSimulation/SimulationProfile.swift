@@ -145,6 +145,11 @@ public struct SimulationProfile: Sendable {
     /// These sequences run after the cluster has healed. They change the membership, and they can damage
     /// one member beyond the ``FaultBudget``. They are skipped if the profile has no fault rates.
     public var drills = false
+    /// The most commands that crash all members, or some of them, when they are applied.
+    ///
+    /// The simulator chooses them among your clients' commands, and plays the supervisor and the operator. Your checks
+    /// must allow for a command that is skipped.
+    public var crashingCommands: Int = 0
     /// The frequency of each kind of fault.
     public var faults = FaultProfile()
     /// The virtual time during which faults are injected.

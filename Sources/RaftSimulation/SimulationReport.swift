@@ -31,6 +31,8 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     public let marks: [Int]
     /// The same for each ``ValueMark``; empty in a run without value files.
     package var valueMarks: [Int] = []
+    /// The same for each ``CrashMark``; empty in a run without crashing commands.
+    package var crashMarks: [Int] = []
     /// The data for a timeline of the run, if recording was requested.
     public internal(set) var recording: SimulationRecording?
 

@@ -25,7 +25,7 @@ extension SimulationWorkload {
         _ name: String, _ problem: @escaping @Sendable (SimulationStep<Machine>) -> String?
     ) {
         audits.append { environment, limits, versions, docket in
-            Audit(environment, limits, versions) { step in
+            Audit(environment, limits, versions, docket) { step in
                 guard let problem = problem(step) else { return }
                 let what = step.command.map { "\($0)" } ?? "a tick"
                 let gave = step.output.map { " (output \($0))" } ?? ""
@@ -63,12 +63,14 @@ protocol StepAudit: AnyObject {
 
 private final class Audit<Machine: StateMachine>: StepAudit {
     private var applier: Applier<Audited<Machine>>
+    private let docket: Docket
 
     init(
         _ environment: Machine.Environment, _ limits: SessionLimits,
-        _ versions: ClosedRange<MachineVersion>,
+        _ versions: ClosedRange<MachineVersion>, _ docket: Docket,
         _ look: @escaping (SimulationStep<Machine>) -> Void
     ) {
+        self.docket = docket
         applier = Applier(
             environment, sessions: limits, abilities: Abilities(machine: versions), steps: 1 << 40)
         applier.machine.look = look
@@ -76,7 +78,7 @@ private final class Audit<Machine: StateMachine>: StepAudit {
 
     func begin(at origin: Origin) { try? applier.begin(at: origin) }
     func follow(_ entry: LogEntry) throws(RaftError) {
-        _ = try applier.apply(entry, awaiting: nil)
+        _ = try applier.apply(entry, awaiting: nil, docket.precautions(for: entry))
     }
 }
 
@@ -95,6 +97,10 @@ private struct Audited<Machine: StateMachine>: StateMachine {
         restoring reader: inout ByteReader, _ environment: Machine.Environment
     ) throws(DecodingFailure) {
         machine = try Machine(restoring: &reader, environment)
+    }
+
+    mutating func skip(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output? {
+        machine.skip(command, context)
     }
 
     mutating func apply(_ command: Machine.Command, _ context: ApplyContext) -> Machine.Output {

@@ -24,6 +24,10 @@ extension Arguments {
             if takesValueFromInput { throw Self.usage("-x does not apply to \(name)") }
             action = .group(try GroupCommand([name] + words, ownValues))
         case "move-leader": try takeSuccessor(from: &rest)
+        case "skip-command":
+            try takeOwn(0, SkipCommand.options, SkipCommand.usage, from: &rest) {
+                .skip(SkipCommand(isConfirmed: $1["--yes"] != nil))
+            }
         case "bench":
             try takeOwn(0, BenchCommand.options, BenchCommand.usage, from: &rest) {
                 (_, values) throws(Complaint) in .bench(try BenchCommand(values))

@@ -29,6 +29,7 @@ struct Arguments: Equatable {
         /// Another member is to lead, the one with this id if any.
         case moveLeader(String?)
         case member(MemberCommand)
+        case skip(SkipCommand)
         case group(GroupCommand)
         case watch(WatchCommand)
         case importData(ImportCommand)
@@ -47,7 +48,7 @@ struct Arguments: Equatable {
                 .checkHistory:
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
-                .watch,
+                .watch, .skip,
                 .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .bundle:
                 true
             }

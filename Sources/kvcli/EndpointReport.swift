@@ -20,8 +20,10 @@ struct EndpointReport {
     var hash: (appliedIndex: Int64, text: String)?
     var hashError: String?
 
-    /// Whether it answers and knows a leader.
-    var isHealthy: Bool { answersPing && leader != nil && !isLoading }
+    /// Whether it answers, knows a leader, and is not halted.
+    var isHealthy: Bool {
+        answersPing && leader != nil && !isLoading && HaltedReplica.all(in: self).isEmpty
+    }
 
     /// The leader's id; 0 stands for none.
     var leader: Int64? { number("raft_leader_id").flatMap { $0 == 0 ? nil : $0 } }
@@ -46,6 +48,8 @@ struct EndpointReport {
                 text = "PING was refused"
             } else if raft.isEmpty {
                 text = "not a kvd member: INFO has no raft section"
+            } else if let halt = HaltedReplica.all(in: self).first {
+                text = "halted before \(halt.subject)"
             } else if leader == nil {
                 text = "no leader"
             } else if isLoading {

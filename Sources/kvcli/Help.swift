@@ -18,6 +18,7 @@ enum Help {
         ("member demote ID", "Make a voter a learner."),
         ("member move ID HOST:PORT", "Change a member's peer address."),
         ("move-leader [ID]", "Transfer leadership to another member."),
+        ("skip-command [--yes]", "Skip a logged command that keeps crashing the members."),
         ("group list", "List the groups with their slots and nodes."),
         ("group status", "Show the nodes, and what is left of a plan."),
         (

@@ -87,6 +87,7 @@ import SwiftRaftPlatform
         case .snapshot(let command): return try await run(command, arguments)
         case .member(let command): return try await Runner(arguments, .none).run(command)
         case .group(let command): return try await GroupRunner(arguments).run(command)
+        case .skip(let command): return try await command.run(arguments)
         case .moveLeader(let successor):
             return try await Runner(arguments, .none).moveLeader(to: successor)
         case .command(var command):

@@ -12,6 +12,7 @@ import Testing
     private static let members = [Peer(id: StorageRig.member(1), address: "new:1")]
 
     private final class State: RestoredState {
+        let skipped: [CommandPosition] = []
         let saved: SavedState
         var deadline: ClusterTime? { nil }
         init(_ saved: SavedState) { self.saved = saved }

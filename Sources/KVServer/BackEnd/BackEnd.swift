@@ -202,6 +202,13 @@ package final class BackEnd {
 
     private func observe(_ status: NodeStatus) {
         member.learn(status)
+        // A halted member has not caught up, but serves its status, stale reads and stale backups.
+        if status.halt?.replyText != member.view.haltError {
+            member.changeView {
+                $0.haltError = status.halt?.replyText
+                $0.isServing = (hasServed || status.halt != nil) && $0.diversion == nil
+            }
+        }
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
         operations.observe(status)
         dataLimit.reconcile(status)
@@ -214,7 +221,7 @@ package final class BackEnd {
 
     package var statistics: GatewayStatistics { member.statistics }
     package var trackingStatistics: TrackingStatistics { member.tracking }
-    package var isServing: Bool { member.view.isServing }
+    package var isServing: Bool { member.view.isServing && !member.isHalted }
     /// The number of connections of all front ends.
     package var connectionCount: Int { member.connectionCount }
     /// The approximate memory that is held for clients.

@@ -50,6 +50,8 @@ final class MemberState {
     /// ``time`` in milliseconds.
     var now: UInt64 { time.nanoseconds / 1_000_000 }
 
+    var isHalted: Bool { view.haltError != nil }
+
     var connectionCount: Int { counter.count }
 
     func beginIteration(now: MonotonicTime) {

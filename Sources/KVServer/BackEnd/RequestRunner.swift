@@ -66,6 +66,10 @@ final class RequestRunner {
     {
         let ticket = Ticket(
             client: client, reply: request.reply, version: request.version, route: request.route)
+        if member.isHalted, request.needsCurrentState(details), let error = member.view.haltError {
+            ticket.refuse(error)
+            return .done
+        }
         switch request.body {
         case .read(let command, let consistency):
             return unsafe read(command, bytes, consistency, ticket)

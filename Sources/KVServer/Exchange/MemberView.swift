@@ -16,6 +16,8 @@ struct MemberView {
     var isServing = false
     /// The error that sends clients to another member, while this one cannot serve them.
     var diversion: String?
+    /// The error for commands that need the current state, while the member is halted.
+    var haltError: String?
     /// True once the member is shutting down.
     var isRetiring = false
     var machineVersion: MachineVersion

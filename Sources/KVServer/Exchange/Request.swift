@@ -162,6 +162,7 @@ enum AdminRequest {
     case groups(GroupRequest)
     case changeMembers([MembershipChange])
     case transferLeadership(to: MemberID?)
+    case skipCommand(CommandPosition)
     case takeSnapshot
     case readSnapshot(LogIndex, offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])

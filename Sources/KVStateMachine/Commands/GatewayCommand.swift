@@ -230,6 +230,7 @@ extension CommandSpec {
                 REMOVE group [DRYRUN]
                 MOVE first-slot last-slot group [DRYRUN]
                 REBALANCE [REPLICAS count] [DRYRUN]
+                SKIP group position
                 DRAIN node [DRYRUN]
                 UNDRAIN node [DRYRUN]
                 CANCEL

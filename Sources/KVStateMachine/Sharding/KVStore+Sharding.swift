@@ -58,8 +58,20 @@ extension KVStore {
         -> KVReply?
     {
         arrive(at: context)
-        state.term = context.term
         var command: KVCommand = command
+        if let reply = admit(&command, context, in: state) { return reply }
+        guard let reply = beginAdmitted(command, context) else { return nil }
+        finish(with: reply, in: state)
+        return reply
+    }
+
+    /// Takes a command out of its envelope.
+    /// - Returns: The reply if the command must not run: it is misrouted, or a retry.
+    @inline(__always)
+    func admit(_ command: inout KVCommand, _ context: ApplyContext, in state: ShardState)
+        -> KVReply?
+    {
+        state.term = context.term
         if let envelope = command.envelope {
             guard state.slots.serves(envelope.route) else { return .redirect }
             command = KVCommand(checked: envelope.contents)
@@ -72,9 +84,7 @@ extension KVStore {
         } else if command.withCall(at: now, { SlotUse(of: $0) }) != .none {
             return .error(.notRouted)
         }
-        guard let reply = beginAdmitted(command, context) else { return nil }
-        finish(with: reply, in: state)
-        return reply
+        return nil
     }
 
     @inline(never)

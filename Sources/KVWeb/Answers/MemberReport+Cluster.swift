@@ -38,6 +38,7 @@ extension MemberReport {
         if let figures = residentMemory.json(keyBytes: store.keyBytes) {
             fields.append(("residentMemory", figures))
         }
+        if !halts.isEmpty { fields.append(("halts", .array(halts.map(Self.json)))) }
         if let sharding { fields.append(("replicas", sharding.replicasJSON)) }
         return .object(fields)
     }
@@ -45,6 +46,15 @@ extension MemberReport {
     /// The body of `GET /v1/groups`.
     var groups: JSON {
         sharding?.json(at: status.clusterTime.milliseconds) ?? .object([("sharded", .bool(false))])
+    }
+
+    private static func json(_ replica: GroupHalt) -> JSON {
+        let halt: Halt = replica.halt
+        return .object([
+            ("group", .integer(replica.group)), ("position", .string(halt.position.description)),
+            ("command", .string(halt.command)), ("state", .string(halt.resolution.name)),
+            ("detail", .string(halt.resolution.description)),
+        ])
     }
 
     private var role: String { status.isLearner ? "learner" : status.role.description }

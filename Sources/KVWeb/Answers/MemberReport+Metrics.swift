@@ -72,6 +72,21 @@ extension MemberReport {
         out.add(
             "raft_clock_alarm", "1 if this member has a clock alarm, else 0.",
             status.clockAlarm != nil)
+        out.add(
+            .gauge, "raft_halted_replicas", "Replicas on this member that are halted.", halts.count)
+        out.add(
+            .gauge, "raft_halt_info", "1 for each command at which a replica is halted.",
+            halts.map { replica in
+                let labels: [MetricsWriter.Label] = [
+                    ("group", "\(replica.group)"), ("position", "\(replica.halt.position)"),
+                    ("command", replica.halt.command ?? "none"),
+                ]
+                return (labels, "1")
+            })
+        out.add(
+            .counter, "raft_skipped_commands_total",
+            "Commands that were skipped because they crashed the members.",
+            statuses.reduce(0) { $0 + $1.skippedCommands })
         let offset = status.wallClockOffset ?? 0
         out.add(
             .gauge, "raft_clock_offset_seconds",

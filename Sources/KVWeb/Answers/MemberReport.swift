@@ -65,8 +65,10 @@ package struct MemberReport: Sendable {
     /// Creates a report with nothing in it but the status.
     package init(status: NodeStatus) { self.status = status }
 
-    /// Whether it knows who leads, and its disk answers.
-    var isHealthy: Bool { status.leader != nil && !isDiskSilent }
+    /// Whether it knows who leads, its disk answers, and none of its replicas is halted.
+    var isHealthy: Bool { status.leader != nil && !isDiskSilent && halts.isEmpty }
+
+    var halts: [GroupHalt] { GroupHalt.all(status, sharding?.replicas.map(\.report) ?? []) }
 
     /// Whether its disk has owed an answer for so long that it has no part in any write.
     var isDiskSilent: Bool { diskStallNanoseconds >= 1_000_000_000 }

@@ -55,6 +55,14 @@ function judge(groups) {
         + (groups ? 'only groups with a majority of their own serve their keys, and' : 'commands are refused and')
         + ' no data is lost. If the members are lost for good, use “kvd recover”.', true]
   }
+  const halted = reached.filter(m => m.report.halts)
+  if (halted.length) {
+    const {group, position, command, state, detail} = halted[0].report.halts[0]
+    return [`${list(halted)} ${halted.length > 1 ? 'are' : 'is'} halted after repeated crashes`,
+      `The cause is ${command ?? 'the entry'} at log position ${position}${group ? ` of group ${group}` : ''}. `
+        + `${detail[0].toUpperCase()}${detail.slice(1)}.`
+        + (state === 'needs_operator' ? ' Run “kvcli skip-command” to decide.' : ''), true]
+  }
   const stopped = serving.filter(g => !g.leader)
   if (stopped.length) {
     return [`${list(stopped, 'Group')} ${stopped.length > 1 ? 'have' : 'has'} no ${stopped.every(g => g.spare < 0) ? 'majority' : 'leader'}`,

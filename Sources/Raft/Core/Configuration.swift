@@ -189,6 +189,15 @@ package struct ConfigurationHistory: Sendable, Equatable {
         }
     }
 
+    /// Whether an entry after `index` has removed a member.
+    func hasRemoval(after index: LogIndex) -> Bool {
+        let first: LogIndex = step(at: index).index
+        return earlier.contains { step in
+            step.index >= first
+                && !step.configuration.members.allSatisfy { newest.configuration.contains($0.id) }
+        }
+    }
+
     /// What held after an entry.
     package func step(at index: LogIndex) -> Step {
         if newest.index <= index { return newest }

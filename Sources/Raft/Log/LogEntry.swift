@@ -9,7 +9,7 @@
 /// | --- | --- | --- |
 /// | 0 | 4 | CRC32C of everything after it |
 /// | 4 | 4 | length of the whole record |
-/// | 8 | 1 | format, 1 |
+/// | 8 | 1 | format: 1, or 2 for a decision to skip a command |
 /// | 9 | 1 | kind |
 /// | 10 | 2 | zero |
 /// | 12 | 4 | number of commands |
@@ -18,6 +18,9 @@
 /// | 32 | 8 | index |
 /// | 40 | 8 | cluster time, milliseconds |
 /// | 48 | … | the commands: stream 8, sequence 8, length 4, bytes; or what the kind says |
+///
+/// A decision is a tick that holds the command's index in 8 bytes and its offset in 4. It has its own format, so that
+/// an older release refuses it instead of ignoring it.
 public struct LogEntry: Sendable, Equatable {
     /// The encoded entry.
     public let bytes: [UInt8]
@@ -54,6 +57,7 @@ public struct LogEntry: Sendable, Equatable {
     /// The maximum size of an encoded entry, in bytes.
     public static let maximumLength = 64 << 20
     static let format: UInt8 = 1
+    private static let decisionFormat: UInt8 = 2
 
     /// Encodes an entry.
     /// - Parameters:
@@ -68,12 +72,29 @@ public struct LogEntry: Sendable, Equatable {
         kind: Kind, group: GroupID, term: Term, index: LogIndex, time: ClusterTime,
         commandCount: UInt32 = 0, commands: [ArraySlice<UInt8>] = []
     ) {
+        self.init(Self.format, kind, group, term, index, time, commandCount, commands)
+    }
+
+    /// Encodes the decision to skip a command.
+    package init(
+        skipping command: CommandPosition, group: GroupID, term: Term, index: LogIndex,
+        time: ClusterTime
+    ) {
+        var writer: ByteWriter = ByteWriter()
+        writer.write(position: command)
+        self.init(Self.decisionFormat, .tick, group, term, index, time, 0, [writer.bytes[...]])
+    }
+
+    private init(
+        _ format: UInt8, _ kind: Kind, _ group: GroupID, _ term: Term, _ index: LogIndex,
+        _ time: ClusterTime, _ commandCount: UInt32, _ commands: [ArraySlice<UInt8>]
+    ) {
         let length = Self.headerLength + commands.reduce(0) { $0 + $1.count }
         precondition(length <= Self.maximumLength, "an entry of \(length) bytes")
         var writer = ByteWriter(capacity: length)
         writer.write(UInt32(0))
         writer.write(UInt32(length))
-        writer.write(Self.format)
+        writer.write(format)
         writer.write(kind.rawValue)
         writer.write(UInt16(0))
         writer.write(commandCount)
@@ -111,8 +132,8 @@ public struct LogEntry: Sendable, Equatable {
         }
         var header = ByteReader(bytes, in: 8..<Self.headerLength)
         let format = try header.read(UInt8.self)
-        guard format == Self.format else {
-            throw DecodingFailure("record format \(Self.format), not \(format)", at: start + 8)
+        guard format == Self.format || format == Self.decisionFormat else {
+            throw DecodingFailure("record format 1 or 2, not \(format)", at: start + 8)
         }
         let kindNumber = try header.read(UInt8.self)
         guard let kind = Kind(rawValue: kindNumber) else {
@@ -129,6 +150,17 @@ public struct LogEntry: Sendable, Equatable {
         term = Term(try header.read())
         index = LogIndex(try header.read())
         time = ClusterTime(milliseconds: try header.read())
+        guard format == Self.format || skippedCommand != nil else {
+            throw DecodingFailure("a decision about an earlier entry", at: start)
+        }
+    }
+
+    /// The command that this entry decides to skip; nil if it is no decision.
+    package var skippedCommand: CommandPosition? {
+        guard kind == .tick, bytes[8] == Self.decisionFormat else { return nil }
+        var reader: ByteReader = ByteReader(bytes, in: Self.headerLength..<bytes.count)
+        guard let command = try? reader.readPosition(), command.index < index else { return nil }
+        return command
     }
 
     /// Encodes the first entry of a term.

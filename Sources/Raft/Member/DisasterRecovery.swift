@@ -36,6 +36,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// What the state machine has removed because its values are damaged. The entries after the
     /// snapshot were applied without it. See ``TieredStateMachine/removeUnreadableValues()``.
     public let lostValues: [String]
+    /// The commands that were not executed because the member kept crashing at them, although its group
+    /// had not decided to skip them. To try them again, delete the file `crashes` in the directory first.
+    public let skippedCommands: [CommandPosition]
 
     let identity: Identity
     let origin: Origin
@@ -69,6 +72,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         let source: RecoverySource = try RecoverySource(fileSystem)
         let replay: Replay = try Self.read(source, environment, memoryBudget)
         (origin, loss, lostValues) = (replay.origin, replay.loss, replay.lostValues)
+        skippedCommands = replay.skippedCommands
         identity = source.identity
         self.source = source
         applier = replay.applier
@@ -80,6 +84,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         let origin: Origin
         let loss: Loss?
         let lostValues: [String]
+        let skippedCommands: [CommandPosition]
     }
 
     /// Gives up damaged values only if there is no other way.
@@ -113,9 +118,12 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         }
         var members = base.step
         let log = try source.log(commands: restoration.migrateCommand)
+        var skips: RecoverySkips = try RecoverySkips(
+            log, after: base.last, in: source.fileSystem, CommandInspector(Machine.self))
         let last = try log.replay(after: base.last) { entry throws(RaftError) in
             // Nobody waits for the outputs.
-            var applied = try applier.apply(entry, awaiting: StreamID(rawValue: 0))
+            var applied = try applier.apply(
+                entry, awaiting: StreamID(rawValue: 0), skips.precautions(for: entry))
             while applied == nil {
                 try applier.settleValues()
                 applied = try applier.proceed()
@@ -135,7 +143,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         let origin: Origin = Origin(
             last: last, time: applier.now, configuration: members.configuration,
             configuredAt: members.index, versions: applier.versions)
-        return Replay(applier: applier, origin: origin, loss: loss, lostValues: lostValues)
+        return Replay(
+            applier: applier, origin: origin, loss: loss, lostValues: lostValues,
+            skippedCommands: skips.undecided)
     }
 
     private static func applier(
@@ -205,7 +215,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
     ///   - fileSystem: The data directory of a stopped member.
     ///   - environment: The value passed to the state machine's initializer.
     ///   - acceptingLoss: Whether to continue if damage has made some of the member's entries
-    ///     unreadable.
+    ///     unreadable, or if there are ``skippedCommands``.
     /// - Throws: `.logDamaged` for such damage unless you accept it, or an error of
     ///   ``init(in:environment:)`` or ``commit()``.
     /// - Returns: A description of the file `backup` in the directory.
@@ -223,6 +233,12 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
                     "\(fileSystem.location) is damaged: \(lost) cannot be read. No file "
                         + "was changed. Recover another member's directory, or pass acceptingLoss: true"
                 )
+            }
+            if let command = recovery.skippedCommands.first, !acceptingLoss {
+                throw RaftError(
+                    .undecodableEntry,
+                    "this member kept crashing at command \(command). No file was changed. To skip "
+                        + "the command, pass acceptingLoss: true")
             }
             try recovery.commit()
         }
@@ -242,7 +258,7 @@ extension DisasterRecovery where Machine: ~Copyable, Machine.Environment == Void
     /// - Parameters:
     ///   - fileSystem: The data directory of a stopped member.
     ///   - acceptingLoss: Whether to continue if damage has made some of the member's entries
-    ///     unreadable.
+    ///     unreadable, or if there are ``skippedCommands``.
     /// - Throws: As ``recover(in:environment:acceptingLoss:)``.
     /// - Returns: A description of the file `backup` in the directory.
     @discardableResult

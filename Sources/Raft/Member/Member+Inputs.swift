@@ -172,7 +172,8 @@ extension Member {
         }
         replica = Replica(
             founding.identity, options: configuration.options, recovered: recovered,
-            abilities: abilities, isCommand: isCommand, random: random.split("replica"),
+            abilities: abilities, isCommand: isCommand, inspector: inspector, crashes: crashes,
+            random: random.split("replica"),
             secret: secret, at: now)
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
         hasRoom(for: .spare)

@@ -24,6 +24,11 @@ extension Member {
         switch news {
         case .divergence(let divergence): take(rebuildLimit.review(divergence))
         case .removal(let index): leave(since: index, at: now)
+        case .violation(let command):
+            guard case .serving = phase else { return }
+            replica?.report(.rebuilding(command))
+            lastTrusted = command.index.previous
+            beginAnew()
         }
     }
 

@@ -25,6 +25,7 @@ extension Member {
             configuredAt: core?.configurations.newest.index ?? .zero,
             followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }
                 ?? [], waitingBytes: replica?.outbox.byteCount ?? 0,
-            durableIndex: core?.durability.durableIndex ?? .zero)
+            durableIndex: core?.durability.durableIndex ?? .zero, halt: replica?.halt,
+            skippedCommands: replica?.containment.gate.skipCount ?? 0)
     }
 }

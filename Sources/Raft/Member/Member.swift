@@ -65,6 +65,9 @@ package struct Member: Sendable {
     package var replica: Replica?
     /// Whether it has known a leader and caught up with it.
     package private(set) var isReady = false
+    /// Where earlier runs have died; nil if the driver records no crashes. Set it before the log is recovered.
+    package var crashes: CrashHistory?
+    package var inspector: CommandInspector = CommandInspector()
     /// What this program can run.
     package let abilities: Abilities
     /// How its group began, as soon as it takes part.
@@ -199,6 +202,9 @@ extension Member {
             isReady = true
             actions.append(.tell(.ready))
         }
+        if !output.containment.isEmpty {
+            for case .horizon(let index) in output.containment { crashes?.horizon = index }
+        }
         return output
     }
 
@@ -270,6 +276,14 @@ extension Member {
     ) throws(MembershipError) {
         guard case .serving = phase else { throw isEnding ? .stopped : .noLeader }
         try replica?.changeMembers(changes, after: expected, for: token, at: now)
+    }
+
+    /// Asks the leader to skip a command, see ``Replica/skipCommand(at:at:)``.
+    package mutating func skipCommand(at position: CommandPosition, at now: Moment)
+        throws(SkipError)
+    {
+        guard case .serving = phase else { throw .notHalted }
+        try replica?.skipCommand(at: position, at: now)
     }
 
     /// Why no read can be taken now, not even a stale one; nil if it can.

@@ -115,6 +115,7 @@ extension Member {
             fail(removal(since: index))
         case .message, .promise, .entries, .forward, .forwardAdmitted, .bootstrap,
             .versionQuestion, .versionAnswer, .snapshotReceipt, .snapshotRequest, .stateMark,
+            .haltReport,
             .membership:
             break
         }

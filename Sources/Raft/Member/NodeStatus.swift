@@ -69,4 +69,8 @@ public struct NodeStatus: Sendable, Hashable {
     public var turnTimes = DurationHistogram()
     /// The index of the last entry that this member has synced to its disk.
     public var durableIndex = LogIndex.zero
+    /// The command that this member does not apply because it keeps crashing there, if any.
+    public var halt: Halt?
+    /// How many commands this member has skipped since it last loaded its state.
+    public var skippedCommands: Int = 0
 }

@@ -137,9 +137,11 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
 {
     private var applier: Applier<Machine>?
     package let deadline: ClusterTime?
+    package let skipped: [CommandPosition]
 
     init(_ applier: consuming Applier<Machine>) {
         deadline = applier.machine.nextDeadline
+        skipped = applier.sessions.skipped
         self.applier = consume applier
     }
 

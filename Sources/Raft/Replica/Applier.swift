@@ -40,6 +40,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
 
     /// Whether entries that begin from now on report their commands in ``Applied/recorded``.
     var recordsCommands = false
+    /// nil if the member records no crashes.
+    var cursor: CommandCursor?
 
     private struct Begun {
         let entry: LogEntry
@@ -99,6 +101,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             do throws(DecodingFailure) {
                 let command = try Machine.readCommand(from: &reader)
                 return reader.remaining == 0 && (!keepsOutput || Machine.mayBeRepeated(command))
+                    && Machine.requiredVersion(of: command) <= Machine.machineVersions.upperBound
             } catch {
                 return false
             }
@@ -157,27 +160,37 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// - Parameters:
     ///   - entry: Committed; the one after ``index``.
     ///   - stream: Whose commands' outputs are wanted; nil for everybody's.
+    ///   - precautions: From ``Replica/precautions(for:)``.
     /// - Returns: nil if there is more of it to do: see ``proceed()``.
     /// - Throws: `undecodableEntry` if this version of the machine cannot read the entry,
     ///   `unsupportedMachineVersion` if it raises the machine version to one that this program cannot run. The
     ///   member must stop: skipping what others apply would make its state another.
     package mutating func apply(
-        _ entry: LogEntry, awaiting stream: StreamID?
+        _ entry: LogEntry, awaiting stream: StreamID?, _ precautions: Precautions? = nil
     ) throws(RaftError) -> Applied? {
         precondition(entry.index == index.next, "entry \(entry.index) after \(index)")
         precondition(!isHalfway, "entry \(entry.index) is begun already")
         let risen = try risenVersions(entry)
         holder.table.begin(entry.kind, at: entry.time)
+        if let precautions {
+            holder.table.skipped += precautions.skipped.sorted().map {
+                CommandPosition(index: entry.index, offset: $0)
+            }
+        }
         switch entry.kind {
         case .termStart:
             machine.advance(to: entry.time)
             if let secret = entry.secret { machine.take(secret: secret, in: versions.machine) }
-        case .tick, .configuration: machine.advance(to: entry.time)
+        case .tick, .configuration:
+            if let command = entry.skippedCommand { forgetSkip(of: command) }
+            machine.advance(to: entry.time)
         case .commands:
             var batch = ApplyBatch<Machine>(
                 to: noOutputs, entry, awaiting: stream, version: versions.machine, steps: steps,
                 sessions: holder)
             if recordsCommands { batch.startRecording(entry) }
+            batch.cursor = cursor
+            if let precautions { batch.take(precautions) }
             guard try carryOut(&batch, of: entry) else {
                 begun = Begun(entry: entry, batch: batch)
                 return nil
@@ -212,6 +225,11 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             recorded: begun.batch.recorded)
     }
 
+    /// Removes a command from ``SessionTable/skipped``.
+    package mutating func forgetSkip(of command: CommandPosition) {
+        holder.table.skipped.removeAll { $0 == command }
+    }
+
     /// Does some of what no command waits for.
     /// - Returns: Whether there is more.
     package mutating func clearLeftovers() -> Bool {
@@ -227,14 +245,38 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         // Lent, not copied: a second reference would have them copied at the first change.
         swap(&batch.streams, &holder.table.streams)
         machine.applyBatch(&batch)
+        if batch.skipped != nil { skipCommands(of: &batch) }
+        if batch.begun == nil { cursor?.move(to: .max) }
         swap(&batch.streams, &holder.table.streams)
         if let failure = batch.failure { throw Self.undecodable(entry, "\(failure)") }
         // The commands behind one that waits for the disk are likely to wait too.
-        if values?.files.isSuspended == true { tiering?.preload(machine, batch.rest, entry.time) }
+        if values?.files.isSuspended == true, batch.precautions == nil {
+            tiering?.preload(machine, batch.rest, entry.time)
+        }
         if batch.isFinished, machine.wantsCachedOutputs {
             machine.take(CachedOutputs(holder.table))
         }
         return batch.isFinished
+    }
+
+    /// Fails each skipped command at which the batch pauses, and goes on after it.
+    @inline(never)
+    private mutating func skipCommands(of batch: inout ApplyBatch<Machine>) {
+        while let head = batch.skipped.take() {
+            var reader: ByteReader = batch.payload(of: head)
+            do throws(DecodingFailure) {
+                if let output = machine.skip(try Machine.readCommand(from: &reader), batch.context)
+                {
+                    if head.isAwaited { batch.finish(head, with: output) }
+                } else {
+                    batch.reject(skipped: head)
+                }
+            } catch {
+                return batch.stop(at: head, error)
+            }
+            batch.goOn()
+            machine.applyBatch(&batch)
+        }
     }
 
     private mutating func finish(

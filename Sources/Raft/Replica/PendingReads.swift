@@ -66,6 +66,12 @@ struct PendingReads: Sendable {
         nextID += 1
     }
 
+    /// Returns an id for a request that belongs to no round.
+    mutating func reserveID() -> UInt64 {
+        defer { nextID += 1 }
+        return nextID
+    }
+
     /// Takes the ids of the rounds that have to ask now.
     /// - Parameter retry: How long an answer is waited for before asking again; nil for as long as it
     ///   takes, because this member asks itself and nothing can get lost.

@@ -17,11 +17,34 @@ extension Replica {
             return .failure(RejectedProposal(reason: .overloaded))
         }
         let first = nextSequence
-        nextSequence += UInt64(count)
-        for chunk in batch.stamped(stream: stream, first: first) {
-            outbox.accept(chunk, at: now.monotonic, deadline: deadline)
+        var chunks: [OutboxChunk] = batch.stamped(stream: stream, first: first)
+        if versions.machine < abilities.machine.upperBound,
+            rejectPremature(in: &chunks, at: now) == count
+        {
+            return .failure(RejectedProposal(reason: .malformed))
         }
+        nextSequence += UInt64(count)
+        for chunk in chunks { outbox.accept(chunk, at: now.monotonic, deadline: deadline) }
         return .success(first..<nextSequence)
+    }
+
+    /// Replaces the commands that need a later machine version than the active one, and returns their number.
+    private mutating func rejectPremature(in chunks: inout [OutboxChunk], at now: Moment) -> Int {
+        let (active, inspector): (MachineVersion, CommandInspector) = (
+            versions.machine, containment.inspector
+        )
+        var (highest, total): (MachineVersion, Int) = (active, 0)
+        chunks = chunks.map { chunk in
+            let (bytes, count): ([UInt8], Int) = RejectedRecord.replacing(in: chunk.bytes) {
+                let required: MachineVersion = $0.command.map(inspector.requiredVersion) ?? .first
+                highest = max(highest, required)
+                return required > active
+            }
+            total += count
+            return OutboxChunk(first: chunk.first, count: chunk.count, bytes: bytes)
+        }
+        if total > 0 { reportRejection(.versionTooLow(required: highest, active: active), at: now) }
+        return total
     }
 
     /// Gives up a command of a batch of one, at the end of the turn: it is rejected as cancelled if it
@@ -37,6 +60,7 @@ extension Replica {
     package mutating func close(_ rejection: ProposalError.Rejection, _ error: ReadError) {
         closeTransfers(rejection == .stopped ? .stopped : nil)
         closeMembershipCalls(rejection == .stopped ? .stopped : .outcomeUnknown)
+        endSkipCalls(.outcomeUnknown)
         let (rejected, unknown) = outbox.close()
         output.rejected += rejected.map { ($0, rejection) }
         output.unknown += unknown
@@ -47,6 +71,8 @@ extension Replica {
     package var isQuiet: Bool { outbox.isEmpty && reads.isEmpty && transfers.isEmpty }
 
     mutating func flushCommands(at now: Moment) {
+        // A halted member could not learn their outcomes.
+        guard containment.resolver == nil else { return }
         if core.role == .leader {
             // While leadership is handed over they wait, as they do in an election.
             if core.mayAppend { appendCommands(at: now) }
@@ -129,12 +155,17 @@ extension Replica {
     mutating func receive(
         _ forward: Forward, from peer: MemberID, at now: Moment
     ) throws(DecodingFailure) {
-        guard core.role == .leader, forward.term == core.term, hasRoom else { return }
+        guard core.role == .leader, forward.term == core.term, hasRoom, containment.resolver == nil
+        else { return }
         // What is in the log and cannot be applied would stop every member, at every start.
-        try forward.check(isCommand)
+        let isDecodable: Bool = try forward.check(isCommand)
         guard admissions.admit(forward, from: peer) else { return }
-        forwarded.append(
-            Forwarded(member: peer, count: Int(forward.count), bytes: forward.bytes))
+        var bytes: [UInt8] = forward.bytes
+        if !isDecodable {
+            bytes = RejectedRecord.replacing(in: bytes) { !$0.isWhole(isCommand) }.bytes
+            reportRejection(.undecodable(from: peer), at: now)
+        }
+        forwarded.append(Forwarded(member: peer, count: Int(forward.count), bytes: bytes))
     }
 
     mutating func receive(_ admitted: ForwardAdmitted, from peer: MemberID, at now: Moment) {
@@ -199,14 +230,20 @@ extension Replica {
 
 extension Forward {
     /// Checks that the bytes are as many commands of the stream as the count says.
-    fileprivate func check(_ isCommand: CommandCheck) throws(DecodingFailure) {
+    /// - Returns: Whether this program can decode all of them. The sender may run a newer one.
+    fileprivate func check(_ isCommand: CommandCheck) throws(DecodingFailure) -> Bool {
+        var isDecodable: Bool = true
         var reader = ByteReader(bytes)
         for _ in 0..<count {
             let offset = reader.position
             let record = try CommandRecord(from: &reader)
-            guard record.stream == stream, record.sequence < 1 << 62, record.isWhole(isCommand)
+            let isWhole: Bool = record.isWhole(isCommand)
+            isDecodable = isDecodable && isWhole
+            guard record.stream == stream, record.sequence < 1 << 62,
+                isWhole || record.command != nil
             else { throw DecodingFailure("a valid command from the sender's stream", at: offset) }
         }
         try reader.finish()
+        return isDecodable
     }
 }

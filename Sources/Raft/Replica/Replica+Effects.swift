@@ -17,6 +17,7 @@ extension Replica {
             case .entries(_, let entries): self = .entries(entries)
             case .promise, .forward, .forwardAdmitted, .bootstrap, .versionQuestion,
                 .versionAnswer, .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark,
+                .haltReport,
                 .membership:
                 self = .none
             }
@@ -68,6 +69,9 @@ extension Replica {
             }
             announceAwaited(through: index, at: now)
         case .readable(let id, let index):
+            if containment.horizon?.confirmed(id, at: index) == true {
+                output.containment.append(.horizon(index))
+            }
             reads.confirmed(id, at: index, clock: leaderTime(attachment.clock, at: now))
         case .readRefused(let id): reads.refused(id)
         case .readsLost: reads.lost()
@@ -106,6 +110,7 @@ extension Replica {
 
     mutating func appendToWindow(_ entry: LogEntry) {
         window.append(entry)
+        if entry.kind == .tick { containment.gate.decisions.note(entry) }
         announcementDeadline = nil
         snapshots.local.noteAppended(byteCount: entry.bytes.count)
         lastStamp = max(lastStamp, entry.time)
@@ -120,6 +125,7 @@ extension Replica {
             // The core may have committed some of what replaces its entries already.
             if openJob?.entries.isEmpty == false { closeJob(committedBefore: index) }
             window.truncate(from: index)
+            containment.gate.decisions.truncate(from: index)
         }
         if !request.appended.isEmpty, window.last < request.appended.lowerBound {
             // A follower's entries come with the message; a leader's are in the window already.
@@ -229,9 +235,9 @@ extension Replica {
     package mutating func takeCommitted(maximumBytes: Int) -> [LogEntry] {
         var taken: [LogEntry] = []
         var byteCount = 0
-        while byteCount < maximumBytes, dispatched < core.commitIndex {
+        while byteCount < maximumBytes, dispatched < applyLimit {
             let entry: LogEntry
-            if let read = readBack.popFirst() {
+            if let read = readBack.first {
                 entry = read
             } else if let present = window.entry(at: dispatched.next) {
                 entry = present
@@ -243,6 +249,11 @@ extension Replica {
                 }
                 break
             }
+            guard entry.index != containment.gate.barrier else {
+                containment.gate.heldEntry = entry
+                break
+            }
+            _ = readBack.popFirst()
             dispatched = entry.index
             byteCount += entry.bytes.count
             taken.append(entry)
@@ -250,10 +261,12 @@ extension Replica {
         return taken
     }
 
+    private var applyLimit: LogIndex { containment.gate.limit(commit: core.commitIndex) }
+
     /// Whether ``takeCommitted(maximumBytes:)`` would bring the state machine on: by what is at hand, or by asking
     /// for what has to be read back.
     package var hasCommitted: Bool {
-        dispatched < core.commitIndex && (!readBack.isEmpty || !isReadingBack)
+        dispatched < applyLimit && (!readBack.isEmpty || !isReadingBack)
     }
 
     /// Whether committed entries are on their way through the state machine: what became of a command may be known soon.

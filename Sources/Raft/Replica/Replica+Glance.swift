@@ -34,12 +34,15 @@ extension Replica {
         case divergence(Divergence)
         /// It is no member any more since this entry.
         case removal(since: LogIndex)
+        /// Its state has executed a command that the group skipped.
+        case violation(CommandPosition)
     }
 
     /// Takes what is new for the member as a whole.
     @inline(never)
     mutating func takeNews() -> News? {
         if let index = membership.removal.take() { return .removal(since: index) }
+        if let command = containment.violation.take() { return .violation(command) }
         return marks.takeDivergence().map { .divergence($0) }
     }
 

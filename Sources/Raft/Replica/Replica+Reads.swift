@@ -63,15 +63,17 @@ extension Replica {
         guard !reads.isEmpty, let leader = core.leader else { return }
         let ids = reads.toAsk(
             in: core.term, at: now.monotonic, retry: readRetry)
-        for id in ids {
-            if core.role == .leader {
-                step(.read(id), at: now)
-            } else {
-                // Needs no durable term: what it attests, that this member had not voted for anybody
-                // later when it asked, stays true whatever is forgotten in a crash.
-                let request = ReadIndexRequest(term: core.term, id: id)
-                send(.message(.readIndexRequest(request)), to: leader, at: now)
-            }
+        for id in ids { requestReadIndex(id, from: leader, at: now) }
+    }
+
+    mutating func requestReadIndex(_ id: UInt64, from leader: MemberID, at now: Moment) {
+        if core.role == .leader {
+            step(.read(id), at: now)
+        } else {
+            // Needs no durable term: what it attests, that this member had not voted for anybody
+            // later when it asked, stays true whatever is forgotten in a crash.
+            let request = ReadIndexRequest(term: core.term, id: id)
+            send(.message(.readIndexRequest(request)), to: leader, at: now)
         }
     }
 

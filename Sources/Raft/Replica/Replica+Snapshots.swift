@@ -131,9 +131,9 @@ extension Replica {
         output.readerJobs += snapshots.sender.start(snapshot, to: peer, at: now.monotonic)
     }
 
-    /// Sends a snapshot to a member that has no state: it is new, or has lost its own.
+    /// Sends a snapshot to a member that has no state: it is new, has lost its own, or is halted.
     mutating func receive(_ request: SnapshotRequest, from peer: MemberID, at now: Moment) {
-        guard core.role == .leader, request.term == core.term,
+        guard maySendSnapshot(to: peer), request.term == core.term,
             request.needed <= core.log.lastIndex + (1 << 20)
         else { return }
         if let current = snapshots.sender.snapshot(for: peer), current.last.index >= request.needed
@@ -152,11 +152,18 @@ extension Replica {
         if applied >= request.needed, !snapshots.local.isInProgress { wantSnapshot() }
     }
 
+    /// A leader sends snapshots to any member, and a follower to its halted leader.
+    private func maySendSnapshot(to peer: MemberID) -> Bool {
+        (core.role == .leader || peer == core.leader) && mayShareState
+    }
+
     mutating func snapshotRead(
         _ snapshot: Snapshot, from offset: Int, _ bytes: [UInt8], for peer: MemberID,
         at now: Moment
     ) {
-        guard core.role == .leader, snapshots.sender.snapshot(for: peer) == snapshot else { return }
+        guard maySendSnapshot(to: peer), snapshots.sender.snapshot(for: peer) == snapshot else {
+            return
+        }
         guard bytes.count == snapshots.sender.partSize(of: snapshot, at: offset) else {
             // The file is unreadable, or has been deleted because there is a newer one.
             if snapshots.local.newest == snapshot { snapshotDamaged(snapshot.last.index) }
@@ -187,12 +194,15 @@ extension Replica {
 // Receiving a snapshot.
 extension Replica {
     mutating func receive(_ part: SnapshotPart, from peer: MemberID, at now: Moment) {
-        guard part.term == core.term, peer == core.leader,
+        guard part.term == core.term, peer == snapshotSource,
             !snapshots.receiver.isPaused(at: now.monotonic)
         else { return }
         let snapshot = part.snapshot
         guard lacks(snapshot) else {
             return acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
+        }
+        guard snapshot.last.index > core.commitIndex || peer == containment.resolver?.source else {
+            return
         }
         if let job = snapshots.receiver.accept(part) {
             output.readerJobs.append(.snapshot(job))
@@ -224,13 +234,18 @@ extension Replica {
 
     /// Whether a snapshot takes the member further than its own log.
     func lacks(_ snapshot: Snapshot) -> Bool {
-        snapshot.last.index > core.commitIndex
+        snapshot.last.index > (containment.resolver == nil ? core.commitIndex : applied)
+    }
+
+    /// The member that may send this one a snapshot.
+    private var snapshotSource: MemberID? {
+        core.role == .leader ? containment.resolver?.source : core.leader
     }
 
     private mutating func acknowledge(_ snapshot: Snapshot, byteCount: Int, at now: Moment) {
-        guard let leader = core.leader, leader != member else { return }
+        guard let source = snapshotSource else { return }
         let receipt = SnapshotReceipt(
             term: core.term, snapshot: snapshot, byteCount: byteCount)
-        send(.snapshotReceipt(receipt), to: leader, at: now)
+        send(.snapshotReceipt(receipt), to: source, at: now)
     }
 }

@@ -99,6 +99,8 @@ package struct Replica: Sendable {
     // Members.
     var membership: MembershipState
 
+    var containment: ContainmentState
+
     /// Commands another member forwarded, admitted but not yet appended.
     struct Forwarded: Sendable {
         let member: MemberID
@@ -127,11 +129,13 @@ package struct Replica: Sendable {
     /// - Parameters:
     ///   - abilities: What this program can run.
     ///   - isCommand: Whether bytes are a command of the state machine's.
+    ///   - crashes: nil if the member records no crashes.
     ///   - random: A stream of its own.
     ///   - secret: What the group gets if this is its first leader.
     package init(
         _ identity: Identity, options: ReplicaOptions, recovered: RecoveredLog,
         abilities: Abilities = Abilities(), isCommand: @escaping CommandCheck = { _, _ in true },
+        inspector: CommandInspector = CommandInspector(), crashes: CrashHistory? = nil,
         random: SplitMix64, secret: UInt64, at now: Moment
     ) {
         let origin = recovered.origin
@@ -166,7 +170,15 @@ package struct Replica: Sendable {
             log: recovered.terms, commit: max(recovered.commit, origin.last.index),
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
+        containment = ContainmentState(
+            gate: ApplyGate(
+                decisions: recovered.decisions, suspects: crashes?.suspects ?? [],
+                skipped: recovered.state?.restored.skipped ?? []),
+            horizon: crashes.map { HorizonTracker($0.horizon) },
+            survey: HaltSurvey(term: .zero, timeout: options.core.electionTimeoutMaximum * 2),
+            inspector: inspector)
         noteRemoval(through: origin.last.index)
+        updateGate()
     }
 
     /// The member itself.
@@ -201,6 +213,7 @@ package struct Replica: Sendable {
     package mutating func endTurn(at now: Moment) {
         if now.monotonic >= core.deadline { step(.deadlinePassed, at: now) }
         manageMembers(at: now)
+        contain(at: now)
         if isDiskSilent { leaveSilentDisk(at: now) }
         settleTransfers(at: now)
         checkClocks(at: now)
@@ -257,7 +270,12 @@ extension Replica {
         switch message {
         case .message(.preVoteRequest):
             if !isDismissedFirst { dismissIfRemoved(frame.peer, at: now) }
-        case .message, .promise, .entries: break
+        case .message(let message):
+            if containment.resolver != nil {
+                noteContact(message, header, from: frame.peer, at: now)
+            }
+        case .promise, .entries: break
+        case .haltReport(let report): receive(report, from: frame.peer, at: now)
         case .forward(let forward): try receive(forward, from: frame.peer, at: now)
         case .forwardAdmitted(let admitted): receive(admitted, from: frame.peer, at: now)
         case .bootstrap(let message): answer(message, from: frame.peer, at: now)

@@ -27,6 +27,8 @@ package struct ReplicaOutput: Sendable {
     package var roleChanges: [RoleState] = []
     /// What there is to tell of clocks, in order.
     package var clockEvents: [ClockEvent] = []
+    /// What concerns commands that crash members, in order.
+    package var containment: [ContainmentOutput] = []
 
     package init() {}
 }

@@ -174,7 +174,9 @@ extension Replica {
     mutating func compareState(
         after entry: LogEntry, _ digest: (_ mayTakeLong: Bool) -> StateDigest?, at now: Moment
     ) {
-        guard let mayTakeLong = marks.isDue(at: entry.time), let digest = digest(mayTakeLong)
+        // Until the decision about a skipped command, a member that has executed it differs. It rebuilds its state anyway.
+        guard let mayTakeLong = marks.isDue(at: entry.time), containment.gate.skipped.isEmpty,
+            let digest = digest(mayTakeLong)
         else { return }
         switch digest {
         case .hash(let hash): note(StateMark(index: entry.index, hash: hash), at: now)

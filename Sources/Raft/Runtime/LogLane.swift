@@ -14,13 +14,14 @@ final class LogLane: Sendable {
     /// Belongs to the lane's thread; the lock around it is never contended.
     private let writer: Locked<LogWriter>
     private let times: Locked<DurationHistogram>
+    private let crashFile: Locked<CrashFileOwner>
 
     /// Starts the thread, unless there are `pools` to run on. The directory is locked and its identity loaded before anything else.
     /// - Parameter report: Called on the lane's thread.
     init(
         fileSystem: any FileSystem, configuration: NodeConfiguration,
         restore: Restoration, copyGuard: CopyGuard, pools: DiskPools?,
-        report: @escaping @Sendable (Done) -> Void
+        report: @escaping @Sendable (LaneReport) -> Void
     ) {
         let writer = Locked(
             LogWriter(
@@ -29,6 +30,15 @@ final class LogLane: Sendable {
         self.writer = writer
         let times = Locked(DurationHistogram())
         self.times = times
+        let crashFile: Locked<CrashFileOwner> = Locked(CrashFileOwner(fileSystem))
+        self.crashFile = crashFile
+        let report: @Sendable (Done) -> Void = { done in
+            if case .performed = done { return report(.log(done)) }
+            if let (history, recorder) = crashFile.withLock({ $0.open(after: done) }) {
+                report(.crashes(history, recorder))
+            }
+            report(.log(done))
+        }
         let body: @Sendable (inout [Job]) -> Void = { batch in
             let start = SystemClock.monotonicNanoseconds()
             writer.withLock { $0.run(batch, report) }
@@ -55,7 +65,8 @@ final class LogLane: Sendable {
     func stop(onStopped: @escaping @Sendable (RaftError?) -> Void) {
         _ = worker.submit(.mark)
         let writer = writer
-        worker.stop(drain: true) {
+        worker.stop(drain: true) { [crashFile] in
+            crashFile.withLock { $0.close() }
             let failure = writer.withLock {
                 $0.close()
                 return $0.failure

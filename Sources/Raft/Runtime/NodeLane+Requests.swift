@@ -10,6 +10,12 @@ extension NodeLane where Machine: ~Copyable {
             case .log(let done):
                 precedence.answered()
                 member.take(done, at: now)
+            case .crashes(let history, let recorder):
+                member.crashes = history
+                // The log thread closes the recorder of a member that is ending.
+                guard let recorder, !member.isEnding else { break }
+                member.inspector = recorder.watching(member.inspector)
+                containment.recorder = recorder
             case .values(let done): applier.finish(done, at: now)
             case .reader(.snapshotLent(let bytes)): finishSnapshotRead(bytes)
             case .reader(let done):
@@ -62,6 +68,11 @@ extension NodeLane where Machine: ~Copyable {
             guard !recordsCommands else { return }
             recordsCommands = true
             restartHistory()
+        case .skipCommand(let position, let completion):
+            do throws(SkipError) { try member.skipCommand(at: position, at: now) } catch {
+                return completion(.failure(error))
+            }
+            containment.awaitSkip(completion)
         case .snapshot: member.replica?.wantSnapshot()
         case .readSnapshot(let read): begin(read)
         case .transfer(let successor, let completion):
@@ -83,14 +94,19 @@ extension NodeLane where Machine: ~Copyable {
             early.withdraw(call)
             return take(request, at: now)
         case .read(.stale, _, _), .status, .watch, .unwatch, .recordCommands, .snapshot,
-            .readSnapshot, .transfer,
+            .readSnapshot, .transfer, .skipCommand,
             .changeMembers:
             return take(request, at: now)
         }
         let limit = member.configuration.options.outboxBytes
+        var deadline: MonotonicTime? = caller.deadline
+        // A halt can last until an operator ends it.
+        if deadline == nil, member.replica?.halt != nil {
+            deadline = now.monotonic + member.configuration.options.proposalTimeout
+        }
         guard
             early.keep(
-                request, of: caller.call, until: caller.deadline, byteCount: byteCount, limit: limit
+                request, of: caller.call, until: deadline, byteCount: byteCount, limit: limit
             )
         else {
             return refuse(request, .overloaded, .overloaded)

@@ -54,6 +54,7 @@ extension NodeLane where Machine: ~Copyable {
         isBeingRead = false
         capturePace = CapturePace()
         discardedIndex = applier.index
+        containment.recorder?.move(to: nil)
         loadedIndex = nil
         applier = Applier(environment)
         hasValueFiles = false
@@ -77,6 +78,8 @@ extension NodeLane where Machine: ~Copyable {
         mayHaveLeftovers = true
         hasValueFiles = applier.hasValueFiles
         loadedIndex = applier.index
+        applier.cursor = containment.recorder?.cursor
+        containment.recorder?.reached(applier.index)
         if recordsCommands { restartHistory() }
         for watcher in watchers { look(watcher.body) }
     }
@@ -108,12 +111,14 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func carryOut(_ output: ReplicaOutput) {
+        if !output.containment.isEmpty { containment.perform(output.containment) }
         // Frames first: the way to a follower's disk is longer than that to the own.
         if !output.frames.isEmpty { transport.send(output.frames) }
         for job in output.logJobs {
             submit(.perform(job))
             precedence.asked()
-            if hasValueFiles { applier.preload(job.entries) }
+            // Not while catching up: a crash here belongs to no command, and would repeat at every start.
+            if hasValueFiles, member.isReady { applier.preload(job.entries) }
         }
         for job in output.readerJobs { submit(job) }
         for (sequences, reason) in output.rejected { pending.fail(sequences, .rejected(reason)) }
@@ -203,9 +208,12 @@ extension NodeLane where Machine: ~Copyable {
         }
         let start = SystemClock.monotonicNanoseconds()
         var time = start
+        let recorder: CrashRecorder? = containment.recorder
+        recorder?.enter()
+        defer { recorder?.leave() }
         repeat {
             do throws(RaftError) {
-                try applyNext(awaiting: stream, at: now)
+                try applyNext(awaiting: stream, recorder, at: now)
             } catch {
                 applying.removeAll()
                 member.couldNotApply(error)
@@ -240,11 +248,21 @@ extension NodeLane where Machine: ~Copyable {
     /// What applying may add to a turn; not much, for heartbeats and other clients wait for its end.
     private static var applyingNanoseconds: UInt64 { 2_000_000 }
 
-    private func applyNext(awaiting stream: StreamID, at now: Moment) throws(RaftError) {
+    private func applyNext(awaiting stream: StreamID, _ recorder: CrashRecorder?, at now: Moment)
+        throws(RaftError)
+    {
         guard let entry = applying.first else { return }
-        let result =
-            applier.isHalfway ? try applier.proceed() : try applier.apply(entry, awaiting: stream)
+        let result: Applier<Machine>.Applied?
+        if applier.isHalfway {
+            result = try applier.proceed()
+        } else {
+            recorder?.move(to: CommandPosition(endOf: entry.index))
+            let precautions: Precautions? = member.replica?.precautions(for: entry.index)
+            result = try applier.apply(entry, awaiting: stream, precautions)
+        }
         guard let result else { return }
+        recorder?.reached(entry.index)
+        defer { recorder?.move(to: nil) }
         applying.removeFirst(1)
         capturePace.applied(entry.bytes.count, at: now.monotonic)
         if result.wantsSnapshot { member.replica?.machineWantsSnapshot() }
@@ -322,6 +340,7 @@ extension NodeLane where Machine: ~Copyable {
 
     private func close(at now: Moment) {
         noteStatus(at: now)
+        containment.recorder = nil
         guard let logLane else { return member.closed(because: nil) }
         let loop = loop
         // The directory is given back when no lane of this node can write into it any more.

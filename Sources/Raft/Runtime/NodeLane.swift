@@ -7,6 +7,7 @@ enum LaneReport: Sendable {
     case log(LogWriter.Done)
     case reader(LogReader.Done)
     case values(ValueJob.Done)
+    case crashes(CrashHistory, CrashRecorder?)
 }
 
 /// What runs on a node's loop: the shell of a ``Member``, its state machine, and whoever waits for them.
@@ -35,6 +36,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case readSnapshot(SnapshotRead)
         case transfer(MemberID?, TransferCompletion)
         case changeMembers([MembershipChange], after: LogIndex?, MembershipCompletion)
+        case skipCommand(CommandPosition, ContainmentDriver.Completion)
     }
 
     /// How long a caller waits, unless it takes the call back before.
@@ -63,6 +65,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     var member: Member
     var applier: Applier<Machine>
+    let containment: ContainmentDriver = ContainmentDriver()
     /// The applied index of the discarded state machine, while its replacement is not loaded yet.
     var discardedIndex: LogIndex?
     /// The index at which the state machine was created or restored; nil while none is loaded.
@@ -166,6 +169,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             isCommand: Applier<Machine>.commandCheck, logOptions: logOptions,
             location: fileSystem.location, random: SplitMix64(seed: SystemRandom.uint64()),
             secret: SystemRandom.uint64())
+        member.inspector = CommandInspector(Machine.self)
     }
 
     /// Hands in a request; from any thread.
@@ -195,6 +199,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case .watch(let watcher): watcher.onStop()
         case .status(let body): body(lastStatus.withLock { $0 })
         case .readSnapshot(let read): read.completion(nil)
+        case .skipCommand(_, let completion): completion(.failure(.notHalted))
         case .transfer(_, let completion): completion(.failure(.stopped))
         case .changeMembers(_, _, let completion): completion(.failure(.stopped))
         }
@@ -224,9 +229,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             restore: Applier<Machine>.restoration(environment, values: valueDirectory),
             copyGuard: copyGuard,
             pools: diskPools
-        ) { done in
-            self.report(.log(done))
-        }
+        ) { self.report($0) }
         carryOut(at: moment)
     }
 
@@ -256,6 +259,11 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         if !goOnReading(), applyingWaits(at: now) == nil, applySlice(at: now) {
             member.endTurn(at: now)
             carryOut(at: now)
+        }
+        if let recorder = containment.recorder, recorder.isMapped, member.isReady,
+            !applier.isHalfway
+        {
+            recorder.unmap()
         }
         let nextCapture = capture(at: now)
         // Deferred work may move memory that a paused read points into.

@@ -18,7 +18,7 @@ extension RaftNode where Machine: ~Copyable {
     ///   - transport: A transport for this node's exclusive use.
     ///   - fileSystem: The member's data directory.
     ///   - observe: Called on the node's thread with events to log.
-    ///   - body: Called when the node is ready.
+    ///   - body: Called when the node is ready, or when a ``Halt`` needs an intervention.
     /// - Throws: ``RaftError`` if the node failed to start or had to stop, regardless of the result
     ///   of `body`. Otherwise, any error that `body` throws.
     public static func with<Success: Sendable>(
@@ -37,7 +37,7 @@ extension RaftNode where Machine: ~Copyable {
             }
             tasks.addTask {
                 do {
-                    try await node.ready()
+                    try await node.readyOrStalled()
                     return .work(.success(try await body(node)))
                 } catch {
                     return .work(.failure(error))
@@ -123,7 +123,7 @@ extension RaftNode where Machine: ~Copyable, Machine.Environment == Void {
     ///   - transport: A transport for this node's exclusive use.
     ///   - fileSystem: The member's data directory.
     ///   - observe: Called on the node's thread with events to log.
-    ///   - body: Called when the node is ready.
+    ///   - body: Called when the node is ready, or when a ``Halt`` needs an intervention.
     /// - Throws: ``RaftError`` if the node failed to start or had to stop. Otherwise, any error
     ///   that `body` throws.
     public static func with<Success: Sendable>(

@@ -43,6 +43,13 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     private(set) var recorded: RecordedEntry?
     /// True if `recorded` is not nil. Inlinable code cannot name that type.
     @usableFromInline private(set) var isRecording = false
+    private let count: UInt32
+    /// nil if the member records no crashes.
+    var cursor: CommandCursor?
+    /// nil unless a member has died at this entry.
+    private(set) var precautions: Precautions?
+    /// The skipped command at which ``next()`` has paused.
+    var skipped: CommandHead?
 
     /// Creates a batch from an entry, starting with no open sessions.
     /// - Parameters:
@@ -69,6 +76,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             index: entry.index, term: entry.term, now: entry.time, version: version, steps: steps)
         reader = ByteReader(entry.bytes, in: LogEntry.headerLength..<entry.bytes.count)
         remaining = entry.commandCount
+        count = remaining
         unshown = remaining
         awaitedStream = stream
         finishedStream = stream
@@ -88,6 +96,18 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         finishedStream = nil
     }
 
+    /// Call it before the first command. It turns off prefetching, whose crashes belong to no single command.
+    mutating func take(_ precautions: Precautions) {
+        self.precautions = precautions
+        unshown = 0
+    }
+
+    /// Rejects a skipped command and its retries.
+    mutating func reject(skipped command: CommandHead) {
+        if command.keepsOutput { sessions.table.keepSkipped() }
+        refuse(command, .rejected(.malformed))
+    }
+
     /// Makes ``next()`` go on where it has paused.
     mutating func goOn() {
         isContinued = true
@@ -102,6 +122,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
 
     @usableFromInline
     mutating func showNext() -> UpcomingCommands {
+        cursor?.move(to: .max)
         let count = min(remaining, UpcomingCommands.mostCommands)
         unshown = remaining - count
         return UpcomingCommands(records: reader, count: count)
@@ -113,12 +134,17 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Returns the next command to apply, or `nil` at the end of the entry or the current slice.
     public mutating func next() -> CommandHead? {
         while remaining > 0, reader.position < sliceEnd, failure == nil {
+            let offset: UInt32 = count &- remaining
+            cursor?.move(to: offset)
             remaining -= 1
             do throws(DecodingFailure) {
                 let record = try CommandHead(from: &reader, awaiting: finishedStream)
                 let isAdmitted = streams.admit(record.stream, record.sequence)
-                if isAdmitted, record.form == .plain { return record }
-                if let due = try take(record, isAdmitted: isAdmitted) { return due }
+                if isAdmitted, record.form == .plain, precautions == nil { return record }
+                guard let due = try take(record, isAdmitted: isAdmitted) else { continue }
+                guard precautions?.skipped.contains(offset) == true else { return due }
+                skipped = due
+                return nil
             } catch {
                 failure = error
             }
@@ -231,6 +257,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         switch decision {
         case .execute: return true
         case .refuse(let error): refuse(command, error)
+        case .answer(let reply) where reply.index == .zero: refuse(command, .rejected(.malformed))
         case .answer(let reply): answer(command, reply)
         }
         return false
@@ -263,6 +290,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
         var reader = payload(of: command)
         let operation = try SessionOperation(from: &reader)
         try reader.finish()
+        if operation == RejectedRecord.operation { return refuse(command, .rejected(.malformed)) }
         let result = sessions.table.perform(operation, at: context.now)
         guard isWaitedFor(command) else { return }
         switch result {

@@ -115,6 +115,23 @@ public struct CommandRecord: Sendable {
         return form == .operation ? try? SessionOperation(from: &reader) : nil
     }
 
+    /// The bytes of the command without its stamp or token; nil if the record holds no command.
+    package var command: ByteReader? {
+        var bytes: ByteReader = payload
+        switch form {
+        case .plain: return bytes
+        case .ofSession: return (try? SessionStamp(from: &bytes)) == nil ? nil : bytes
+        case .ofToken: return named?.command
+        case .operation: return nil
+        }
+    }
+
+    /// The bytes of the command at an offset of an entry; nil if there is none.
+    package static func command(at offset: UInt32, in entry: LogEntry) -> ByteReader? {
+        guard offset < entry.commandCount else { return nil }
+        return try? all(in: entry)[Int(offset)].command
+    }
+
     /// Whether applying it will find all that it expects.
     func isWhole(_ isCommand: CommandCheck) -> Bool {
         var bytes = payload

@@ -104,6 +104,25 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// `false` for a command whose output can differ between members, as a read's can.
     static func mayBeRepeated(_ command: borrowing Command) -> Bool
 
+    /// Returns the lowest machine version that can run a command. The default is the first.
+    ///
+    /// Until all members support that version, the command is rejected as
+    /// ``ProposalError/Rejection/malformed``. The other commands of its batch still run.
+    static func requiredVersion(of command: borrowing Command) -> MachineVersion
+
+    /// Names a command at which members crash, and says whether it may be skipped.
+    ///
+    /// See <doc:CrashingCommands>.
+    static func label(of command: borrowing Command) -> CommandLabel
+
+    /// Fails a command that the group has decided to skip. It is called instead of ``apply(_:_:)``.
+    /// - Parameters:
+    ///   - command: The command that crashed the members. Do not execute it.
+    ///   - context: The entry's cluster time and position in the log.
+    /// - Returns: An output that reports the failure, also to retries. With `nil`, the default,
+    ///   callers get ``ProposalError/Rejection/malformed``.
+    mutating func skip(_ command: consuming Command, _ context: ApplyContext) -> Output?
+
     /// Activates a machine version.
     ///
     /// The version is in ``machineVersions`` and is never lower than in the previous call. The
@@ -347,33 +366,4 @@ public enum CaptureProgress: Sendable, Hashable {
     case done
     /// Too much has changed since the capture began. The member ends it and retries later.
     case overrun
-}
-
-/// Information about the log entry whose command is being applied.
-public struct ApplyContext: Sendable {
-    /// The entry's log index.
-    public let index: LogIndex
-    /// The term in which the entry was appended.
-    public let term: Term
-    /// The entry's cluster time.
-    public let now: ClusterTime
-    /// The active machine version, which determines the command's behavior on all members.
-    public let version: MachineVersion
-    /// The approximate number of steps after which an unfinished command should pause.
-    ///
-    /// A step is about a microsecond of work, such as one key lookup. The value differs between
-    /// members, so use it only to decide when to pause.
-    public let steps: Int
-
-    /// Creates a context.
-    public init(
-        index: LogIndex, term: Term, now: ClusterTime, version: MachineVersion = .first,
-        steps: Int = 256
-    ) {
-        self.index = index
-        self.term = term
-        self.now = now
-        self.version = version
-        self.steps = steps
-    }
 }

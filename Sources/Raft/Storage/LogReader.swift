@@ -17,6 +17,8 @@ package struct LogReader: Sendable {
         /// Work out what tells the state after an entry from others.
         case digest(LogIndex, @Sendable () -> UInt64)
         case snapshot(SnapshotJob)
+        /// Keep the bytes of a command for a bug report.
+        case saveCommand(ByteReader, at: CommandPosition)
     }
 
     /// Something to do with a snapshot.
@@ -132,6 +134,11 @@ package struct LogReader: Sendable {
         case .digest(let index, let hash):
             return .digested(StateMark(index: index, hash: hash()))
         case .snapshot(let job): return run(job)
+        case .saveCommand(let command, let position):
+            // The member does not need the file, and the command is still in the log.
+            try? SavedCommands.save(
+                command.copy(command.position..<command.end), at: position, in: fileSystem)
+            return nil
         }
     }
 

@@ -28,6 +28,8 @@ package struct RecoveredLog: Sendable {
     package var state: (snapshot: Snapshot, restored: any RestoredState)?
     /// What was damaged and does not keep the member from starting, and what became of it.
     package var damage: [String] = []
+    /// The decisions to skip a command that follow the origin.
+    var decisions: SkipDecisions = SkipDecisions()
 
     /// Whether nothing is left of the state that the log follows.
     var isStateLost = false
@@ -52,6 +54,7 @@ struct LogReplay {
     private(set) var terms: TermIndex
     private(set) var configurations: ConfigurationHistory
     private(set) var window: EntryWindow
+    private(set) var decisions: SkipDecisions = SkipDecisions()
     private(set) var map = LogMap()
     private(set) var rule: PlacementRule
     /// Bytes of entries after the origin.
@@ -88,6 +91,7 @@ struct LogReplay {
             terms.truncate(from: from)
             window.truncate(from: from)
             configurations.truncate(from: from)
+            decisions.truncate(from: from)
         }
         var reader = records
         for _ in 0..<header.recordCount { try append(&reader) }
@@ -131,6 +135,7 @@ struct LogReplay {
         window.append(entry)
         guard entry.index > origin else { return }
         byteCount += entry.bytes.count
+        decisions.note(entry)
         if entry.kind == .configuration {
             configurations.append(try entry.configuration(), at: entry.index)
         }

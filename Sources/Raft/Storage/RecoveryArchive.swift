@@ -35,7 +35,9 @@ package struct RecoveryArchive {
     func move(of cluster: ClusterID) throws(FileError) -> String {
         let names = try fileSystem.list("")
         // Without its start record, the archived directory would pass for an old copy.
-        let companions = [Founding.path, KnownMembers.path] + names.filter(StartRecord.owns)
+        let companions =
+            [Founding.path, KnownMembers.path, CrashFile.path, SavedCommands.directory]
+            + names.filter(StartRecord.owns)
         let data = [SnapshotStore.directory, ValueDirectory.name, Storage.logDirectory].filter(
             names.contains)
         // On its own, a companion was made by a later start.

@@ -191,6 +191,8 @@ package struct SavedState: Sendable {
 package protocol RestoredState: AnyObject, Sendable {
     /// When the machine wants to be woken.
     var deadline: ClusterTime? { get }
+    /// See ``SessionTable/skipped``.
+    var skipped: [CommandPosition] { get }
 }
 
 /// Builds a state machine and its sessions.

@@ -9,6 +9,8 @@
 /// wal/0000000000000001.log    the log's segments, see ``WriteAheadLog``
 /// snapshots/…                 see ``SnapshotStore``
 /// values/…                    see ``ValueDirectory``
+/// crashes                     where the member has died, see ``CrashFile``
+/// crashed-commands/…          see ``SavedCommands``
 /// backup                      what its group will be founded with, see ``Backup``
 /// ```
 package enum Storage {

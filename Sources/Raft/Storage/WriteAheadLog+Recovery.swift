@@ -261,6 +261,6 @@ struct LogRecovery {
             configurations: replay.configurations,
             commit: replay.state.commit, boot: boot, time: time,
             byteCount: replay.byteCount, tail: tail, map: replay.map, firstSegment: firstSegment,
-            damage: damage?.map(\.message) ?? [])
+            damage: damage?.map(\.message) ?? [], decisions: replay.decisions)
     }
 }

@@ -23,8 +23,9 @@ extension WireMessage {
         guard let wall = try readClock(from: &reader) else {
             throw DecodingFailure("a wall clock", at: reader.position - 8)
         }
-        let header = FrameHeader(
+        var header = FrameHeader(
             group: group, clock: clock, wall: wall, isFull: flags & 1 == 1)
+        header.takesHaltReports = flags & 2 == 2
         let message =
             tail.isEmpty
             ? try decode(kind, group: header.group, from: &reader)
@@ -147,6 +148,7 @@ extension WireMessage {
                 SnapshotRequest(term: try Term(from: &r), needed: try LogIndex(from: &r)))
         case .stateMark:
             .stateMark(StateMark(index: try LogIndex(from: &r), hash: try r.read()))
+        case .haltReport: .haltReport(try HaltReport(from: &r))
         case .membership: .membership(try MembershipMessage(from: &r))
         }
     }

@@ -30,6 +30,7 @@ extension WireMessage {
         /// A request for votes that the leader wanted; apart, as members before it know no such thing.
         case transferVoteRequest = 25
         case membership = 26
+        case haltReport = 27
     }
 
     /// Encodes the message with its header.
@@ -83,6 +84,9 @@ extension WireMessage {
             Self.write(.stateMark, header, to: &writer)
             writer.write(mark.index.rawValue)
             writer.write(mark.hash)
+        case .haltReport(let report):
+            Self.write(.haltReport, header, to: &writer)
+            report.write(to: &writer)
         case .membership(let message):
             Self.write(.membership, header, to: &writer)
             message.write(to: &writer)
@@ -120,7 +124,7 @@ extension WireMessage {
     private static func write(_ kind: Kind, _ header: FrameHeader, to writer: inout ByteWriter) {
         writer.write(FrameHeader.format)
         writer.write(kind.rawValue)
-        writer.write(UInt16(header.isFull ? 1 : 0))
+        writer.write(UInt16(header.isFull ? 1 : 0) | (header.takesHaltReports ? 2 : 0))
         writer.write(header.group.rawValue)
         writer.write(header.clock?.milliseconds ?? FrameHeader.unknownClock)
         writer.write(header.wall.milliseconds)

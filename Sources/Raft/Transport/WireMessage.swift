@@ -15,13 +15,14 @@ package enum WireMessage: Sendable, Equatable {
     case snapshotRequest(SnapshotRequest)
     case stateMark(StateMark)
     case membership(MembershipMessage)
+    case haltReport(HaltReport)
 
     /// The connection it travels on.
     package var channel: Frame.Channel {
         switch self {
         case .entries, .forward, .snapshotPart: .bulk
         case .message, .promise, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
-            .snapshotReceipt, .snapshotRequest, .stateMark, .membership:
+            .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport:
             .control
         }
     }
@@ -36,7 +37,7 @@ extension WireMessage {
         case .entries(let header, let entries):
             .receivedEntries(header, entries.map(\.stub), from: sender)
         case .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
-            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership:
+            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport:
             nil
         }
     }
@@ -117,6 +118,8 @@ package struct FrameHeader: Sendable, Equatable {
     package var wall: ClusterTime
     /// Whether the sender has no room for what makes the data grow, see ``Replica/refusesGrowth(at:)``.
     package var isFull: Bool
+    /// False if the sender runs a release that would close the connection on a ``HaltReport``.
+    package var takesHaltReports: Bool = true
 
     package init(
         group: GroupID, clock: ClusterTime?, wall: ClusterTime, isFull: Bool = false

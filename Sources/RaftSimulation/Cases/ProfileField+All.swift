@@ -14,6 +14,7 @@ extension ProfileField {
             ProfileField("traceLines", \.traceLines),
             ProfileField("probes", \.probes),
             ProfileField("drills", \.drills),
+            ProfileField("crashingCommands", \.crashingCommands),
         ] + network + member + clients + sessions + versions + valueFiles + faults + options
 
     private static let network = [

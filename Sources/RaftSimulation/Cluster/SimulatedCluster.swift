@@ -213,7 +213,8 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
             acknowledged: world.calls.acknowledged + world.acknowledgedByUsers,
             faults: world.faultCount, isUndecided: machines.front?.isUndecided ?? false,
             marks: world.marks,
-            valueMarks: world.profile.valueFiles.isEnabled ? world.valueMarks : [])
+            valueMarks: world.profile.valueFiles.isEnabled ? world.valueMarks : [],
+            crashMarks: world.crashes?.marks ?? [])
     }
 
     /// Calls `body` with every line of the trace from now on.

@@ -40,8 +40,8 @@ extension SimulationCommand where Machine: ~Copyable {
 
     private static func table(_ sum: SweepTally) -> String {
         var text = ""
-        let names = SimulationMark.allCases.map { "\($0)" } + ValueMark.allCases.map { "\($0)" }
-        for (name, found) in zip(names, sum.marks + sum.valueMarks) {
+        let names = SimulationMark.allCases.map { "\($0)" } + sum.optionalMarks.map(\.name)
+        for (name, found) in zip(names, sum.marks + sum.optionalMarks.map(\.found)) {
             let space = String(repeating: " ", count: max(1, 26 - name.count))
             let count = Figures.grouped(found.count)
             let padding = String(repeating: " ", count: max(1, 14 - count.count))

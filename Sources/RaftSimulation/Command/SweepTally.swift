@@ -44,6 +44,8 @@ struct SweepTally: Sendable {
         repeating: (count: 0, seeds: 0), count: SimulationMark.allCases.count)
     /// The same for each ``ValueMark``; empty unless a run had value files.
     private(set) var valueMarks: [(count: Int, seeds: Int)] = []
+    /// The same for each ``CrashMark``; empty unless a run had crashing commands.
+    private var crashMarks: [(count: Int, seeds: Int)] = []
     private var samples: [Sample] = []
 
     private struct Sample {
@@ -66,15 +68,9 @@ struct SweepTally: Sendable {
             traceHash = (traceHash ^ value) &* 0x9E37_79B9_7F4A_7C15
             traceHash ^= traceHash >> 29
         }
-        for (mark, count) in report.marks.enumerated() where count > 0 {
-            marks[mark].count += count
-            marks[mark].seeds += 1
-        }
-        if valueMarks.isEmpty { valueMarks = report.valueMarks.map { _ in (0, 0) } }
-        for (mark, count) in report.valueMarks.enumerated() where count > 0 {
-            valueMarks[mark].count += count
-            valueMarks[mark].seeds += 1
-        }
+        Self.add(report.marks, to: &marks)
+        Self.add(report.valueMarks, to: &valueMarks)
+        Self.add(report.crashMarks, to: &crashMarks)
         samples.append(
             Sample(
                 virtualMilliseconds: UInt32(
@@ -83,12 +79,25 @@ struct SweepTally: Sendable {
                 faults: UInt32(clamping: report.faults), events: UInt32(clamping: report.events)))
     }
 
+    private static func add(_ counts: [Int], to sums: inout [(count: Int, seeds: Int)]) {
+        if sums.isEmpty { sums = counts.map { _ in (0, 0) } }
+        for (mark, count) in counts.enumerated() where count > 0 {
+            sums[mark].count += count
+            sums[mark].seeds += 1
+        }
+    }
+
+    /// The coverage points of the optional features that some run had.
+    var optionalMarks: [(name: String, found: (count: Int, seeds: Int))] {
+        zip(ValueMark.allCases, valueMarks).map { ("\($0)", $1) }
+            + zip(CrashMark.allCases, crashMarks).map { ("\($0)", $1) }
+    }
+
     /// What no seed has reached, but for what so few need not reach.
     var missingMarks: [String] {
         let general: [String] = zip(SimulationMark.allCases, marks)
             .filter { $1.count == 0 && !($0.isRare && seeds < 2000) }.map { "\($0.0)" }
-        return general
-            + zip(ValueMark.allCases, valueMarks).filter { $1.count == 0 }.map { "\($0.0)" }
+        return general + optionalMarks.filter { $0.found.count == 0 }.map(\.name)
     }
 
     var medianVirtualMilliseconds: UInt64 { median { $0.virtualMilliseconds } }

@@ -48,7 +48,7 @@ private final class AnswerAudit<Machine: StateMachine & ~Copyable>: StepAudit {
     func begin(at origin: Origin) { try? applier.begin(at: origin) }
 
     func follow(_ entry: LogEntry) throws(RaftError) {
-        var applied = try applier.apply(entry, awaiting: nil)
+        var applied = try applier.apply(entry, awaiting: nil, docket.precautions(for: entry))
         while applied == nil { applied = try applier.proceed() }
         let records = (try? CommandRecord.all(in: entry)) ?? []
         for (record, result) in zip(records, applied?.outputs ?? []) {

@@ -15,15 +15,17 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
     private(set) var records: [Record] = []
     var origin: Origin?
     let environment: Machine.Environment
+    let docket: Docket
     private let limits: SessionLimits
     private let versions: ClosedRange<MachineVersion>
     private var remainingBytes: Int
 
     init(
         _ environment: Machine.Environment, _ limits: SessionLimits,
-        _ versions: ClosedRange<MachineVersion>, byteLimit: Int
+        _ versions: ClosedRange<MachineVersion>, _ docket: Docket, byteLimit: Int
     ) {
         (self.environment, self.limits, self.versions) = (environment, limits, versions)
+        self.docket = docket
         remainingBytes = byteLimit
     }
 
@@ -44,7 +46,7 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
 
     /// Creates a state machine that is ready for the first entry.
     func makeInstance(steps: Int = 1 << 40) throws(RaftError) -> ReplayInstance<Machine> {
-        let instance = ReplayInstance(makeApplier(steps: steps))
+        let instance = ReplayInstance(makeApplier(steps: steps), docket)
         if let origin { try instance.applier.begin(at: origin) }
         return instance
     }
@@ -67,11 +69,15 @@ final class ReplayInstance<Machine: StateMachine & ~Copyable> {
     var applier: Applier<Machine>
     /// The outcomes of the last entry's commands.
     private var outcomes: [CommandOutcome<Machine.Output>] = []
+    private let docket: Docket
 
-    init(_ applier: consuming Applier<Machine>) { self.applier = applier }
+    init(_ applier: consuming Applier<Machine>, _ docket: Docket) {
+        self.applier = applier
+        self.docket = docket
+    }
 
     func apply(_ entry: LogEntry) throws(RaftError) {
-        var applied = try applier.apply(entry, awaiting: nil)
+        var applied = try applier.apply(entry, awaiting: nil, docket.precautions(for: entry))
         while applied == nil { applied = try applier.proceed() }
         outcomes = applied?.outputs.map { $0.outcome } ?? []
     }

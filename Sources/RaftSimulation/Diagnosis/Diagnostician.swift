@@ -131,7 +131,7 @@ struct Diagnostician<Machine: StateMachine & ~Copyable> {
         let experiment = Experiment(log: log, variation: .restored(after: index))
         guard let mismatch = try experiment.firstMismatch() else { return nil }
         let original = try log.replay(through: index)
-        let restored = ReplayInstance(try log.restore(&original.applier)).state
+        let restored = ReplayInstance(try log.restore(&original.applier), log.docket).state
         var diagnosis =
             Diagnosis.roundTrip(
                 of: original.state, decoded: restored.tree,

@@ -157,7 +157,9 @@ struct CallJudge {
                     "a rejected command is never executed", "call \(call) at \(entry.index)",
                     "not in the log")
             }
-            if digest(of: record) != calls[call].digest {
+            if digest(of: record) != calls[call].digest,
+                record.operation != RejectedRecord.operation
+            {
                 fail(
                     "a command arrives in the log as it was proposed",
                     "call \(call) at \(entry.index), digest \(digest(of: record))",

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
+
 /// Where everything that judges reports what does not hold; the first report counts.
 ///
 /// One place for all of them, because it is looked at after every event.
@@ -7,6 +9,14 @@ final class Docket {
     private(set) var failure: SimulationFailure?
     /// Replays the log to find out why a member differs, and returns the failure to report.
     var diagnose: ((SimulationFailure) -> SimulationFailure)?
+    /// The commands that have no effect on any state machine of the run; see ``CrashingCommands/Bug/isInert``.
+    var skipped: [CommandPosition] = []
+
+    /// How every state machine of the run applies an entry.
+    func precautions(for entry: LogEntry) -> Precautions? {
+        guard skipped.contains(where: { $0.index == entry.index }) else { return nil }
+        return Precautions(skipping: skipped.filter { $0.index == entry.index }.map(\.offset))
+    }
 
     /// Reports that a member has a wrong state or output, with a diagnosis if there is one.
     func noteDifference(_ property: String, found: String, expected: String) {

@@ -44,7 +44,7 @@ extension LogJudge {
             isKept = durable.hardState.term >= other.term
             checkCommit(saidIn: other, by: member)
         case .entries, .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
-            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership:
+            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .membership:
             break
         }
         if !isKept {

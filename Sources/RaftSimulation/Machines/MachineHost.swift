@@ -44,6 +44,14 @@ protocol MachineHost: AnyObject {
     /// Whether bytes are a command of the machine's.
     var commandCheck: CommandCheck { get }
 
+    var inspector: CommandInspector { get }
+
+    /// The commands that a member's state has skipped ahead of their decisions.
+    func skipped(on member: Int) -> [CommandPosition]
+
+    /// Makes a member's state that of one which has executed an inert command.
+    func forgetSkip(of command: CommandPosition, on member: Int)
+
     /// Applies an entry, or a part of it; called again with the same one until it is done.
     /// - Returns: nil if there is more of it to do.
     func apply(

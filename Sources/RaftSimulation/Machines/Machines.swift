@@ -79,7 +79,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         reference = Station(environment, limits, programs)
         front = workload.makeFront?(random)
         // The twins need the whole log. Without them it only serves to explain a failure.
-        log = CommittedLog(environment, limits, programs, byteLimit: front == nil ? .max : 16 << 20)
+        log = CommittedLog(
+            environment, limits, programs, docket, byteLimit: front == nil ? .max : 16 << 20)
         twins = front == nil ? Twins(log, docket) : nil
         codecs = CodecJudge(docket)
         audits = workload.audits.map { $0(environment, limits, programs, docket) }
@@ -113,6 +114,14 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
 
     var commandCheck: CommandCheck { Applier<Machine>.commandCheck }
 
+    var inspector: CommandInspector { CommandInspector(Machine.self) }
+
+    func skipped(on member: Int) -> [CommandPosition] { stations[member].applier.sessions.skipped }
+
+    func forgetSkip(of command: CommandPosition, on member: Int) {
+        stations[member].applier.forgetSkip(of: command)
+    }
+
     func restoration(running versions: ClosedRange<MachineVersion>, values: ValueDirectory?)
         -> Restoration
     {
@@ -140,7 +149,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         let isBegun = station.applier.isHalfway
         let result =
             isBegun
-            ? try station.applier.proceed() : try station.applier.apply(entry, awaiting: stream)
+            ? try station.applier.proceed()
+            : try station.applier.apply(entry, awaiting: stream, docket.precautions(for: entry))
         guard let result else { return nil }
         _ = station.applier.clearLeftovers()
         station.outputs = result.outputs
@@ -187,7 +197,10 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func commit(_ entry: LogEntry) throws(RaftError) -> ReferenceEntry {
-        guard let result = try reference.applier.apply(entry, awaiting: nil) else {
+        guard
+            let result = try reference.applier.apply(
+                entry, awaiting: nil, docket.precautions(for: entry))
+        else {
             preconditionFailure("entry \(entry.index) is not done after any number of steps")
         }
         var outputs: [UInt32] = []
@@ -239,7 +252,9 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         var writer = ByteWriter()
         Machine.write(applier.machine.capture(), to: &writer)
         applier.versions.machine.write(to: &writer)
-        applier.sessions.write(to: &writer)
+        var sessions: SessionTable = applier.sessions
+        sessions.skipped = []
+        sessions.write(to: &writer)
         guard applier.stateFailure == nil else { return 0 }
         return UInt64(CRC32C.checksum(writer.bytes, in: 0..<writer.bytes.count))
     }

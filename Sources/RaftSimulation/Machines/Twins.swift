@@ -42,7 +42,7 @@ final class Twins<Machine: StateMachine & ~Copyable> {
                 replayFailure(&model, look)
                     ?? deadlineFailure("advance(to: \(moment)) has changed the state"))
         }
-        if let applied = try punctual.apply(entry, awaiting: nil),
+        if let applied = try punctual.apply(entry, awaiting: nil, docket.precautions(for: entry)),
             look(&punctual, applied) != footprint
         {
             return try docket.note(
@@ -51,7 +51,7 @@ final class Twins<Machine: StateMachine & ~Copyable> {
                         "an extra call of advance(to:) changes the result of entry \(entry.index)"))
         }
         if var twin = restored.take() {
-            if let applied = try twin.apply(entry, awaiting: nil),
+            if let applied = try twin.apply(entry, awaiting: nil, docket.precautions(for: entry)),
                 look(&twin, applied) != footprint
             {
                 return try docket.note(replayFailure(&model, look) ?? restoreFailure(at: entry))
@@ -115,7 +115,9 @@ final class Twins<Machine: StateMachine & ~Copyable> {
         // Side by side, because a collection that reuses another's memory also has its order.
         for record in log.records {
             for copy in copies {
-                guard let applied = try copy.applier.apply(record.entry, awaiting: nil),
+                guard
+                    let applied = try copy.applier.apply(
+                        record.entry, awaiting: nil, docket.precautions(for: record.entry)),
                     look(&copy.applier, applied) != record.footprint
                 else { continue }
                 let failure = SimulationFailure(

@@ -67,6 +67,8 @@ extension WireMessage {
         case .snapshotRequest(let request):
             FrameWords(
                 .append, "request a snapshot at entry \(request.needed) or later", request.term)
+        case .haltReport(let report):
+            FrameWords(.heartbeat, "halt report at entry \(report.applied)", report.term)
         case .stateMark(let mark):
             FrameWords(
                 .heartbeat, "state checksum at entry \(mark.index): \(hexadecimal(mark.hash))", nil)

@@ -20,6 +20,9 @@ struct MembershipChecker {
         steps = [.init(index: .zero, configuration: Configuration(founders: initialMembers))]
     }
 
+    /// The members of the last committed configuration.
+    var members: [MemberID] { steps.last?.configuration.members.map(\.id) ?? [] }
+
     /// The committed configuration that is in force at an index.
     private func step(at index: LogIndex) -> ConfigurationHistory.Step {
         steps.last { $0.index <= index } ?? steps[0]

@@ -80,7 +80,9 @@ extension World {
         for (ordinal, record) in records.enumerated() {
             let outcome = reference.outcomes[ordinal]
             if let operation = record.operation {
-                sessionJudge.committed(operation, outcome)
+                if operation != RejectedRecord.operation {
+                    sessionJudge.committed(operation, outcome)
+                }
             } else if let (token, command) = record.named {
                 judge(token, command, record, reference, ordinal, entry)
             } else if let stamp = record.stamp {

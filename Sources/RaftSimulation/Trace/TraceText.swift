@@ -113,6 +113,7 @@ struct TraceText {
         case .snapshotReceipt: return "snapshot ok"
         case .snapshotRequest: return "snapshot?"
         case .stateMark: return "checksum"
+        case .haltReport: return "halt"
         case .membership: return "members"
         case .timeoutNow: return "timeout now"
         case .transferRequest: return "transfer?"

@@ -69,6 +69,7 @@ extension World {
         requireWhole(member)
         if state == nil { judgeFounding(of: member, at: origin) }
         logs.begins(member.position, at: origin)
+        crashes?.began(member, at: origin.last.index)
         member.rules.began(member, at: origin, member.moment(now).monotonic)
         memberships.check(origin.step, at: origin.last.index, on: member.id)
         corruption?.restored(from: origin.last.index, on: member.id)
@@ -146,6 +147,7 @@ extension World {
         _ output: ReplicaOutput, _ member: SimulatedMember, _ moment: Moment
     ) -> Bool {
         let knowsTime = judge(output, member, moment)?.knowsClusterTime ?? false
+        crashes?.perform(output.containment, of: member)
         for frame in output.frames {
             if let message = logs.spoke(frame, by: member.position, knowsTime: knowsTime) {
                 checkRules(sending: message, to: frame.peer, member, moment)

@@ -42,7 +42,8 @@ extension World {
             switch kind {
             case .preVoteReply, .voteGranted, .voteRefused, .readIndexRequest, .forward,
                 .forwardAdmitted, .versionQuestion, .versionAnswer, .heartbeatReply,
-                .readIndexReply, .snapshotPart, .snapshotReceipt, .stateMark, .timeoutNow,
+                .readIndexReply, .snapshotPart, .snapshotReceipt, .stateMark, .haltReport,
+                .timeoutNow,
                 .transferRequest:
                 1
             case .appendAccepted, .commitNotice, .heartbeat, .snapshotRequest: 2

@@ -29,6 +29,8 @@ extension World {
     func start(_ member: SimulatedMember) {
         guard !member.isUp, !member.isSpare else { return }
         member.forget(process(of: member))
+        member.process.inspector = machines.inspector
+        crashes?.start(member)
         machines.reset(
             member.position, running: versions(of: member), at: member.moment(now).monotonic)
         member.nodeCalls = machines.attachNode(of: member.position)
@@ -168,6 +170,7 @@ extension World {
             let isCommand = calls.calls[call].kind == .command
             finish(call, isCommand ? .unknown : .unavailable)
         }
+        crashes?.end(member)
         member.forget(process(of: member))
         member.endLife(at: now)
         member.state = state

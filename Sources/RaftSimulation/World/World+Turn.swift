@@ -186,6 +186,7 @@ extension World {
             if entry.kind == .tick { mark(.ticked) }
             if entry.kind == .configuration { admit(by: entry) }
             versionJudge.committed(entry)
+            crashes?.committed(entry)
             do throws(RaftError) {
                 let reference = try machines.commit(entry)
                 calls.committed(entry, outputs: reference.outputs)
@@ -256,7 +257,7 @@ extension World {
         swap(&entries, &member.applying)
         var stateHash: UInt64 = 0
         for (place, entry) in entries.enumerated() {
-            if waitsForValues(member) {
+            if waitsForValues(member) || crashes?.survives(entry, member) == false {
                 member.applying = Array(entries[place...])
                 break
             }
@@ -268,6 +269,7 @@ extension World {
                     member.applying = Array(entries[place...])
                     break
                 }
+                crashes?.applied(entry, on: member)
                 stateHash = result.stateHash
                 if result.wantsSnapshot { member.replica?.machineWantsSnapshot() }
                 logs.applied(entry, stateHash: stateHash, by: member.position)

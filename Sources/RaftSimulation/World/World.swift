@@ -32,6 +32,8 @@ final class World {
     var corruption: StateCorruption?
     /// Nil unless the profile has drills.
     var maintenance: Maintenance?
+    /// Nil unless the profile has crashing commands.
+    var crashes: CrashInjector?
     var trace: Trace
     let docket: Docket
     var marks = Array(repeating: 0, count: SimulationMark.allCases.count)
@@ -143,6 +145,9 @@ final class World {
         }
         times.crystals(drift: drifts, at: now)
         installPrograms(random.split("programs"))
+        guard profile.crashingCommands > 0 else { return }
+        crashes = CrashInjector(self, random: random.split("crashes"))
+        heap.push(.haltVisit, at: now)
     }
 
     /// Notes a property that did not hold; the first counts.
@@ -214,6 +219,9 @@ final class World {
         case .maintenance:
             guard !isSettling, let pause = maintenance?.request(in: self) else { return }
             heap.push(.maintenance, at: now + pause)
+        case .haltVisit:
+            crashes?.visit()
+            heap.push(.haltVisit, at: now + CrashInjector.visitInterval)
         case .client(let client): callNext(client)
         case .session(let client): continueSession(client)
         case .giveUp(let call, let number, let member, let life):
@@ -251,6 +259,7 @@ final class World {
         }
         turn(member)
         network.flush(member.position, at: now, into: &heap)
+        crashes?.finishIteration(of: member)
     }
 
     private func timerPassed(_ member: SimulatedMember) {

@@ -34,6 +34,8 @@ enum WorldEvent {
     case probe(member: Int, life: Int)
     /// An operator requests a snapshot or a backup.
     case maintenance
+    /// An operator looks for halted members.
+    case haltVisit
     /// A client makes its next calls.
     case client(Int)
     /// The caller of a call that a member knows by a number wants it no more.

@@ -68,14 +68,7 @@ struct GroupRunner: Sendable {
         guard FileDescriptor.standardInput.isTerminal else {
             throw Complaint("nothing was changed: add --yes to shard the cluster", .failure)
         }
-        Console.show(
-            "This will:\n\(PlanStatus.text(of: steps))Shard the cluster? [y/N] ", to: .standardError
-        )
-        var input = StandardInput()
-        let answer = try input.nextLine()?.text.lowercased().trimmed
-        guard answer == "y" || answer == "yes", !Task.isCancelled else {
-            throw Complaint("not confirmed; nothing was changed", .failure)
-        }
+        try StandardInput.confirm("This will:\n\(PlanStatus.text(of: steps))Shard the cluster?")
     }
 
     /// The server's request for confirmation, as a paragraph and a list.

@@ -145,3 +145,15 @@ struct StandardInput {
         }
     }
 }
+
+extension StandardInput {
+    /// Asks a question on the terminal, and throws unless the answer is yes.
+    static func confirm(_ question: String) throws(Complaint) {
+        Console.show("\(question) [y/N] ", to: .standardError)
+        var input: StandardInput = StandardInput()
+        let answer: String? = try input.nextLine()?.text.lowercased().trimmed
+        guard answer == "y" || answer == "yes", !Task.isCancelled else {
+            throw Complaint("not confirmed; nothing was changed", .failure)
+        }
+    }
+}

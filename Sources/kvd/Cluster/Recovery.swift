@@ -26,6 +26,7 @@ enum Recovery {
                     in: files, environment: (), memoryBudget: budget)
                 say(summary(recovery, options.dataDirectory) + (try groups.summary()))
                 say(describe(lostKeys: recovery.lostValues))
+                say(describe(skipped: recovery.skippedCommands))
                 say(damage(recovery.loss, after: recovery.index) + (groups.warning ?? warning))
                 guard options.isConfirmed || isConfirmed() else {
                     KVD.fail(.failure, "recovery was not confirmed; nothing was changed")
@@ -123,5 +124,19 @@ enum Recovery {
         return String(decoding: answer, as: UTF8.self).split(whereSeparator: \.isWhitespace) == [
             "yes"
         ]
+    }
+}
+
+extension Recovery {
+    /// A paragraph about the commands at which the member was halted; empty if there are none.
+    static func describe(skipped commands: [CommandPosition]) -> String {
+        commands.map {
+            """
+            SKIPPED: the command at log position \($0), where this member kept crashing.
+            To try it again instead, delete the replica's file "crashes" first.
+
+
+            """
+        }.joined()
     }
 }

@@ -49,10 +49,13 @@ struct ShardedRecovery {
         var text: String = ""
         for (group, path) in replicas {
             let state: String = try recover(path) { recovery in
-                "term \(recovery.term), index \(recovery.index)"
+                let skipped: String = Recovery.describe(skipped: recovery.skippedCommands)
+                let state: String =
+                    "term \(recovery.term), index \(recovery.index)"
                     + (recovery.loss == nil ? "" : "; DAMAGED: later entries are lost")
                     + (recovery.lostValues.isEmpty
                         ? "" : "\n" + Recovery.describe(lostKeys: recovery.lostValues).dropLast())
+                return skipped.isEmpty ? state : "\(state)\n\(skipped.dropLast())"
             }
             let name: String = "Group \(group)"
             text += name + String(repeating: " ", count: 16 - name.count) + state + "\n"

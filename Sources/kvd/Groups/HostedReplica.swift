@@ -31,6 +31,10 @@ final class HostedReplica: @unchecked Sendable {
             group: GroupID(UInt64(launch.name.group)), configuration, environment: (),
             fileSystem: POSIXFileSystem(directory: directory)
         ) { [weak self] in self?.observe($0) }
+        node.observeContainment { [weak self] event in
+            self?.write(event.level, LogRecord(event))
+            self?.server?.backEnd.refreshStatus()
+        }
         let loop: EventLoop = node.eventLoop
         loop.perform { [self] in serve(node, on: loop) }
         Task.detached { [self] in
@@ -73,6 +77,12 @@ final class HostedReplica: @unchecked Sendable {
         (group, node) = (nil, nil)
     }
 
+    private func write(_ level: Log.Level, _ record: LogRecord) {
+        let group: LogRecord.Field = LogRecord.Field(
+            name: "group", value: "\(launch.name.group)", isNumber: true)
+        log.write(level, LogRecord(record.message, formatted: [group] + record.fields))
+    }
+
     private func observe(_ event: NodeEvent) {
         // With many groups, only trouble and new leaders are worth a line by default.
         var level: Log.Level = event.level == .info ? .debug : event.level
@@ -80,10 +90,7 @@ final class HostedReplica: @unchecked Sendable {
             if state.role == .leader, leader != state.leader { level = .info }
             leader = state.leader
         }
-        let record: LogRecord = LogRecord(event)
-        let group: LogRecord.Field = LogRecord.Field(
-            name: "group", value: "\(launch.name.group)", isNumber: true)
-        log.write(level, LogRecord(record.message, formatted: [group] + record.fields))
+        write(level, LogRecord(event))
         if case .ready = event {
             server?.backEnd.startServing()
         } else {

@@ -19,12 +19,25 @@ extension NodeEvent {
     }
 }
 
+extension ContainmentEvent {
+    var level: Log.Level {
+        switch kind {
+        case .halted, .skipped, .rebuilding: .error
+        case .retrying, .versionTooLow, .undecodable: .warning
+        }
+    }
+}
+
 extension LogRecord {
-    init(_ event: NodeEvent) {
-        let fields = event.fields.map {
+    init(_ event: NodeEvent) { self.init(event.message, of: event.fields) }
+
+    init(_ event: ContainmentEvent) { self.init(event.message, of: event.fields) }
+
+    private init(_ message: String, of fields: [NodeEvent.Field]) {
+        let fields = fields.map {
             Field(name: $0.name, value: $0.value, isNumber: $0.isNumber)
         }
-        self.init(event.message, formatted: fields)
+        self.init(message, formatted: fields)
     }
 }
 

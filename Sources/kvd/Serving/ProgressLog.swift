@@ -92,6 +92,8 @@ final class ProgressLog: TurnTaker, @unchecked Sendable {
     private var elapsedSeconds: UInt64 { (loop.now - since) / Self.second }
 
     private func report(_ status: NodeStatus) {
+        // A halt has its own log lines.
+        if status.halt != nil, status.leader != nil { return }
         // An election takes less than a second. Without members, the node has logged that it waits for a snapshot.
         guard nextLook != nil, elapsedSeconds >= 1, let members = status.configuration?.members
         else { return }

@@ -44,6 +44,9 @@ final class Server: @unchecked Sendable {
     static func run(_ options: ServerOptions) -> Never {
         ProcessMemory.joinFreePieces()
         ProcessMemory.giveBackLargePieces()
+        #if DEBUG
+            DeliberateCrash.install()
+        #endif
         let descriptors = Descriptors.raiseLimit()
         guard descriptors > reservedDescriptors else {
             KVD.fail(
@@ -148,6 +151,10 @@ final class Server: @unchecked Sendable {
             end(error)
         }
         self.node = node
+        node.observeContainment { [self] event in
+            write(event.level, LogRecord(event))
+            self.clients?.backEnd.refreshStatus()
+        }
         gatewayOptions = makeGatewayOptions()
         let clients = ClientServer(gatewayOptions, node: node, loop: loop, queues: threads.queues)
         self.clients = clients

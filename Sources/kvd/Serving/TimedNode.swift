@@ -78,6 +78,13 @@ final class TimedNode: GroupNode, @unchecked Sendable {
         node.transferLeadership(to: successor) { completion($0) }
     }
 
+    func skipCommand(
+        at position: CommandPosition, completion: @escaping (Result<Void, SkipError>) -> Void
+    ) {
+        nonisolated(unsafe) let completion = completion
+        node.skipCommand(at: position) { completion($0) }
+    }
+
     func changeMembers(
         _ changes: [MembershipChange],
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void

@@ -6,6 +6,7 @@ import Testing
 
 @Suite struct `What a member knows by itself` {
     private final class Restored: RestoredState {
+        let skipped: [CommandPosition] = []
         let deadline: ClusterTime?
 
         init(deadline: ClusterTime) { self.deadline = deadline }

@@ -58,6 +58,7 @@ final class AdminRequests {
             if let error = member.groups?.refusal(of: changes) { return ticket.refuse(error) }
             cluster.changeMembers(member.groups?.adjusted(changes) ?? changes, ticket)
         case .transferLeadership(let successor): cluster.transferLeadership(to: successor, ticket)
+        case .skipCommand(let position): cluster.skipCommand(at: position, ticket)
         case .takeSnapshot:
             member.node.takeSnapshot()
             ticket.send(.output(.ok))

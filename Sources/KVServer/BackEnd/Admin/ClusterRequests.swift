@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import RESP
 internal import Raft
 
@@ -44,7 +45,7 @@ struct ClusterRequests {
     /// `CLUSTER INFO`
     func describeCluster(_ ticket: Ticket) {
         let text = """
-            cluster_enabled:1\r\ncluster_state:\(member.status?.leader == nil ? "fail" : "ok")\r\n\
+            cluster_enabled:1\r\ncluster_state:\(member.status?.leader == nil || member.isHalted ? "fail" : "ok")\r\n\
             cluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n\
             cluster_known_nodes:\(member.locate?().count ?? 0)\r\n\
             cluster_size:1\r\ncluster_current_epoch:\(member.status?.term ?? .zero)\r\n
@@ -108,6 +109,17 @@ struct ClusterRequests {
             switch result {
             case .success(let leader): ticket.answer { $0.integer(Int64(leader.rawValue), to: &$1) }
             case .failure(let error): ticket.refuse("\(error.code) \(error)")
+            }
+        }
+    }
+
+    /// `KV.GROUP SKIP`
+    func skipCommand(at position: CommandPosition, _ ticket: Ticket) {
+        member.node.skipCommand(at: position) { result in
+            switch result {
+            case .success: ticket.answer { $0.append(.ok, to: &$1) }
+            case .failure(.outcomeUnknown): ticket.refuse("INDOUBT \(SkipError.outcomeUnknown)")
+            case .failure(let error): ticket.refuse("ERR \(error); not executed")
             }
         }
     }

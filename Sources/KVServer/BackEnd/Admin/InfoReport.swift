@@ -198,7 +198,8 @@ struct InfoReport {
 
     private func raftLines(clusterTime: ClusterTime) -> [(name: String, value: String)] {
         guard let status = member.status else { return [] }
-        return [
+        let halts: [GroupHalt] = GroupHalt.all(status, member.groups?.reports ?? [])
+        let lines: [(name: String, value: String)] = [
             ("raft_id", status.member.description),
             ("raft_role", status.isLearner ? "learner" : status.role.description),
             ("raft_term", status.term.description),
@@ -223,7 +224,9 @@ struct InfoReport {
                 "raft_machine_versions",
                 "\(status.machineVersions.lowerBound)-\(status.machineVersions.upperBound)"
             ),
+            ("raft_halted", String(halts.count)),
         ]
+        return lines + halts.flatMap(\.infoLines)
     }
 
     private static func list(_ members: [MemberID]) -> String {

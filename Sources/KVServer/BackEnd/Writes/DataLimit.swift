@@ -88,7 +88,8 @@ final class DataLimit {
     /// Keeps the limits in the log current, also while no client writes.
     func reconcile(_ status: NodeStatus) {
         member.node.withStore { learn(from: $0) }
-        guard member.view.isServing, !member.view.isRetiring, status.leader != nil,
+        guard member.view.isServing, !member.isHalted, !member.view.isRetiring,
+            status.leader != nil,
             let id = recordingMember
         else { return }
         let limits: MemberLimits = source.limits

@@ -52,7 +52,8 @@ final class Evictor {
 
     /// Evicts without a write if the data exceeds the limit, as it does after the limit was lowered. Only the leader does so.
     func enforceLimit() {
-        guard isEnabled, member.view.isLeader, member.view.isServing, !member.view.isRetiring,
+        guard isEnabled, member.view.isLeader, member.view.isServing, !member.isHalted,
+            !member.view.isRetiring,
             dataLimit.isExceeded
         else { return }
         _ = makeRoom(for: 0)

@@ -44,6 +44,7 @@ enum GroupCommands {
 
     static func group(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let word: String = arguments.string(at: 1).lowercased()
+        if word == "skip" { return skip(arguments, on: connection) }
         let counts: [String: Int] = [
             "list": 0, "status": 0, "add": 1, "remove": 1, "move": 3, "rebalance": 0, "drain": 1,
             "undrain": 1, "cancel": 0, "pause": 1, "select": 1,
@@ -94,6 +95,31 @@ enum GroupCommands {
         case _: change = .rebalance
         }
         return connection.ask(.groups(.change(change, options)))
+    }
+
+    /// `KV.GROUP SKIP group position`, for this node's replica of the group.
+    private static func skip(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        guard arguments.count == 4 else {
+            return connection.refuse(ErrorText.wrongArity("kv.group|skip"))
+        }
+        guard let number = arguments.unsigned(at: 2) else {
+            return connection.refuse(.notAnInteger)
+        }
+        let parts: [Substring] = arguments.string(at: 3)
+            .split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2, let index = UInt64(parts[0]), let offset = UInt32(parts[1]) else {
+            return connection.refuse("ERR invalid position: expected INDEX.OFFSET, as in INFO raft")
+        }
+        let group: GroupNumber = GroupNumber(clamping: number)
+        if group != .directory {
+            guard connection.context.view.routing?[group] != nil, let router = connection.router
+            else {
+                return connection.refuse("ERR there is no group \(number): see KV.GROUP LIST")
+            }
+            guard connection.replies.isSettled else { return .wait }
+            router.next.target = .replica(group)
+        }
+        return connection.ask(.skipCommand(CommandPosition(index: LogIndex(index), offset: offset)))
     }
 
     /// nil if there is one that the subcommand does not have.

@@ -125,8 +125,14 @@ final class GroupService {
         }
     }
 
+    /// A halted replica takes requests too, unless another replica can serve them.
+    private var acceptsLinks: Bool {
+        if case .installingSnapshot = backEnd.member.status?.halt?.resolution { return false }
+        return backEnd.member.view.isServing
+    }
+
     private func receive(_ batch: RequestBatch, on id: LinkID) {
-        if batch.header.number == 1, backEnd.isServing, !links.contains(where: { $0.id == id }) {
+        if batch.header.number == 1, acceptsLinks, !links.contains(where: { $0.id == id }) {
             links.append(Link(id: id, index: backEnd.clients.openLink()))
         }
         guard let index = links.firstIndex(where: { $0.id == id }),

@@ -20,6 +20,9 @@ final class GroupAdmin {
         self.switchboard = switchboard
     }
 
+    /// The latest reports of this node's replicas.
+    var reports: [GroupReport] { switchboard.reports }
+
     /// Starts from the current map, or from the local one if the directory has no leader.
     func start(_ request: GroupRequest, _ ticket: Ticket) {
         member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) {

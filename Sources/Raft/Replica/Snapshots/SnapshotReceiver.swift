@@ -14,6 +14,9 @@ struct SnapshotReceiver: Sendable {
     /// True from the moment that the last part is written until ``reset()``: the file is being verified.
     var isVerifying: Bool { writtenBytes == snapshot?.byteCount }
 
+    /// True from the moment that the last part is accepted until ``reset()``.
+    var hasAllParts: Bool { expectedOffset == snapshot?.byteCount }
+
     func isPaused(at now: MonotonicTime) -> Bool { now < pausedUntil }
 
     /// Accepts a part. A part of another snapshot replaces the current transfer.

@@ -7,7 +7,7 @@
 public struct CachedOutputs: Sendable {
     /// The output of one command.
     public struct Output: Sendable {
-        /// The entry that executed the command.
+        /// The entry that executed the command, or zero if it was skipped and has no output.
         public let index: LogIndex
         /// The serialized output, or `nil` if it was too long to keep.
         public let bytes: [UInt8]?

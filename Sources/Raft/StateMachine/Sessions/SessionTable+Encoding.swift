@@ -3,10 +3,29 @@
 // The table as bytes; equal tables give equal bytes.
 extension SessionTable {
     private static var format: UInt8 { 2 }
+    /// The format of a table with ``skipped`` commands. Their number in 4 bytes and their positions follow this byte.
+    private static var formatWithSkips: UInt8 { 3 }
+
+    /// Reads the format, and returns the skipped commands.
+    private static func readFormat(
+        from reader: inout ByteReader
+    ) throws(DecodingFailure) -> [CommandPosition] {
+        let found: UInt8 = try reader.read()
+        if found == format { return [] }
+        guard found == formatWithSkips else {
+            throw DecodingFailure(
+                "sessions in format 2 or 3, not \(found)", at: reader.position - 1)
+        }
+        var skipped: [CommandPosition] = []
+        for _ in 0..<(try reader.read(UInt32.self)) { skipped.append(try reader.readPosition()) }
+        return skipped
+    }
 
     /// Writes everything a member that has not seen the log needs to go on as the others do.
     package func write(to writer: inout ByteWriter) {
-        writer.write(Self.format)
+        writer.write(skipped.isEmpty ? Self.format : Self.formatWithSkips)
+        if !skipped.isEmpty { writer.write(UInt32(skipped.count)) }
+        for command in skipped { writer.write(position: command) }
         writer.write(nextSession)
         writer.write(graceEnd.milliseconds)
         writer.write(lastSweep.milliseconds)
@@ -31,10 +50,7 @@ extension SessionTable {
     ) throws(DecodingFailure) {
         self.init(limits)
         let offset = reader.position
-        let format = try reader.read(UInt8.self)
-        guard format == Self.format else {
-            throw DecodingFailure("sessions in format \(Self.format), not \(format)", at: offset)
-        }
+        skipped = try Self.readFormat(from: &reader)
         restore(
             nextSession: try reader.read(),
             graceEnd: ClusterTime(milliseconds: try reader.read()),
@@ -52,10 +68,7 @@ extension SessionTable {
 
     /// Skips what ``write(to:)`` writes before the ended sessions.
     static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) {
-        let offset: Int = reader.position
-        guard try reader.read(UInt8.self) == format else {
-            throw DecodingFailure("sessions in format \(format)", at: offset)
-        }
+        _ = try readFormat(from: &reader)
         _ = try reader.skip(4 * 8)
         _ = try MemberStreams(from: &reader)
     }
@@ -70,10 +83,7 @@ extension SessionTable {
     {
         var reader = ByteReader(bytes)
         var writer = ByteWriter(capacity: bytes.count)
-        let format = try reader.read(UInt8.self)
-        guard format == Self.format else {
-            throw DecodingFailure("sessions in format \(Self.format), not \(format)", at: 0)
-        }
+        _ = try readFormat(from: &reader)
         writer.write(format)
         let next = try reader.read(UInt64.self)
         guard next < 1 << 62 else { throw DecodingFailure("a session id, not \(next)", at: 1) }

@@ -21,6 +21,7 @@ package struct SessionTable: Sendable {
     /// A command that was carried out.
     struct Reply: Sendable {
         let sequence: UInt64
+        /// Zero if the command was skipped and has no output.
         let index: LogIndex
         /// Nil if it was too long to be kept.
         let bytes: [UInt8]?
@@ -51,6 +52,8 @@ package struct SessionTable: Sendable {
     var streams = MemberStreams()
     /// Commands that have names instead of a session.
     var tokens: TokenTable
+    /// The skipped commands whose decisions have not been applied yet. A state that lacks one has executed the command.
+    package var skipped: [CommandPosition] = []
     private(set) var nextSession: UInt64 = 1
     /// By slot; nil where there is none.
     private var slots: [Session?] = []
@@ -215,6 +218,13 @@ package struct SessionTable: Sendable {
         count(reply, of: session.id)
         put(session, slot)
         makeRoom()
+    }
+
+    /// Remembers that the command which was to be executed is skipped, so that a retry does not run it.
+    mutating func keepSkipped() {
+        guard underWay != nil else { return tokens.keepSkipped() }
+        underWay?.index = .zero
+        keep([])
     }
 
     private mutating func acknowledge(_ sequence: UInt64, _ session: inout Session) {

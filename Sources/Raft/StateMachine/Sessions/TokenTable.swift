@@ -12,7 +12,7 @@ struct TokenTable: Sendable {
         let token: [UInt8]
         /// What ``SessionDigest`` makes of the command's bytes.
         let command: UInt64
-        let index: LogIndex
+        var index: LogIndex
         let begin: ClusterTime
         /// The token is forgotten at this time.
         let end: ClusterTime
@@ -71,6 +71,12 @@ struct TokenTable: Sendable {
         underWay = nil
         if bytes?.count ?? 0 <= limits.replyBytes { use.reply = bytes }
         add(use)
+    }
+
+    /// See ``SessionTable/keepSkipped()``.
+    mutating func keepSkipped() {
+        underWay?.index = .zero
+        keep([])
     }
 
     /// Forgets tokens that are over.

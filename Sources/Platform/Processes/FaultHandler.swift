@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Glibc
+
+/// The handler for the signals of a crash. It writes the ``CrashNote``s, and then lets the signal take its course.
+enum FaultHandler {
+    private static let stackBytes: Int = 128 << 10
+
+    /// The actions that ``install()`` replaced, by signal number.
+    nonisolated(unsafe) private static let previous: UnsafeMutablePointer<sigaction> = .allocate(
+        capacity: 32)
+
+    /// Holds each prepared thread's signal stack, and frees it when the thread ends.
+    private static let stackKey: pthread_key_t = {
+        var key: pthread_key_t = pthread_key_t()
+        let code: Int32 = pthread_key_create(&key) { memory in
+            var stack: stack_t = stack_t()
+            sigaltstack(nil, &stack)
+            stack.ss_flags = Int32(SS_DISABLE)
+            if stack.ss_sp == memory { sigaltstack(&stack, nil) }
+            free(memory)
+        }
+        precondition(code == 0, "pthread_key_create: \(SystemError.name(of: code))")
+        return key
+    }()
+
+    /// Installs the handler. Call it once.
+    static func install() {
+        var action: sigaction = sigaction()
+        action.sa_flags = SA_SIGINFO | SA_ONSTACK
+        action.__sigaction_handler.sa_sigaction = { number, info, _ in
+            if let info { FaultHandler.handle(number, info.pointee) }
+        }
+        for number in [SIGILL, SIGTRAP, SIGABRT, SIGFPE, SIGSEGV] {
+            sigaction(number, &action, previous + Int(number))
+        }
+    }
+
+    /// Gives the calling thread a signal stack, so that the handler also runs after a stack overflow.
+    static func prepareThread() {
+        guard pthread_getspecific(stackKey) == nil, let memory = malloc(stackBytes) else { return }
+        pthread_setspecific(stackKey, memory)
+        var stack: stack_t = stack_t()
+        sigaltstack(nil, &stack)
+        guard stack.ss_flags & Int32(SS_DISABLE) != 0 else { return }
+        stack = stack_t(ss_sp: memory, ss_flags: 0, ss_size: stackBytes)
+        sigaltstack(&stack, nil)
+    }
+
+    private static func handle(_ number: Int32, _ info: siginfo_t) {
+        let lacksMemory: Bool = errno == ENOMEM
+        let wasSent: Bool = info.si_code <= 0
+        // A signal from another process, such as a watchdog's, says nothing about the code that was running.
+        if !wasSent || info._sifields._kill.si_pid == getpid() {
+            CrashNote.writeAll(blaming: lacksMemory ? .outOfMemory : .trapped)
+        }
+        sigaction(number, previous + Int(number), nil)
+        // After any other fault, returning runs the faulty instruction again.
+        if wasSent || number == SIGTRAP { raise(number) }
+    }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An event about a command that crashed a member, or that could have. See ``RaftNode/observeContainment(_:)``.
+public struct ContainmentEvent: Sendable, CustomStringConvertible {
+    /// What happened.
+    public enum Kind: Hashable, Sendable {
+        /// The member has halted, or the halt's resolution has changed.
+        case halted(Halt)
+        /// The member tries the command again.
+        case retrying(CommandPosition)
+        /// The member skips the command, as the group has decided. Replay after a restart reports it again.
+        case skipped(CommandPosition)
+        /// The member had applied a command that the group skipped, and rebuilds its state.
+        case rebuilding(CommandPosition)
+        /// A command was rejected, because it needs a later machine version than the active one.
+        case versionTooLow(required: MachineVersion, active: MachineVersion)
+        /// This leader rejected a command that a member forwarded, because it cannot decode it.
+        case undecodable(from: MemberID)
+    }
+
+    /// What happened.
+    public let kind: Kind
+
+    /// The event's log message, which contains none of its values.
+    public var message: String { record.message }
+
+    /// The values that belong to ``message``. They never include a command's arguments.
+    public var fields: [NodeEvent.Field] {
+        record.fields.map { NodeEvent.Field(name: $0.name, value: $0.value, isNumber: $0.isNumber) }
+    }
+
+    /// One line for a log: a fixed message, followed by `name=value` fields.
+    public var description: String { record.description }
+
+    private var record: LogRecord {
+        switch kind {
+        case .halted(let halt):
+            LogRecord(
+                "halted before a log entry at which this member keeps crashing",
+                [
+                    "position": halt.position, "command": halt.command, "crashes": halt.crashCount,
+                    "file": halt.file, "state": halt.resolution.name, "detail": halt.resolution,
+                ])
+        case .retrying(let position):
+            LogRecord("trying the command again after a restart", ["position": position])
+        case .skipped(let position):
+            LogRecord("skipped a command that crashed the members", ["position": position])
+        case .rebuilding(let position):
+            LogRecord(
+                "this member has applied a command that the cluster skipped; rebuilding its state",
+                ["position": position])
+        case .versionTooLow(let required, let active):
+            LogRecord(
+                "rejected a command that needs a later machine version; upgrade all members",
+                ["required": required, "active": active])
+        case .undecodable(let member):
+            LogRecord(
+                "rejected a forwarded command that this program cannot decode; upgrade all members",
+                ["member": member])
+        }
+    }
+}
+
+/// What containment asks of a member's driver.
+package enum ContainmentOutput: Sendable {
+    case event(ContainmentEvent)
+    /// The new ``CrashHistory/horizon``. Record it before sending the frames of the same output.
+    case horizon(LogIndex?)
+    /// The result for all pending calls to skip a command: nil for success.
+    case skipEnded(SkipError?)
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The state of a member that has died twice at the same command, and has started without applying it.
+///
+/// A halted member votes, replicates, and serves its status, stale reads and stale backups. See <doc:CrashingCommands>.
+public struct Halt: Hashable, Sendable {
+    /// What ends a halt, or what it waits for.
+    public enum Resolution: Hashable, Sendable {
+        /// There is no leader with a majority, so nothing can be decided.
+        case noLeader
+        /// These members are reachable, but have not reported whether they can apply the command.
+        case waiting(for: [MemberID])
+        /// The member was restarted, and is about to try the command again.
+        case retrying
+        /// This other member has applied the command. Its snapshot ends the halt.
+        case installingSnapshot(from: MemberID)
+        /// The group is skipping the command.
+        case skipping
+        /// An operator has to decide, with ``RaftNode/skipCommand(at:)``.
+        case needsOperator(Risks)
+        /// The crash is not in a client's command. Only a corrected program ends the halt.
+        case cannotSkip
+    }
+
+    /// The reasons why a group does not skip a command by itself.
+    public struct Risks: Hashable, Sendable {
+        /// The members that cannot be asked. They may have applied and acknowledged the command.
+        public internal(set) var unreachable: [MemberID] = []
+        /// The members that cannot prove that the command never completed, as after an upgrade.
+        public internal(set) var unproven: [MemberID] = []
+        /// The members that were killed or ran out of memory, so the command may not be at fault.
+        public internal(set) var killed: [MemberID] = []
+        /// Whether a member was removed after the command was logged. It may have applied the command.
+        public internal(set) var hasRemovedMember: Bool = false
+    }
+
+    /// The command's position. It is the end of the entry if the crashes were outside the entry's commands.
+    public let position: CommandPosition
+    /// The command's name, from ``StateMachine/label(of:)``, or `nil` if there is none.
+    public let command: String?
+    /// How often the member is known to have died there.
+    public let crashCount: Int
+    /// The file with the command's bytes, relative to the data directory, or `nil` if there is no command.
+    public let file: String?
+    /// What ends the halt, or what it waits for.
+    public internal(set) var resolution: Resolution
+}
+
+extension Halt.Resolution: CustomStringConvertible {
+    /// Whether the group cannot end the halt by itself.
+    public var needsIntervention: Bool {
+        switch self {
+        case .needsOperator, .cannotSkip: true
+        case .noLeader, .waiting, .retrying, .installingSnapshot, .skipping: false
+        }
+    }
+
+    /// A fixed word for programs, such as `needs_operator`.
+    public var name: String {
+        switch self {
+        case .noLeader: "no_leader"
+        case .waiting: "waiting"
+        case .retrying: "retrying"
+        case .installingSnapshot: "installing_snapshot"
+        case .skipping: "skipping"
+        case .needsOperator: "needs_operator"
+        case .cannotSkip: "cannot_skip"
+        }
+    }
+
+    /// One or more clauses for an operator, separated by semicolons.
+    public var description: String {
+        switch self {
+        case .noLeader: "there is no leader; start a majority of the members"
+        case .waiting(let members): "waiting for \(listed(members)) to try the command"
+        case .retrying: "the member was restarted and tries the command again"
+        case .installingSnapshot(let member):
+            "member \(member) has applied the command, so the others install its snapshot"
+        case .skipping: "the command is being skipped"
+        case .needsOperator(let risks): risks.description
+        case .cannotSkip:
+            "only a client's command can be skipped; restart the members with a corrected program"
+        }
+    }
+}
+
+extension Halt.Risks: CustomStringConvertible {
+    /// One clause for each risk, separated by semicolons.
+    public var description: String {
+        let clauses: [String] = [
+            (unreachable, "cannot be reached and may have applied the command"),
+            (unproven, "cannot rule out that the command completed earlier"),
+            (killed, "died there from a kill or a lack of memory, which need not be a bug"),
+        ].filter { !$0.0.isEmpty }.map { "\(listed($0)) \($1)" }
+        let removal: [String] =
+            hasRemovedMember ? ["a member that was removed may have applied the command"] : []
+        return (clauses + removal).joined(separator: "; ")
+    }
+}
+
+private func listed(_ members: [MemberID]) -> String {
+    (members.count == 1 ? "member " : "members ")
+        + members.map(\.description).joined(separator: ", ")
+}
+
+/// The reason why ``RaftNode/skipCommand(at:)`` failed.
+public enum SkipError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// This member is not halted at that position.
+    case notHalted
+    /// The halt does not wait for an operator.
+    case refused(Halt.Resolution)
+    /// The decision was not committed in time, but may still be.
+    case outcomeUnknown
+
+    /// A sentence that describes the error.
+    public var description: String {
+        switch self {
+        case .notHalted: "this member is not halted at that command"
+        case .refused(let resolution): "the command cannot be skipped now: \(resolution)"
+        case .outcomeUnknown: "the decision may or may not have been logged; check the status"
+        }
+    }
+}

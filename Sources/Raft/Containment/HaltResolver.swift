@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Ends one ``Halt``: by a retry, another member's snapshot, or a decision to skip the command.
+struct HaltResolver: Sendable {
+    /// What the member has to do.
+    enum Step: Sendable {
+        case retry
+        case requestSnapshot(from: MemberID)
+        case appendSkip(CommandPosition)
+    }
+
+    private(set) var halt: Halt
+    /// The member whose snapshot this one accepts for the halted entry, if any.
+    private(set) var source: MemberID?
+    /// When the pending calls of operators time out; nil if there are none.
+    var skipDeadline: MonotonicTime?
+    private let suspect: CrashHistory.Suspect
+    private let isSkippable: Bool
+    /// The term of the last call of ``resolve(_:_:_:as:isInstalling:at:)``, and the first such call in it.
+    private var asking: (term: Term, since: MonotonicTime)?
+    /// The end of the leader's log when it had stopped counting the evidence of this member's earlier runs.
+    private var fence: LogIndex?
+
+    /// - Parameter label: nil if the crashes were not in a command, or it cannot be decoded safely.
+    init(_ suspect: CrashHistory.Suspect, label: CommandLabel?, file: String?) {
+        self.suspect = suspect
+        isSkippable = label?.isSkippable ?? false
+        halt = Halt(
+            position: suspect.position, command: label?.name,
+            crashCount: Int(suspect.traps + suspect.kills), file: file, resolution: .noLeader)
+    }
+
+    /// - Parameter isInstalling: Whether the member has received all of a snapshot.
+    func evidence(isInstalling: Bool) -> HaltReport.Evidence {
+        HaltReport.Evidence(
+            position: suspect.position, isSkippable: isSkippable, wasKilled: suspect.kills > 0,
+            neverCompleted: suspect.neverCompleted, isMovingOn: suspect.mayRetry || isInstalling,
+            wantsSkip: skipDeadline != nil)
+    }
+
+    /// Updates the halt's resolution, and returns the step that follows from it.
+    mutating func resolve(
+        _ core: RaftCore, _ gate: ApplyGate, _ survey: HaltSurvey, as stream: StreamID,
+        isInstalling: Bool, at now: MonotonicTime
+    ) -> Step? {
+        if asking?.term != core.term { (asking, fence) = ((core.term, now), nil) }
+        source = nil
+        // With an entry of this term committed, the log holds every decision of earlier leaders that will ever count.
+        guard let leader = core.leader, core.hasCommittedInTerm else { return wait(.noLeader) }
+        guard !gate.isDeciding(suspect.position.index, settled: core.settledIndex) else {
+            return wait(.skipping)
+        }
+        if suspect.mayRetry {
+            halt.resolution = .retrying
+            return leader == core.id || passesFence(core, survey[leader], stream) ? .retry : nil
+        }
+        guard leader == core.id else { return follow(leader, survey, at: now) }
+        let verdict: HaltSurvey.Verdict = survey.verdict(
+            of: leader, evidence(isInstalling: isInstalling), among: core.configurations,
+            since: asking?.since ?? now, lastDecision: gate.decisions.all.last?.index ?? .zero,
+            at: now)
+        if case .installingSnapshot(let member) = verdict.resolution { return fetch(from: member) }
+        halt.resolution = verdict.resolution
+        guard let command = verdict.skip, core.mayAppend,
+            !gate.decisions.all.contains(where: { $0.command == command })
+        else { return nil }
+        return .appendSkip(command)
+    }
+
+    /// Whether no decision can be committed any more that rests on what an earlier run of this member reported.
+    private mutating func passesFence(
+        _ core: RaftCore, _ leader: HaltSurvey.Contact?, _ stream: StreamID
+    ) -> Bool {
+        if leader?.takesReports == false { return true }
+        if fence == nil, let report = leader?.report, report.acknowledged == stream {
+            fence = report.lastIndex
+        }
+        return fence.map { core.commitIndex >= $0 } ?? false
+    }
+
+    private mutating func follow(
+        _ leader: MemberID, _ survey: HaltSurvey, at now: MonotonicTime
+    ) -> Step? {
+        // A leader of an older release never halts.
+        if survey[leader]?.takesReports == false { return fetch(from: leader) }
+        let report: HaltReport? = survey.report(of: leader, at: now)
+        if let report, report.applied >= suspect.position.index { return fetch(from: leader) }
+        guard let report, report.evidence?.position.index == suspect.position.index else {
+            return wait(.waiting(for: [leader]))
+        }
+        return wait(report.resolution)
+    }
+
+    private mutating func wait(_ resolution: Halt.Resolution) -> Step? {
+        halt.resolution = resolution
+        return nil
+    }
+
+    private mutating func fetch(from member: MemberID) -> Step {
+        (source, halt.resolution) = (member, .installingSnapshot(from: member))
+        return .requestSnapshot(from: member)
+    }
+}
+
+extension RaftCore {
+    /// The last entry that is both committed and on this member's disk.
+    var settledIndex: LogIndex { min(commitIndex, durability.durableIndex) }
+}

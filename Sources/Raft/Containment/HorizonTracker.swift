@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Keeps a member's ``CrashHistory/horizon`` up to date.
+///
+/// A killed run leaves no record of how far it came, and neither does a removed member. Both can only have applied
+/// committed entries, so any read index that is obtained afterwards is a bound.
+struct HorizonTracker: Sendable {
+    private(set) var index: LogIndex?
+    /// The id of the pending request for a read index, and when to send it again.
+    private var request: (id: UInt64, due: MonotonicTime)?
+
+    init(_ index: LogIndex?) { self.index = index }
+
+    /// Notes that the member is replicating to a removed member.
+    /// - Returns: Whether ``index`` has changed.
+    mutating func invalidate() -> Bool {
+        request = nil
+        return index.take() != nil
+    }
+
+    /// The id with which to ask for a read index now, if it is time to.
+    mutating func nextRequest(
+        at now: MonotonicTime, retry: Interval, makeID: () -> UInt64
+    ) -> UInt64? {
+        guard index == nil, now >= request?.due ?? now else { return nil }
+        request = (request?.id ?? makeID(), now + retry)
+        return request?.id
+    }
+
+    /// Takes a read index.
+    /// - Returns: Whether it answers this tracker's request.
+    mutating func confirmed(_ id: UInt64, at readIndex: LogIndex) -> Bool {
+        guard id == request?.id else { return false }
+        (index, request) = (readIndex, nil)
+        return true
+    }
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The parts of a replica that keep one command from ending the group. `docs/internals/containment.md` has the protocol.
+struct ContainmentState: Sendable {
+    var gate: ApplyGate
+    /// nil if the member's driver records no crashes.
+    var horizon: HorizonTracker?
+    var survey: HaltSurvey
+    let inspector: CommandInspector
+    /// nil unless the member is halted.
+    var resolver: HaltResolver?
+    var nextReport: MonotonicTime = .zero
+    var nextSnapshotRequest: MonotonicTime = .zero
+    /// Rejected commands are reported at most once a second.
+    var nextRejectionEvent: MonotonicTime = .zero
+    /// A skipped command that the state has executed, until the member takes the news.
+    var violation: CommandPosition?
+}
+
+// Carries out what the parts of `ContainmentState` decide.
+extension Replica {
+    package var halt: Halt? { containment.resolver?.halt }
+
+    /// How to apply the next entry; nil if it is an ordinary one. Call it once, just before applying.
+    @inline(never)
+    package mutating func precautions(for entry: LogIndex) -> Precautions? {
+        guard !containment.gate.isIdle else { return nil }
+        let precautions: Precautions? = containment.gate.precautions(
+            for: entry, commit: core.commitIndex)
+        for offset in precautions?.skipped ?? [] {
+            report(.skipped(CommandPosition(index: entry, offset: offset)))
+        }
+        return precautions
+    }
+
+    /// Asks the leader to skip a command. The result is a ``ContainmentOutput/skipEnded(_:)``.
+    package mutating func skipCommand(at position: CommandPosition, at now: Moment)
+        throws(SkipError)
+    {
+        guard let halt, halt.position == position else { throw .notHalted }
+        guard case .needsOperator = halt.resolution else { throw .refused(halt.resolution) }
+        guard containment.resolver?.skipDeadline == nil else { return }
+        containment.resolver?.skipDeadline = now.monotonic + options.proposalTimeout
+        containment.nextReport = now.monotonic
+    }
+
+    mutating func contain(at now: Moment) {
+        if containment.horizon != nil { trackHorizon(at: now) }
+        guard !containment.gate.isIdle else { return }
+        updateGate()
+        if containment.resolver != nil { resolveHalt(at: now) }
+    }
+
+    mutating func updateGate() {
+        containment.gate.update(applied: applied, settled: core.settledIndex)
+        let gate: ApplyGate = containment.gate
+        if let decision = gate.violation(applied: applied), decision.index <= core.commitIndex {
+            containment.violation = decision.command
+        }
+        if let halt, halt.position != gate.blocker?.position {
+            endSkipCalls(nil)
+            containment.resolver = nil
+        }
+        guard containment.resolver == nil, let suspect = gate.blocker, let entry = gate.heldEntry,
+            entry.index == suspect.position.index, entry.index == applied.next
+        else { return }
+        let bytes: ByteReader? = CommandRecord.command(at: suspect.position.offset, in: entry)
+        if let bytes { output.readerJobs.append(.saveCommand(bytes, at: suspect.position)) }
+        let label: CommandLabel? = bytes.flatMap {
+            suspect.isUntouchable ? nil : containment.inspector.label($0, suspect.position)
+        }
+        containment.resolver = HaltResolver(
+            suspect, label: label, file: bytes.map { _ in SavedCommands.path(suspect.position) })
+        containment.nextReport = .zero
+    }
+
+    mutating func endSkipCalls(_ error: SkipError?) {
+        guard containment.resolver?.skipDeadline.take() != nil else { return }
+        output.containment.append(.skipEnded(error))
+    }
+
+    mutating func report(_ kind: ContainmentEvent.Kind) {
+        output.containment.append(.event(ContainmentEvent(kind: kind)))
+    }
+
+    mutating func reportRejection(_ kind: ContainmentEvent.Kind, at now: Moment) {
+        guard now.monotonic >= containment.nextRejectionEvent else { return }
+        containment.nextRejectionEvent = now.monotonic + .seconds(1)
+        report(kind)
+    }
+
+    /// Notes a heartbeat, or a reply to one, while the member is halted.
+    mutating func noteContact(
+        _ message: Message, _ header: FrameHeader, from peer: MemberID, at now: Moment
+    ) {
+        var term: Term?
+        if case .heartbeat(let heartbeat) = message { term = heartbeat.term }
+        if case .heartbeatReply(let reply) = message { term = reply.term }
+        guard term == core.term else { return }
+        renewSurvey()
+        containment.survey.heard(peer, takesReports: header.takesHaltReports, at: now.monotonic)
+    }
+
+    mutating func receive(_ report: HaltReport, from peer: MemberID, at now: Moment) {
+        guard report.term == core.term, core.role == .leader || peer == core.leader else { return }
+        renewSurvey()
+        containment.survey.take(report, from: peer, at: now.monotonic)
+        if report.evidence != nil, halt == nil { sendReport(to: peer, at: now) }
+    }
+
+    private mutating func renewSurvey() {
+        guard containment.survey.term != core.term else { return }
+        containment.survey = HaltSurvey(
+            term: core.term, timeout: options.core.electionTimeoutMaximum * 2)
+    }
+
+    private mutating func trackHorizon(at now: Moment) {
+        guard core.departedCount == 0 else {
+            if containment.horizon?.invalidate() == true {
+                output.containment.append(.horizon(nil))
+            }
+            return
+        }
+        guard containment.horizon?.index == nil, let leader = core.leader,
+            var horizon = containment.horizon
+        else { return }
+        let id: UInt64? = horizon.nextRequest(
+            at: now.monotonic, retry: options.core.heartbeatInterval * 2
+        ) { reads.reserveID() }
+        containment.horizon = horizon
+        if let id { requestReadIndex(id, from: leader, at: now) }
+    }
+
+    private mutating func resolveHalt(at now: Moment) {
+        renewSurvey()
+        guard var resolver = containment.resolver else { return }
+        let step: HaltResolver.Step? = resolver.resolve(
+            core, containment.gate, containment.survey, as: stream,
+            isInstalling: snapshots.receiver.hasAllParts, at: now.monotonic)
+        let isNews: Bool = resolver.halt != halt || containment.nextReport == .zero
+        containment.resolver = resolver
+        if isNews { report(.halted(resolver.halt)) }
+        if let deadline = resolver.skipDeadline, now.monotonic >= deadline {
+            endSkipCalls(.outcomeUnknown)
+        }
+        if let step { perform(step, for: resolver.halt.position, at: now) }
+        guard isNews || now.monotonic >= containment.nextReport else { return }
+        containment.nextReport = now.monotonic + options.core.heartbeatInterval
+        for contact in containment.survey.contacts where contact.takesReports {
+            sendReport(to: contact.member, at: now)
+        }
+    }
+
+    private mutating func perform(
+        _ step: HaltResolver.Step, for position: CommandPosition, at now: Moment
+    ) {
+        switch step {
+        case .retry:
+            containment.gate.retry(position)
+            report(.retrying(position))
+            updateGate()
+        case .requestSnapshot(let source):
+            guard now.monotonic >= containment.nextSnapshotRequest, !snapshots.receiver.hasAllParts
+            else { return }
+            containment.nextSnapshotRequest = now.monotonic + options.core.electionTimeoutMaximum
+            let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: position.index)
+            send(.snapshotRequest(request), to: source, at: now)
+            // The source can serve clients while this member waits for the snapshot.
+            if core.role == .leader, core.configuration.hasVote(source), transfers.isEmpty {
+                wantLeader(source, for: nil, at: now)
+            }
+        case .appendSkip(let command):
+            let entry: LogEntry = LogEntry(
+                skipping: command, group: group, term: core.term, index: core.log.lastIndex.next,
+                time: stamp(at: now))
+            appendToWindow(entry)
+            awaitedEntry = entry.index
+            self.step(.append([entry.stub]), at: now)
+        }
+    }
+
+    private mutating func sendReport(to peer: MemberID, at now: Moment) {
+        // A later run must not follow a leader older than any that has this member's evidence.
+        guard core.durability.isTermDurable, mayShareState else { return }
+        var report: HaltReport = HaltReport(
+            term: core.term, stream: stream, applied: applied, commit: core.commitIndex,
+            lastIndex: core.log.lastIndex,
+            evidence: containment.resolver?.evidence(isInstalling: snapshots.receiver.hasAllParts))
+        if let known = containment.survey[peer]?.report { report.acknowledged = known.stream }
+        if let halt { report.resolution = halt.resolution }
+        send(.haltReport(report), to: peer, at: now)
+    }
+
+    /// False if the state has executed a command that the log says to skip.
+    var mayShareState: Bool { containment.gate.violation(applied: applied) == nil }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// Carries out a member's ``ContainmentOutput`` for a node. Confined to the event loop, except for ``observer`` and ``stalls``.
+final class ContainmentDriver: @unchecked Sendable {
+    typealias Completion = @Sendable (Result<Void, SkipError>) -> Void
+
+    /// nil until the directory is open, after the node has stopped applying, and if crashes cannot be recorded.
+    var recorder: CrashRecorder?
+    let observer: Locked<@Sendable (ContainmentEvent) -> Void> = Locked {
+        Console.write("swift-raft: \($0)\n", to: .standardError)
+    }
+    private var callers: [Completion] = []
+    /// Gets an element whenever a halt waits for an operator or a corrected program.
+    let stalls: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
+        AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+
+    /// Has a caller wait for the result of the pending skip.
+    func awaitSkip(_ completion: @escaping Completion) { callers.append(completion) }
+
+    func perform(_ outputs: [ContainmentOutput]) {
+        for output in outputs {
+            switch output {
+            case .event(let event):
+                observer.withLock { $0 }(event)
+                if case .halted(let halt) = event.kind, halt.resolution.needsIntervention {
+                    stalls.continuation.yield()
+                }
+            case .horizon(let index): recorder?.setHorizon(index)
+            case .skipEnded(let error):
+                for caller in exchange(&callers, with: []) {
+                    caller(error.map { .failure($0) } ?? .success(()))
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// Records which command a node is applying, so that its next start knows where it died.
+///
+/// The position is in memory, and a signal handler writes it to the ``CrashFile``. `SIGKILL` runs no handler, so the
+/// memory is a mapping of that file until the node has caught up. It is not afterwards, because a store to a mapped file
+/// can wait for the disk. A command that kills the node does so again during the next catch-up.
+final class CrashRecorder: @unchecked Sendable {
+    private let note: CrashNote
+    /// True while the position survives `SIGKILL`.
+    private(set) var isMapped: Bool = true
+
+    /// Takes over the open ``CrashFile``.
+    init?(_ file: FileHandle) {
+        let descriptor: FileDescriptor = FileDescriptor(rawValue: file.rawValue)
+        guard let note = CrashNote.open(descriptor) else {
+            descriptor.close()
+            return nil
+        }
+        self.note = note
+    }
+
+    private subscript(word: CrashFile.Word) -> UInt64 {
+        get { unsafe note.words[word.rawValue] }
+        set { unsafe note.words[word.rawValue] = newValue }
+    }
+
+    var cursor: CommandCursor { unsafe CommandCursor(note.words + CrashFile.Word.offset.rawValue) }
+
+    /// Attributes crashes of this thread to the recorded position, until ``leave()``.
+    func enter() { note.enter() }
+
+    func leave() { note.leave() }
+
+    /// Records what is being applied; nil for nothing.
+    func move(to position: CommandPosition?) {
+        self[.offset] = UInt64(position?.offset ?? .max)
+        self[.index] = position?.index.rawValue ?? 0
+    }
+
+    /// Records that the state has reached an index. Call it before any result leaves the node.
+    func reached(_ index: LogIndex) { self[.applied] = max(self[.applied], index.rawValue) }
+
+    func setHorizon(_ index: LogIndex?) {
+        enter()
+        self[.horizon] = index?.rawValue ?? .max
+        leave()
+    }
+
+    /// Ends the mapping. Call it between entries.
+    func unmap() {
+        isMapped = false
+        note.detach()
+    }
+
+    /// Records a clean stop. It blocks.
+    func close() { note.close() }
+
+    /// Wraps an inspector, so that a crash while it labels a command counts against that command.
+    func watching(_ inspector: CommandInspector) -> CommandInspector {
+        var watched: CommandInspector = inspector
+        watched.label = { [self] bytes, position in
+            enter()
+            move(to: position)
+            let label: CommandLabel? = inspector.label(bytes, position)
+            move(to: nil)
+            leave()
+            return label
+        }
+        return watched
+    }
+}
+
+/// Opens and closes a node's ``CrashRecorder`` on the log thread, while the directory is locked.
+struct CrashFileOwner: Sendable {
+    private let fileSystem: any FileSystem
+    private var isNewMember: Bool = false
+    private var hasOpened: Bool = false
+    private var recorder: CrashRecorder?
+
+    init(_ fileSystem: any FileSystem) { self.fileSystem = fileSystem }
+
+    /// Opens the file as early as possible, but does not create it in a directory that the member may yet refuse.
+    mutating func open(after done: LogWriter.Done) -> (CrashHistory, CrashRecorder?)? {
+        guard !hasOpened else { return nil }
+        if case .loaded(let founding, _) = done {
+            // A signal handler needs a file descriptor.
+            hasOpened = !(fileSystem is POSIXFileSystem)
+            isNewMember = founding?.isEstablished != true
+            guard !hasOpened, !isNewMember, CrashFile.read(in: fileSystem) != nil else {
+                return nil
+            }
+        } else {
+            guard case .recovered = done else { return nil }
+        }
+        hasOpened = true
+        let (history, file): (CrashHistory, FileHandle?) = CrashFile.beginRun(
+            in: fileSystem, isNewMember: isNewMember)
+        recorder = file.flatMap(CrashRecorder.init)
+        return (history, recorder)
+    }
+
+    mutating func close() { recorder.take()?.close() }
+}

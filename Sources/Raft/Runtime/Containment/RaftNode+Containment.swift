@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+extension RaftNode where Machine: ~Copyable {
+    /// Sets the observer of halts, skipped commands, and commands that some member could not run.
+    ///
+    /// Until you call this method, the node writes these events to standard error.
+    /// - Parameter observer: Called on the event loop. It replaces the previous observer.
+    public func observeContainment(_ observer: @escaping @Sendable (ContainmentEvent) -> Void) {
+        lane.containment.observer.withLock { $0 = observer }
+    }
+
+    /// The machine version that is active on this member, or `nil` if it is not serving.
+    ///
+    /// Access this property only on the event loop.
+    public var machineVersion: MachineVersion? {
+        precondition(eventLoop.isCurrent, "machineVersion was read outside the node's event loop")
+        return lane.member.replica?.versions.machine
+    }
+
+    /// Waits like ``ready()``, but not for an operator, who needs a running program to end a halt. Call it once.
+    func readyOrStalled() async throws {
+        try await withThrowingTaskGroup { tasks in
+            tasks.addTask { try await self.ready() }
+            tasks.addTask {
+                for await _ in self.lane.containment.stalls.stream { return }
+                throw CancellationError()
+            }
+            defer { tasks.cancelAll() }
+            try await tasks.next()
+        }
+    }
+
+    /// Makes the command at which this member is halted fail on every member, so that the group goes on.
+    ///
+    /// Call this method when the ``Halt/resolution`` in ``NodeStatus/halt`` needs an operator.
+    ///
+    /// - Warning: If some member has applied the command, this undoes a write that may have been acknowledged, and later
+    ///   commands may have other results than their clients saw.
+    /// - Parameter position: The ``Halt/position``, so that no other command is skipped by mistake.
+    /// - Throws: ``SkipError``.
+    public func skipCommand(at position: CommandPosition) async throws(SkipError) {
+        let result: Result<Void, SkipError> = await withCheckedContinuation { continuation in
+            skipCommand(at: position) { continuation.resume(returning: $0) }
+        }
+        try result.get()
+    }
+
+    /// Does the same as ``skipCommand(at:)`` with a callback.
+    /// - Parameters:
+    ///   - position: The ``Halt/position``.
+    ///   - completion: Called once on the event loop, when the decision is committed or has failed.
+    public func skipCommand(
+        at position: CommandPosition,
+        completion: @escaping @Sendable (Result<Void, SkipError>) -> Void
+    ) {
+        lane.request(.skipCommand(position, completion))
+    }
+}

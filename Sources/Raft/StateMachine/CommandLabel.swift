@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What operators are told about a command at which members crash. See ``StateMachine/label(of:)``.
+public struct CommandLabel: Hashable, Sendable {
+    /// The command's name. It appears in logs and metrics, so it should hold none of the command's values.
+    public let name: String
+    /// Whether the group may skip the command.
+    public let isSkippable: Bool
+
+    /// Creates a label.
+    /// - Parameters:
+    ///   - name: The command's name. It is cut to 64 Unicode scalars.
+    ///   - isSkippable: `false` for an internal step of your service that later steps rely on.
+    public init(_ name: String, isSkippable: Bool = true) {
+        self.name = String(name.unicodeScalars.prefix(64))
+        self.isSkippable = isSkippable
+    }
+}
+
+extension StateMachine where Self: ~Copyable {
+    /// Returns the first version, so every command is accepted.
+    @inlinable
+    public static func requiredVersion(of command: borrowing Command) -> MachineVersion { .first }
+
+    /// Returns a skippable label with the name of the command's enum case, or else of its type.
+    public static func label(of command: borrowing Command) -> CommandLabel {
+        let value: Any = copy command
+        let mirror: Mirror = Mirror(reflecting: value)
+        guard mirror.displayStyle == .enum else { return CommandLabel("\(Command.self)") }
+        return CommandLabel(mirror.children.first?.label ?? "\(value)")
+    }
+
+    /// Returns `nil`, so the proposal is rejected.
+    public mutating func skip(_ command: consuming Command, _ context: ApplyContext) -> Output? {
+        nil
+    }
+}
+
+/// Asks a state machine's type about encoded commands, for code that is not generic.
+package struct CommandInspector: Sendable {
+    /// The machine version that a command needs.
+    package var requiredVersion: @Sendable (ByteReader) -> MachineVersion = { _ in .first }
+    /// The label of the command at a position; nil if it cannot be decoded.
+    package var label: @Sendable (ByteReader, CommandPosition) -> CommandLabel? = { _, _ in nil }
+
+    package init() {}
+
+    package init<Machine: StateMachine & ~Copyable>(_: Machine.Type) {
+        requiredVersion = { bytes in
+            var reader: ByteReader = bytes
+            return (try? Machine.requiredVersion(of: Machine.readCommand(from: &reader))) ?? .first
+        }
+        label = { bytes, _ in
+            var reader: ByteReader = bytes
+            return try? Machine.label(of: Machine.readCommand(from: &reader))
+        }
+    }
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Crashes members at ``CrashingCommands``. It also plays their crash recorders, their supervisor and their operator.
+final class CrashInjector {
+    /// What one member's crash file and recorder would hold.
+    private struct Record {
+        var history: CrashHistory = CrashHistory(isNewMember: true)
+        var run: RunEnd = RunEnd()
+        /// What `SIGKILL` leaves of `run` once the member has caught up.
+        var mapped: RunEnd?
+        /// The commands that the member skips in the entry that it is applying.
+        var skipping: [UInt32] = []
+        /// True if the member dies at the end of this iteration.
+        var isDying: Bool = false
+        /// How often the operator has seen this run halted.
+        var visits: Int = 0
+    }
+
+    static let visitInterval: Interval = .milliseconds(400)
+
+    private(set) var marks: [Int] = CrashMark.allCases.map { _ in 0 }
+    private unowned let world: World
+    private var commands: CrashingCommands
+    private var records: [Record]
+    private var random: SplitMix64
+
+    init(_ world: World, random: SplitMix64) {
+        (self.world, self.random) = (world, random)
+        records = world.members.map { _ in Record() }
+        commands = CrashingCommands(
+            world.profile, start: world.start, random: random.split("bugs"), docket: world.docket)
+    }
+
+    private func mark(_ mark: CrashMark) { marks[mark.rawValue] += 1 }
+
+    // MARK: Runs
+
+    func start(_ member: SimulatedMember) {
+        let history: CrashHistory = records[member.position].history
+        records[member.position] = Record(history: history)
+        records[member.position].run.horizon = history.horizon
+        member.process.crashes = history
+    }
+
+    /// Call it while the member still has its process.
+    func end(_ member: SimulatedMember) {
+        let record: Record = records[member.position]
+        var run: RunEnd = record.run
+        if case .ended = member.process.phase { run.kind = .stopped }
+        if run.kind == .killed { run = record.mapped ?? run }
+        records[member.position].history.record(run)
+        records[member.position].isDying = false
+    }
+
+    func began(_ member: SimulatedMember, at index: LogIndex) {
+        records[member.position].run.position = nil
+        records[member.position].run.applied = max(records[member.position].run.applied, index)
+    }
+
+    func finishIteration(of member: SimulatedMember) {
+        let record: Record = records[member.position]
+        if record.isDying {
+            world.takeDown(member, .kill, for: .milliseconds(1 + random.next(below: 200)))
+        } else if record.mapped == nil, record.run.position == nil, member.process.isReady {
+            records[member.position].mapped = record.run
+        }
+    }
+
+    func perform(_ outputs: [ContainmentOutput], of member: SimulatedMember) {
+        for output in outputs {
+            switch output {
+            case .horizon(let index): records[member.position].run.horizon = index
+            case .event(let event): if let point = CrashMark(event) { mark(point) }
+            case .skipEnded: break
+            }
+        }
+    }
+
+    // MARK: Entries
+
+    /// Call it before the reference applies the entry.
+    func committed(_ entry: LogEntry) {
+        let members: [MemberID] = world.memberships.members
+        if let command = entry.skippedCommand {
+            let wasRequested: Bool = commands.decided(toSkip: command, among: members)
+            mark(wasRequested ? .skippedByOperator : .skippedByItself)
+        } else if !world.isSettling {
+            commands.plant(in: entry, among: members, world.machines.inspector, at: world.now)
+        }
+    }
+
+    /// Whether a member survives beginning or continuing an entry.
+    func survives(_ entry: LogEntry, _ member: SimulatedMember) -> Bool {
+        var record: Record = records[member.position]
+        guard !record.isDying, record.run.position == nil else { return !record.isDying }
+        defer { records[member.position] = record }
+        if let command = entry.skippedCommand,
+            !world.machines.skipped(on: member.position).contains(command)
+        {
+            world.fail(
+                "a member that has executed a skipped command rebuilds its state",
+                found: "\(member.id) applies the decision about \(command)", expected: "a rebuild")
+        }
+        record.skipping = member.replica?.precautions(for: entry.index)?.skipped ?? []
+        // Other faults can kill the member in the middle of a harmless command.
+        let first: UInt32? = (0..<entry.commandCount).first { !record.skipping.contains($0) }
+        record.run.position = CommandPosition(index: entry.index, offset: first ?? .max)
+        guard let bug = commands.strike(member.id, in: entry.index, skipping: record.skipping)
+        else { return true }
+        if record.history.suspects.contains(where: {
+            $0.position == bug.position && $0.halts && !$0.mayRetry
+        }) {
+            world.fail(
+                "a member that has died twice at a command does not apply it",
+                found: "\(member.id) applies \(bug.position)", expected: "a halt")
+        }
+        mark(.diedAtCommand)
+        (record.run.kind, record.run.position, record.isDying) = (bug.death, bug.position, true)
+        return false
+    }
+
+    func applied(_ entry: LogEntry, on member: SimulatedMember) {
+        began(member, at: entry.index)
+        let skipping: [UInt32] = records[member.position].skipping
+        for bug in commands.completed(entry.index, on: member.id, skipping: skipping) {
+            if bug.isInert { world.machines.forgetSkip(of: bug.position, on: member.position) }
+            guard !bug.isFixed, bug.completedBy.isEmpty, !world.isSettling else { continue }
+            if bug.harmlessRuns > 0 {
+                // The only witness restarts, and then crashes like the others.
+                records[member.position].isDying = true
+                records[member.position].run.kind = random.pick([.killed, .idle]) ?? .killed
+            } else if random.below(2) == 0 {
+                // The operator will have to decide without the member that has applied the command.
+                member.pausedUntil = world.now + .seconds(4)
+                world.network.pause(member.position, until: member.pausedUntil, into: &world.heap)
+            }
+        }
+    }
+
+    // MARK: The operator
+
+    func visit() {
+        for (index, bug) in commands.bugs.enumerated() where world.isSettling {
+            if !bug.isInert || bug.isSkipped || !bug.completedBy.isEmpty {
+                commands.bugs[index].isFixed = true
+            }
+        }
+        for member in world.members where member.isServing && member.breakage == nil {
+            guard member.pausedUntil <= world.now, let halt = member.replica?.halt else { continue }
+            records[member.position].visits += 1
+            attend(to: halt, of: member)
+        }
+    }
+
+    private func attend(to halt: Halt, of member: SimulatedMember) {
+        let index: Int? = commands.bugs.firstIndex { $0.position == halt.position }
+        let isOverdue: Bool = records[member.position].visits > 2
+        switch halt.resolution {
+        case .needsOperator:
+            guard isOverdue else { return }
+            guard let index, commands.bugs[index].isInert, random.below(8) > 0 else { break }
+            commands.bugs[index].wasRequested = true
+            try? member.process.skipCommand(at: halt.position, at: member.moment(world.now))
+            return world.plan(member, after: Interval(nanoseconds: 0))
+        case .cannotSkip: guard isOverdue else { return }
+        case .noLeader, .waiting, .retrying, .installingSnapshot, .skipping:
+            // These end without an operator, who may still step in at the worst moment.
+            guard !world.isSettling, random.below(8) == 0 else { return }
+        }
+        if let index, random.below(3) > 0 { commands.bugs[index].isFixed = true }
+        world.takeDown(member, .stop, for: .milliseconds(1 + random.next(below: 20)))
+    }
+}
