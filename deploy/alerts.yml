@@ -11,6 +11,19 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader; writes and linearizable reads are failing"
           description: A majority of the members must be running and able to reach each other. Check with `kvcli endpoint status`. Use `kvd recover` only if a majority is permanently lost.
+      - alert: KvdMemberIsHalted
+        expr: raft_halt_info == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} keeps crashing at {{ $labels.command }} (log position {{ $labels.position }} of group {{ $labels.group }})"
+          description: The member runs without applying the command. If the cluster does not go on by itself, `kvcli skip-command` explains why and lets you decide.
+      - alert: KvdSkippedACommand
+        # The crash resets the counter, so it can return to its old value between two scrapes.
+        expr: increase(raft_skipped_commands_total[15m]) > 0 or raft_skipped_commands_total > 0 and changes(process_start_time_seconds[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has skipped a command that crashed the members"
+          description: The member's log names the command. Stop the client that sent it, and report the bug.
       - alert: KvdMemberIsDown
         expr: up{job="kvd"} == 0
         for: 1m

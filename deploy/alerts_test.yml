@@ -116,3 +116,18 @@ tests:
       - {series: 'kv_sharding_remaining_slots{job="kvd",instance="a"}', values: '4000-1x180'}
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 25m, exp_samples: [{labels: '{}', value: 0}]}
+  - name: a command crashes the members
+    interval: 10s
+    input_series:
+      - {series: 'raft_halt_info{job="kvd",instance="a",group="0",position="9.1",command="EVAL"}', values: '1x180'}
+      - {series: 'raft_skipped_commands_total{job="kvd",instance="b"}', values: '0x100 1x80'}
+      - {series: 'raft_skipped_commands_total{job="kvd",instance="c"}', values: '1x180'}
+      - {series: 'process_start_time_seconds{job="kvd",instance="c"}', values: '0x100 1000x80'}
+      - {series: 'raft_skipped_commands_total{job="kvd",instance="d"}', values: '1x180'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KvdMemberIsHalted",instance="a"}', value: 1}
+          - {labels: '{alertname="KvdSkippedACommand",instance="b"}', value: 1}
+          - {labels: '{alertname="KvdSkippedACommand",instance="c"}', value: 1}

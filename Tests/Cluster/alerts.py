@@ -7,6 +7,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 
 import re
 import select
+import struct
 import subprocess
 import time
 from contextlib import ExitStack, contextmanager
@@ -16,6 +17,7 @@ import environment
 import wire
 from clock_steps import HOUR, WallClock
 from cluster import Cluster, expect, free_ports, wait_until
+from crashing_commands import await_halt, kvcli
 from deploy import DEPLOY, ask, firing, watch
 from script import Skipped, run, say
 from sharded import Sharded, slot_of
@@ -186,6 +188,39 @@ def check_certificates(text):
         ], text)
 
 
+@contextmanager
+def halted_members(cluster):
+    """A release build cannot crash on request, so this writes the record that a trap would leave."""
+    call(cluster.leader(), "SET", "suspect", "1")
+    index = int(cluster.leader().info()["raft_last_index"])
+    words = [2, index, 0, index, index - 1]
+    for is_last in (False, True):
+        cluster.wait_caught_up()
+        cluster.end()
+        for member in cluster.members:
+            with open(member.data / "crashes", "r+b") as file:
+                file.write(struct.pack("<6q", *words, ~sum(words)))
+        if not is_last:
+            cluster.start()
+    await_halt(cluster.members, "needs_operator", detail="members 1, 2, 3")
+    yield
+
+
+@contextmanager
+def skipped_command(cluster):
+    kvcli(cluster.members[0], "skip-command", "--yes")
+    yield
+
+
+def check_containment(text):
+    with with_http(Cluster()) as cluster:
+        cluster.start()
+        return check_all(cluster, [
+            ({"KvdMemberIsHalted"}, halted_members(cluster)),
+            ({"KvdSkippedACommand"}, skipped_command(cluster)),
+        ], text)
+
+
 def check(api, names, reason):
     wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
     start = time.monotonic()
@@ -222,7 +257,7 @@ def body(_):
         ]
         caused = check_all(cluster, reasons, text)
     alerts = set(re.findall(r"alert: (\w+)", text))
-    uncaused = alerts - caused - check_sharded(text) - check_certificates(text)
+    uncaused = alerts - caused - check_sharded(text) - check_certificates(text) - check_containment(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 

@@ -974,6 +974,17 @@ components:
         diskBytes: {type: [integer, "null"]}
         diskFreeBytes: {type: [integer, "null"]}
         clockAlarm: {type: [string, "null"]}
+        halts:
+          type: array
+          description: The commands at which this member's replicas keep crashing. Absent if there are none.
+          items:
+            type: object
+            properties:
+              group: {type: integer}
+              position: {type: string}
+              command: {type: [string, "null"]}
+              state: {type: string}
+              detail: {type: string}
         startedAt: {type: number, description: The start time of the process.}
         keys:
           type: integer
