@@ -25,6 +25,7 @@ public struct ClusterStatus: Hashable, Sendable {
         let machineVersion: UInt32?
         let highestMachineVersion: UInt32
         let isDiskFull: Bool
+        let haltedAt: LogIndex?
 
         init(_ status: NodeStatus, _ directory: ServiceDirectory?) {
             (member, term, leader) = (status.member, status.term.rawValue, status.leader)
@@ -37,6 +38,7 @@ public struct ClusterStatus: Hashable, Sendable {
             machineVersion = status.machineVersion?.rawValue
             highestMachineVersion = status.machineVersions.upperBound.rawValue
             isDiskFull = status.isDiskFull
+            haltedAt = status.halt?.position.index
         }
     }
 
@@ -62,4 +64,6 @@ public struct ClusterStatus: Hashable, Sendable {
     }
     /// Whether the member's disk is full or nearly full.
     public var isDiskFull: Bool { record.isDiskFull }
+    /// The index of the entry that the member does not apply because it keeps crashing there, if any.
+    public var haltedAt: LogIndex? { record.haltedAt }
 }

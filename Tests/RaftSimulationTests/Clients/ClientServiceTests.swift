@@ -122,6 +122,14 @@ import Testing
         #expect(pair.closed == [51] && pair.service.metrics.refusals == [.slowReader: 1])
     }
 
+    @Test func `a command that the cluster rejects or skips is not retried`() {
+        var pair = EnginePair()
+        let call = pair.propose([1])
+        pair.answer(.failure(.rejected(.malformed)))
+        #expect(call.error?.refusal == .rejectedByCluster && call.error?.outcome == .notExecuted)
+        #expect(pair.work.count == 1)
+    }
+
     @Test func `a flood of refusals is counted in full and reported in part`() {
         let events = Locked(0)
         var options = ClientServiceOptions()

@@ -2,10 +2,16 @@
 
 internal import Raft
 
+/// A command as it is proposed.
+struct AdmittedCommand {
+    let bytes: [UInt8]
+    let requiredVersion: MachineVersion
+}
+
 /// Decides whether a client's request may reach the node. The protocol hides the state machine's type from the engine.
 protocol RequestGate {
     func admit(_ bytes: ArraySlice<UInt8>, from client: ClientIdentity) throws(RequestRefusal)
-        -> [UInt8]
+        -> AdmittedCommand
     func allowsQuery(_ name: String, _ argument: any Sendable, from client: ClientIdentity) -> Bool
     func allowsStatus(from client: ClientIdentity) -> Bool
 }
@@ -25,7 +31,7 @@ struct MachineGate<Machine: StateMachine & ~Copyable>: RequestGate {
     /// The client's bytes never enter the log. So the limits of the encoder hold for every client, and no member has
     /// to decode padding, unknown properties or numbers of another type.
     func admit(_ bytes: ArraySlice<UInt8>, from client: ClientIdentity) throws(RequestRefusal)
-        -> [UInt8]
+        -> AdmittedCommand
     {
         var command: Machine.Command = try decode(Array(bytes))
         var writer: ByteWriter = ByteWriter(capacity: bytes.count)
@@ -39,7 +45,8 @@ struct MachineGate<Machine: StateMachine & ~Copyable>: RequestGate {
             throw RequestRefusal(
                 .unauthorized, "the client is not authorized to propose this command")
         }
-        return writer.bytes
+        return AdmittedCommand(
+            bytes: writer.bytes, requiredVersion: Machine.requiredVersion(of: command))
     }
 
     private func decode(_ bytes: [UInt8]) throws(RequestRefusal) -> Machine.Command {

@@ -31,6 +31,8 @@ package struct ServiceEngine {
     private var scheduled: [ServiceConnection] = []
     private var work = ServiceWork()
     private var directory: ServiceDirectory?
+    /// The active version in the latest status. It only explains a rejection; the node decides.
+    private var machineVersion: MachineVersion?
     private var nextStatus = MonotonicTime.zero
     private var wantsStatus = false
     private var awaitsStatus = false
@@ -202,7 +204,7 @@ package struct ServiceEngine {
             let range = try reader.readCountedRange()
             guard var ticket = admit(id, range.count, connection) else { return }
             // The node would reject the whole batch, including other clients' commands.
-            let command: [UInt8]
+            let command: AdmittedCommand
             do throws(RequestRefusal) {
                 command = try gate.admit(input[range], from: connection.client)
             } catch {
@@ -210,8 +212,9 @@ package struct ServiceEngine {
                     error.reason == .unauthorized ? .unauthorized : .unsupportedRequest
                 return finish(ticket, .failure(failure, error.message))
             }
-            ticket.commandBytes = command.count
-            work.batch.append(as: stamp) { $0.bytes.append(contentsOf: command) }
+            ticket.commandBytes = command.bytes.count
+            ticket.requiredVersion = command.requiredVersion
+            work.batch.append(as: stamp) { $0.bytes.append(contentsOf: command.bytes) }
             work.tickets.append(ticket)
         case .query:
             requestCounts.queries += 1
@@ -297,6 +300,9 @@ package struct ServiceEngine {
                     ticket,
                     ServiceReply(
                         .rejected(ticket.commandBytes == longest ? .tooLarge : .overloaded)))
+            case .failure(.rejected(.malformed)):
+                finish(
+                    ticket, ServiceReply(rejecting: ticket.requiredVersion, active: machineVersion))
             case .failure(let error): finish(ticket, ServiceReply(error))
             }
         }
@@ -305,6 +311,7 @@ package struct ServiceEngine {
     /// Welcomes the clients that wait for it, and tells the others if the leader or the members have changed.
     package mutating func update(_ status: NodeStatus) {
         awaitsStatus = false
+        machineVersion = status.machineVersion
         defer { answerStatusRequests(status) }
         guard let cluster = status.cluster else { return }
         let peers: [Peer] = status.configuration?.members ?? []

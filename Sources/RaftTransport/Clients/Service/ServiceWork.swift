@@ -11,6 +11,8 @@ package struct ServiceWork {
         let byteCount: Int
         /// The size of a command as it is proposed.
         var commandBytes: Int = 0
+        /// The machine version that a command needs.
+        var requiredVersion: MachineVersion = .first
     }
 
     package struct Query {
@@ -66,6 +68,18 @@ package enum ServiceReply: Sendable {
                     .outputLost,
                     "the output is too large to cache for a retry, or cannot be encoded", at: index)
             }
+    }
+
+    /// The reply to a command that the node has rejected as malformed, although the service could decode it.
+    init(rejecting required: MachineVersion, active: MachineVersion?) {
+        guard let active, active < required else {
+            self = Self.reply(to: .malformed)
+            return
+        }
+        self = .failure(
+            .versionNotActive,
+            "the command needs machine version \(required), but version \(active) is active; upgrade all members first"
+        )
     }
 
     private static func reply(to rejection: ProposalError.Rejection) -> ServiceReply {
