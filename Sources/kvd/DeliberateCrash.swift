@@ -22,10 +22,10 @@
             }
         }
 
-        private func happen() {
+        private func happen(depth: Int = 0) {
             switch self {
             case .trap: preconditionFailure("SWIFT_RAFT_CRASH")
-            case .overflow: happen()
+            case .overflow: if depth < .max { happen(depth: depth + 1) }
             case .kill: try? Process.kill(Process.processID, .kill)
             }
         }

@@ -10,6 +10,9 @@ struct KVD {
     static let version = SwiftRaft.version
 
     static func main() {
+        #if DEBUG
+            DeliberateCrash.install()
+        #endif
         do throws(OptionsError) {
             switch try Invocation.ofProcess() {
             case .help(let text): Console.write(text, to: .standardOutput)

@@ -96,7 +96,7 @@ package struct MemberReport: Sendable {
         return sum
     }
 
-    private var statuses: [NodeStatus] { [status] + (sharding?.dataReplicas.map(\.status) ?? []) }
+    var statuses: [NodeStatus] { [status] + (sharding?.dataReplicas.map(\.status) ?? []) }
 }
 
 /// Where a member can be reached, as `host:port`; nil where that is not known here.

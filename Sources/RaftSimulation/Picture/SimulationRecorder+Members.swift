@@ -126,6 +126,8 @@ extension SimulationRecorder {
         case .prepareSegment: begin(member, isRead: true, "prepare a segment", now)
         case .removeSegments(let first):
             begin(member, isRead: true, "remove segments before \(first)", now)
+        case .saveCommand(_, let position):
+            begin(member, isRead: true, "save command \(position)", now)
         case .comeToRest: begin(member, isRead: true, "wait for earlier jobs", now)
         case .digest(let index, _):
             begin(member, isRead: true, "hash the state after entry \(index)", now)

@@ -44,9 +44,6 @@ final class Server: @unchecked Sendable {
     static func run(_ options: ServerOptions) -> Never {
         ProcessMemory.joinFreePieces()
         ProcessMemory.giveBackLargePieces()
-        #if DEBUG
-            DeliberateCrash.install()
-        #endif
         let descriptors = Descriptors.raiseLimit()
         guard descriptors > reservedDescriptors else {
             KVD.fail(
