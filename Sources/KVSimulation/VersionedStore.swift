@@ -60,10 +60,8 @@ struct VersionedStore: TieredStateMachine, ~Copyable {
         KVStore.label(of: command)
     }
 
-    /// Replies with a refusal that all workloads expect of any write.
     mutating func skip(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply? {
-        _ = store.skip(command, noteVersion(context))
-        return .error(KVError("BUSY the command was skipped; not executed"))
+        store.skip(command, noteVersion(context))
     }
 
     mutating func apply(_ command: consuming KVCommand, _ context: ApplyContext) -> KVReply {

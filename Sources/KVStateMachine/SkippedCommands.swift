@@ -33,7 +33,7 @@ extension KVStore {
 
 extension KVError {
     /// The reply to a skipped command. It is part of the replicated state, so it must not be reworded.
-    static var skipped: KVError {
+    package static var skipped: KVError {
         KVError("ERR the command crashed the server and was skipped; not executed")
     }
 }

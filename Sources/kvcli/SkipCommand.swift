@@ -120,11 +120,13 @@ struct SkipCommand: Equatable {
             paragraph(
                 "If you skip the command, it fails on every member and the cluster goes on. If it "
                     + "has ever completed, you lose a write that may have been acknowledged, and "
-                    + "later commands may get other results than their clients saw. This cannot be undone."
+                    + "later commands may get other results than their clients saw. This cannot be undone, "
+                    + "and kvd 0.2.0 cannot read the log afterwards."
             ),
             paragraph(
                 "To keep the command, bring back the missing members, or restart the members with "
-                    + "more memory or a corrected kvd. A restarted member tries it again."),
+                    + "more memory or a corrected kvd. A member tries it again after SIGTERM and a start."
+            ),
         ]
         return paragraphs.joined(separator: "\n\n") + "\n\n"
     }

@@ -3,6 +3,7 @@
 
 import argparse
 import json
+import shutil
 import subprocess
 import time
 import urllib.request
@@ -116,6 +117,7 @@ def automatic():
                     expect_reply(connection, "GET neighbors", b"%d" % (2 * number))
                     expect_reply(connection, f"GET {word}", None)
                     expect_error(connection, fatal, SKIPPED)
+                    expect_error(connection, f"SET {word} secret", SKIPPED)
                 expect_equal(member.starts, 1 + 2 * number, "the number of starts")
         for member in cluster.members:
             expect("command=SET" in logs(member), "the log does not name the command")
@@ -227,15 +229,64 @@ def kills():
         *others, lost = cluster.members
         lost.kill()
         expect("SKIPPED" in recover(lost), "kvd recover does not mention the command")
-        await_halt(others, "needs_operator", detail="member 3 cannot be reached")
-        kvcli(others[0], "skip-command", "--yes")
+        # The kills were a coincidence after all, which the next try shows.
+        cluster.end()
+        arm(others, "")
         await_service(others)
+        expect_equal(call(others[0], "GET", "glutton"), b"1", "the write")
+
+
+def die_twice(member, crashes):
+    """Has a stopped member die twice during its replay, and removes the cause."""
+    arm([member], crashes)
+    for _ in range(2):
+        member.start()
+        member.wait(TIMEOUT)
+    arm([member], "")
+
+
+def second_chances():
+    """A member tries a command again by itself after mere kills, and with another binary."""
+    with Cluster(1) as cluster:
+        member = cluster.start(TIMEOUT).members[0]
+        call(member, "SET", "old", 1)
+        member.terminate()
+        die_twice(member, "old=kill")
+        await_service([member])
+        expect("halted before" in logs(member), "two kills did not halt the member")
+        member.terminate()
+        die_twice(member, "old=trap")
+        member.command = [shutil.copy(binary("kvd"), cluster.folder)]
+        await_service([member])
+        expect_equal(call(member, "GET", "old"), b"1", "the old write")
+
+
+def users():
+    """A halted member enforces changes of users that follow the command in its log."""
+    with Cluster(1) as cluster:
+        member = cluster.start(TIMEOUT).members[0]
+        call(member, "SET", "old", 1)
+        call(member, "ACL", "SETUSER", "admin", "on", ">word", "~*", "&*", "+@all")
+        call(member, "ACL", "SETUSER", "default", "off")
+        member.terminate()
+        die_twice(member, "old=trap")
+
+        def admin_sees_halt():
+            with member.connect() as connection:
+                connection.call("AUTH", "admin", "word")
+                return b"needs_operator" in connection.call("INFO", "raft")
+
+        supervise([member], "the administrator logs in", admin_sees_halt)
+        with member.connect() as connection:
+            expect_error(connection, "READONLY", "NOAUTH")
+            expect_error(connection, "KV.GROUP SKIP 0 2.0", "NOAUTH")
 
 
 def groups():
-    """A data group with cold values skips commands, and an internal step is never skipped."""
+    """A data group with cold values skips commands, while the other group serves."""
     with Sharded(groups=2, election_timeout=500, resident_memory="256mi", value_cache=0) as cluster:
         arm(cluster.members)
+        cluster.members[0].http_port = free_ports(1)[0]
         cluster.start()
         first, second = cluster.groups()[-2:]
         key, fatal = first.key("k"), f"KV.IDEM token SET {first.key('poison')} 1"
@@ -257,7 +308,8 @@ def groups():
         absent.terminate()
         supervise(halted, "two nodes serve", lambda: serve(halted))
         send_fatal(cluster.proxy(), f"SET {first.key('poison')} 2")
-        await_halt(halted, "needs_operator", first.id)
+        await_halt(halted, "needs_operator", first.id, f"member {absent.id} cannot be reached")
+        supervise(halted, "the node is ready", lambda: fetch(halted[0], "/readyz"))
         with cluster.proxy() as proxy:
             expect_reply(proxy, ["SET", second.key("k"), 2], "OK")
             expect_error(proxy, ["GET", key], "CLUSTERDOWN")
@@ -268,19 +320,34 @@ def groups():
         supervise(cluster.members, "all nodes serve", lambda: serve(cluster.members))
         cluster.wait_replicas_equal()
 
-        cluster.end()
+
+def internal_step():
+    """A step of a slot move is never skipped, and the move finishes with a good binary."""
+    with Sharded(groups=1, election_timeout=500) as cluster:
         arm(cluster.members, "kv.move=trap")
-        await_halt(cluster.members, "cannot_skip")
-        expect("cannot skip KV.MOVE" in kvcli(absent, "skip-command", "--yes", code=1), "skipped")
+        cluster.start()
+        call(cluster.members[0], "SET", "kept", 1)
+        with suppress(*FAILURES):
+            cluster.admin("ADD", 1, "CONFIRM")
+        supervise(
+            cluster.members,
+            "a halt that cannot be skipped",
+            lambda: all("state=cannot_skip" in str(m.info()) for m in cluster.members),
+        )
+        refusal = kvcli(cluster.members[0], "skip-command", "--yes", code=1)
+        expect("cannot skip KV.MOVE" in refusal, refusal)
         cluster.end()
-        arm(cluster.members)
-        supervise(cluster.members, "a good binary serves", lambda: serve(cluster.members))
+        arm(cluster.members, "")
+        cluster.start().settle()
+        with cluster.proxy() as proxy:
+            expect_reply(proxy, "GET kept", b"1")
 
 
 def body(options: argparse.Namespace) -> None:
     if b"SWIFT_RAFT_CRASH" not in Path(binary("kvd")).read_bytes():
         raise Skipped("a release build cannot crash on request; .ci/run runs this test")
-    checks = [automatic, operator, survivor, bad_upgrade, kills, groups]
+    checks = [automatic, operator, survivor, bad_upgrade, kills, second_chances, users]
+    checks += [groups, internal_step]
     run_checks(select_checks(checks, options.names))
 
 

@@ -38,7 +38,9 @@ struct ErrorReply {
     /// Whether this attempt was refused before the cluster looked at its stamp. Such a reply says
     /// nothing about earlier attempts.
     var refusesAttemptOnly: Bool {
-        text.hasSuffix("not executed") || ["NOPERM", "NOAUTH"].contains(code) || isCausedBySharding
+        if text.hasPrefix("ERR the command crashed the server") { return false }
+        return text.hasSuffix("not executed") || ["NOPERM", "NOAUTH"].contains(code)
+            || isCausedBySharding
     }
 
     /// Whether every member refuses the command, whatever its state.

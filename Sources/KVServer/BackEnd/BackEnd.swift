@@ -32,6 +32,7 @@ package final class BackEnd {
     /// True once the member has applied everything that was committed before it started.
     private(set) var hasCaughtUp = false
     private var hasServed = false
+    private var heldUsers: HeldUserChanges = HeldUserChanges()
     /// When the status is next refreshed, in milliseconds; never before the member serves.
     private var nextStatusAt = UInt64.max
 
@@ -158,6 +159,7 @@ package final class BackEnd {
     ///
     /// So a client that gets a message can read what was written before it from this member.
     package func applied(_ store: borrowing KVStore, at index: LogIndex) {
+        if member.isHalted { member.setHaltError(nil, hasServed: hasServed) }
         member.learn(store.users)
         dataLimit.learn(from: store)
         if dataLimit.policy.usesRecency { store.recordReads(true) }
@@ -200,15 +202,14 @@ package final class BackEnd {
         tracking.restart(store.news)
     }
 
+    /// Observes a command that a halt keeps the member from applying.
+    package func held(_ command: HeldCommand) {
+        if let users = heldUsers.apply(command, to: member.view.users) { member.learn(users) }
+    }
+
     private func observe(_ status: NodeStatus) {
         member.learn(status)
-        // A halted member has not caught up, but serves its status, stale reads and stale backups.
-        if status.halt?.replyText != member.view.haltError {
-            member.changeView {
-                $0.haltError = status.halt?.replyText
-                $0.isServing = (hasServed || status.halt != nil) && $0.diversion == nil
-            }
-        }
+        member.setHaltError(status.halt?.replyText, hasServed: hasServed)
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
         operations.observe(status)
         dataLimit.reconcile(status)

@@ -85,6 +85,15 @@ final class MemberState {
         changeView { ($0.machineVersion, $0.isLeader, $0.hasReplayedLog) = changed }
     }
 
+    /// A halted member has not caught up, but serves its status, stale reads and stale backups.
+    func setHaltError(_ error: String?, hasServed: Bool) {
+        guard error != view.haltError else { return }
+        changeView {
+            $0.haltError = error
+            $0.isServing = (hasServed || error != nil) && $0.diversion == nil
+        }
+    }
+
     /// The events that lead from the previous status to the latest.
     func takeSentinelEvents() -> [SentinelEvents.Event] {
         sentinelEvents.update(to: topology(ledBy: status?.leader))

@@ -175,7 +175,8 @@ extension ProposalError {
         case .rejected(.tooLarge):
             "TOOLARGE the command exceeds the maximum size of a log entry: split it into smaller commands; not executed"
         case .rejected(.malformed):
-            "ERR internal error: the command could not be decoded for replication, please report this as a bug; not executed"
+            // The gateway has validated the command and its version, so it is a copy of a skipped one.
+            KVError.skipped.message
         case .rejected(.sessionEnded):
             "NOSESSION the session is unknown, expired or closed: open a new one with KV.SESSION NEW; not executed"
         case .rejected(.outOfWindow):

@@ -5,8 +5,9 @@ import KVStateMachine
 extension String {
     /// The code of an error reply. A member that cannot read a value refuses as one that is loading its state.
     ///
-    /// Any other `TRYAGAIN` is wrong in a cluster that is not sharded.
+    /// Any other `TRYAGAIN` is wrong in a cluster that is not sharded. A skipped command counts as refused.
     var refusalCode: Substring {
-        utf8.elementsEqual(KVError.valueUnreadable.text) ? "LOADING" : prefix { $0 != " " }
+        if utf8.elementsEqual(KVError.skipped.text) { return "BUSY" }
+        return utf8.elementsEqual(KVError.valueUnreadable.text) ? "LOADING" : prefix { $0 != " " }
     }
 }

@@ -15,7 +15,10 @@ package struct ShardingReport: Sendable {
     package init(_ table: RoutingTable, _ reports: [GroupReport]) {
         self.table = table
         replicas = reports.compactMap { report in report.status.map { (report, $0) } }
-        servingGroups = reports.filter(\.isServing).map(\.group)
+        // A group that waits for an operator must not make all of its nodes unready for the other groups.
+        servingGroups = reports.filter {
+            $0.isServing || $0.status?.halt?.resolution.needsIntervention == true
+        }.map(\.group)
     }
 
     /// The replicas of data groups.

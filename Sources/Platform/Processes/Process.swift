@@ -66,6 +66,13 @@ public enum Process {
         get throws(SystemError) { try Files.readLink("/proc/self/exe") }
     }
 
+    /// A number that changes with the size or the modification time of the running executable.
+    public static var executableStamp: UInt64 {
+        var file: stat = stat()
+        _ = stat("/proc/self/exe", &file)
+        return UInt64(truncatingIfNeeded: file.st_mtim.tv_sec << 32 &+ file.st_size)
+    }
+
     /// The id of this process.
     public static var processID: Int32 { getpid() }
 

@@ -76,6 +76,11 @@ struct ApplyGate: Sendable {
         skipped += offsets.map { CommandPosition(index: entry, offset: $0) }
         skipCount += offsets.count
         let isSuspect: Bool = suspects.contains { $0.position.index == entry }
-        return isSuspect || !offsets.isEmpty ? Precautions(skipping: offsets) : nil
+        guard isSuspect || !offsets.isEmpty else { return nil }
+        var precautions: Precautions = Precautions(skipping: offsets)
+        precautions.isUnwatched = suspects.contains {
+            $0.position == CommandPosition(endOf: entry) && $0.traps > 0
+        }
+        return precautions
     }
 }

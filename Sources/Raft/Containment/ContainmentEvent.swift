@@ -12,6 +12,8 @@ public struct ContainmentEvent: Sendable, CustomStringConvertible {
         case skipped(CommandPosition)
         /// The member had applied a command that the group skipped, and rebuilds its state.
         case rebuilding(CommandPosition)
+        /// A command was rejected, because it equals one that was skipped within the last minute.
+        case repeatRejected
         /// A command was rejected, because it needs a later machine version than the active one.
         case versionTooLow(required: MachineVersion, active: MachineVersion)
         /// This leader rejected a command that a member forwarded, because it cannot decode it.
@@ -20,6 +22,9 @@ public struct ContainmentEvent: Sendable, CustomStringConvertible {
 
     /// What happened.
     public let kind: Kind
+
+    /// Creates an event.
+    public init(kind: Kind) { self.kind = kind }
 
     /// The event's log message, which contains none of its values.
     public var message: String { record.message }
@@ -42,13 +47,15 @@ public struct ContainmentEvent: Sendable, CustomStringConvertible {
                     "file": halt.file, "state": halt.resolution.name, "detail": halt.resolution,
                 ])
         case .retrying(let position):
-            LogRecord("trying the command again after a restart", ["position": position])
+            LogRecord("trying the command again", ["position": position])
         case .skipped(let position):
             LogRecord("skipped a command that crashed the members", ["position": position])
         case .rebuilding(let position):
             LogRecord(
                 "this member has applied a command that the cluster skipped; rebuilding its state",
                 ["position": position])
+        case .repeatRejected:
+            LogRecord("rejected a copy of the command that crashed the members; stop its client")
         case .versionTooLow(let required, let active):
             LogRecord(
                 "rejected a command that needs a later machine version; upgrade all members",
@@ -68,4 +75,6 @@ package enum ContainmentOutput: Sendable {
     case horizon(LogIndex?)
     /// The result for all pending calls to skip a command: nil for success.
     case skipEnded(SkipError?)
+    /// The next entries that the halt at `culprit` holds back.
+    case held([LogEntry], culprit: CommandPosition)
 }

@@ -83,6 +83,11 @@ package struct CrashHistory: Sendable, Equatable {
         suspects.append(suspect)
     }
 
+    /// Notes that the next run has another executable, which may not have the bug.
+    mutating func recordNewProgram() {
+        for index in suspects.indices { suspects[index].allowRetry() }
+    }
+
     /// Adds runs that left no record, such as those of an older release.
     package mutating func recordUnknownRuns() {
         horizon = nil
@@ -92,14 +97,21 @@ package struct CrashHistory: Sendable, Equatable {
 
 extension CrashHistory.Suspect {
     /// True if a run that starts with this value does not execute the command.
-    private var isAvoided: Bool { halts && !mayRetry }
+    package var isAvoided: Bool { halts && !mayRetry && !mayBeInnocent }
+
+    /// True if two kills are all that speaks against the command. They can hit any long command by chance.
+    var mayBeInnocent: Bool { traps == 0 && kills == 2 }
+
+    fileprivate mutating func allowRetry() {
+        if halts { (mayRetry, isUntouchable) = (true, false) }
+    }
 
     fileprivate mutating func outlive(_ end: RunEnd) {
         if end.applied >= position.index || !end.isExact && !isAvoided { neverCompleted = false }
-        // If a kill renewed commands that cause kills, two groups in one process could keep renewing each other's.
+        // Without a bound, two groups in one process could keep killing it, and so keep restarting each other.
         let isRestart: Bool =
-            end.kind == .stopped || end.kind == .killed && end.position == nil && kills == 0
-        if halts, isRestart { (mayRetry, isUntouchable) = (true, false) }
+            end.kind == .stopped || end.kind == .killed && end.position == nil && kills <= 3
+        if isRestart { allowRetry() }
     }
 
     fileprivate mutating func die(byTrap: Bool) {

@@ -46,6 +46,26 @@ public struct Halt: Hashable, Sendable {
     public internal(set) var resolution: Resolution
 }
 
+extension Halt {
+    /// Returns the halt with other ids for its members, such as those of the nodes that host them.
+    /// - Parameter transform: Maps the id of a member.
+    public func mapMembers(_ transform: (MemberID) -> MemberID) -> Halt {
+        var halt: Halt = self
+        switch resolution {
+        case .waiting(let members): halt.resolution = .waiting(for: members.map(transform))
+        case .installingSnapshot(let member):
+            halt.resolution = .installingSnapshot(from: transform(member))
+        case .needsOperator(var risks):
+            for list in [\Risks.unreachable, \Risks.unproven, \Risks.killed] {
+                risks[keyPath: list] = risks[keyPath: list].map(transform).sorted()
+            }
+            halt.resolution = .needsOperator(risks)
+        case .noLeader, .retrying, .skipping, .cannotSkip: break
+        }
+        return halt
+    }
+}
+
 extension Halt.Resolution: CustomStringConvertible {
     /// Whether the group cannot end the halt by itself.
     public var needsIntervention: Bool {

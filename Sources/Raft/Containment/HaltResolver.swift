@@ -14,6 +14,10 @@ struct HaltResolver: Sendable {
     private(set) var source: MemberID?
     /// When the pending calls of operators time out; nil if there are none.
     var skipDeadline: MonotonicTime?
+    /// nil if the crashes were not in a command.
+    let command: ByteReader?
+    /// When a leader tries the command again by itself; nil if it does not.
+    private let retryTime: MonotonicTime?
     private let suspect: CrashHistory.Suspect
     private let isSkippable: Bool
     /// The term of the last call of ``resolve(_:_:_:as:isInstalling:at:)``, and the first such call in it.
@@ -22,12 +26,18 @@ struct HaltResolver: Sendable {
     private var fence: LogIndex?
 
     /// - Parameter label: nil if the crashes were not in a command, or it cannot be decoded safely.
-    init(_ suspect: CrashHistory.Suspect, label: CommandLabel?, file: String?) {
+    init(
+        _ suspect: CrashHistory.Suspect, command: ByteReader?, label: CommandLabel?,
+        at now: MonotonicTime
+    ) {
+        self.command = command
+        retryTime = suspect.mayBeInnocent ? now + .seconds(15) : nil
         self.suspect = suspect
         isSkippable = label?.isSkippable ?? false
         halt = Halt(
             position: suspect.position, command: label?.name,
-            crashCount: Int(suspect.traps + suspect.kills), file: file, resolution: .noLeader)
+            crashCount: Int(suspect.traps + suspect.kills),
+            file: command.map { _ in SavedCommands.path(suspect.position) }, resolution: .noLeader)
     }
 
     /// - Parameter isInstalling: Whether the member has received all of a snapshot.
@@ -61,6 +71,7 @@ struct HaltResolver: Sendable {
             at: now)
         if case .installingSnapshot(let member) = verdict.resolution { return fetch(from: member) }
         halt.resolution = verdict.resolution
+        if verdict.resolution.needsIntervention, let retryTime, now >= retryTime { return .retry }
         guard let command = verdict.skip, core.mayAppend,
             !gate.decisions.all.contains(where: { $0.command == command })
         else { return nil }

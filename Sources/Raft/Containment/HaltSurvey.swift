@@ -75,6 +75,12 @@ struct HaltSurvey: Sendable {
             if let report, report.applied >= entry, report.commit >= lastDecision {
                 return Verdict(resolution: .installingSnapshot(from: member))
             }
+            // An older release neither halts nor reports. If it leads, the others can ask it for a snapshot.
+            if let contact = self[member], !contact.takesReports, now - contact.heardAt < timeout,
+                configuration.hasVote(member)
+            {
+                return Verdict(resolution: .installingSnapshot(from: member))
+            }
             if let evidence = member == leader ? own : report?.evidence,
                 evidence.position.index == entry, !evidence.isMovingOn
             {

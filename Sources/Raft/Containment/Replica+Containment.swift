@@ -9,6 +9,8 @@ struct ContainmentState: Sendable {
     let inspector: CommandInspector
     /// nil unless the member is halted.
     var resolver: HaltResolver?
+    var scan: HeldLogScan?
+    var filter: ProposalFilter = ProposalFilter()
     var nextReport: MonotonicTime = .zero
     var nextSnapshotRequest: MonotonicTime = .zero
     /// Rejected commands are reported at most once a second.
@@ -47,22 +49,27 @@ extension Replica {
     mutating func contain(at now: Moment) {
         if containment.horizon != nil { trackHorizon(at: now) }
         guard !containment.gate.isIdle else { return }
-        updateGate()
+        updateGate(at: now)
         if containment.resolver != nil { resolveHalt(at: now) }
     }
 
-    mutating func updateGate() {
+    mutating func updateGate(at now: Moment) {
         containment.gate.update(applied: applied, settled: core.settledIndex)
         let gate: ApplyGate = containment.gate
         if let decision = gate.violation(applied: applied), decision.index <= core.commitIndex {
             containment.violation = decision.command
         }
         if let halt, halt.position != gate.blocker?.position {
-            endSkipCalls(nil)
+            let isSkipped: Bool = gate.decisions.all.contains { $0.command == halt.position }
+            if isSkipped, let command = containment.resolver?.command {
+                containment.filter.ban(command, at: now.monotonic)
+            }
+            endSkipCalls(isSkipped ? nil : .outcomeUnknown)
             containment.resolver = nil
         }
-        guard containment.resolver == nil, let suspect = gate.blocker, let entry = gate.heldEntry,
-            entry.index == suspect.position.index, entry.index == applied.next
+        guard let suspect = gate.blocker, let entry = gate.heldEntry,
+            entry.index == suspect.position.index, entry.index == applied.next,
+            scanHeldLog(from: suspect.position), containment.resolver == nil
         else { return }
         let bytes: ByteReader? = CommandRecord.command(at: suspect.position.offset, in: entry)
         if let bytes { output.readerJobs.append(.saveCommand(bytes, at: suspect.position)) }
@@ -70,8 +77,34 @@ extension Replica {
             suspect.isUntouchable ? nil : containment.inspector.label($0, suspect.position)
         }
         containment.resolver = HaltResolver(
-            suspect, label: label, file: bytes.map { _ in SavedCommands.path(suspect.position) })
+            suspect, command: bytes, label: label, at: now.monotonic)
         containment.nextReport = .zero
+    }
+
+    /// Reports the entries that a halt holds back, and returns whether all of them have been reported.
+    private mutating func scanHeldLog(from culprit: CommandPosition) -> Bool {
+        if containment.scan?.culprit.index != culprit.index {
+            containment.scan = HeldLogScan(culprit: culprit, next: culprit.index)
+        }
+        guard let scan = containment.scan, !scan.isReading else { return false }
+        guard scan.next >= window.first else {
+            containment.scan?.isReading = true
+            readLog(from: scan.next, through: window.first.previous, for: .halt)
+            return false
+        }
+        if scan.next <= window.last {
+            reportHeld(Array(window.entries(scan.next..<window.last.next)))
+        }
+        return true
+    }
+
+    mutating func reportHeld(_ entries: [LogEntry]) {
+        containment.scan?.isReading = false
+        guard let scan = containment.scan, scan.culprit.index == containment.gate.barrier,
+            entries.first?.index == scan.next
+        else { return }
+        output.containment.append(.held(entries, culprit: scan.culprit))
+        containment.scan?.next = scan.next + entries.count
     }
 
     mutating func endSkipCalls(_ error: SkipError?) {
@@ -158,7 +191,7 @@ extension Replica {
         case .retry:
             containment.gate.retry(position)
             report(.retrying(position))
-            updateGate()
+            updateGate(at: now)
         case .requestSnapshot(let source):
             guard now.monotonic >= containment.nextSnapshotRequest, !snapshots.receiver.hasAllParts
             else { return }

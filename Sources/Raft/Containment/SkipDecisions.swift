@@ -34,6 +34,8 @@ package struct SkipDecisions: Sendable, Equatable {
 package struct Precautions: Sendable {
     /// The offsets of the commands to skip.
     package let skipped: [UInt32]
+    /// True if the member has trapped outside the entry's commands. A watcher may be the cause, so none sees the entry.
+    var isUnwatched: Bool = false
 
     package init(skipping skipped: [UInt32]) { self.skipped = skipped }
 }

@@ -18,33 +18,16 @@ extension Replica {
         }
         let first = nextSequence
         var chunks: [OutboxChunk] = batch.stamped(stream: stream, first: first)
-        if versions.machine < abilities.machine.upperBound,
-            rejectPremature(in: &chunks, at: now) == count
-        {
-            return .failure(RejectedProposal(reason: .malformed))
+        if versions.machine < abilities.machine.upperBound || containment.filter.hasBan {
+            let inspector: CommandInspector = containment.inspector
+            let (rejected, reason): (Int, ContainmentEvent.Kind?) = containment.filter.apply(
+                to: &chunks, active: versions.machine, inspector, at: now.monotonic)
+            if let reason { reportRejection(reason, at: now) }
+            if rejected == count { return .failure(RejectedProposal(reason: .malformed)) }
         }
         nextSequence += UInt64(count)
         for chunk in chunks { outbox.accept(chunk, at: now.monotonic, deadline: deadline) }
         return .success(first..<nextSequence)
-    }
-
-    /// Replaces the commands that need a later machine version than the active one, and returns their number.
-    private mutating func rejectPremature(in chunks: inout [OutboxChunk], at now: Moment) -> Int {
-        let (active, inspector): (MachineVersion, CommandInspector) = (
-            versions.machine, containment.inspector
-        )
-        var (highest, total): (MachineVersion, Int) = (active, 0)
-        chunks = chunks.map { chunk in
-            let (bytes, count): ([UInt8], Int) = RejectedRecord.replacing(in: chunk.bytes) {
-                let required: MachineVersion = $0.command.map(inspector.requiredVersion) ?? .first
-                highest = max(highest, required)
-                return required > active
-            }
-            total += count
-            return OutboxChunk(first: chunk.first, count: chunk.count, bytes: bytes)
-        }
-        if total > 0 { reportRejection(.versionTooLow(required: highest, active: active), at: now) }
-        return total
     }
 
     /// Gives up a command of a batch of one, at the end of the turn: it is rejected as cancelled if it

@@ -126,6 +126,7 @@ extension Replica {
             if openJob?.entries.isEmpty == false { closeJob(committedBefore: index) }
             window.truncate(from: index)
             containment.gate.decisions.truncate(from: index)
+            if let next = containment.scan?.next { containment.scan?.next = min(next, index) }
         }
         if !request.appended.isEmpty, window.last < request.appended.lowerBound {
             // A follower's entries come with the message; a leader's are in the window already.
@@ -218,6 +219,7 @@ extension Replica {
             isReadingBack = false
             guard read.job.from == dispatched.next + readBack.count else { return }
             readBack.append(contentsOf: current.filter { $0.index <= core.commitIndex })
+        case .halt: reportHeld(current)
         case .follower(let peer):
             let last = current.last?.index ?? read.job.from.previous
             let byteCount = current.reduce(0) { $0 + $1.bytes.count }

@@ -178,7 +178,7 @@ package struct Replica: Sendable {
             survey: HaltSurvey(term: .zero, timeout: options.core.electionTimeoutMaximum * 2),
             inspector: inspector)
         noteRemoval(through: origin.last.index)
-        updateGate()
+        updateGate(at: now)
     }
 
     /// The member itself.

@@ -41,6 +41,8 @@ package struct ReplicaLogRead: Sendable {
         case apply
         /// A follower that is behind the window.
         case follower(MemberID)
+        /// The observer of the commands that a halt holds back.
+        case halt
     }
 
     package let purpose: Purpose

@@ -258,6 +258,7 @@ extension NodeLane where Machine: ~Copyable {
         } else {
             recorder?.move(to: CommandPosition(endOf: entry.index))
             let precautions: Precautions? = member.replica?.precautions(for: entry.index)
+            containment.hidesEntry = precautions?.isUnwatched ?? false
             result = try applier.apply(entry, awaiting: stream, precautions)
         }
         guard let result else { return }
@@ -270,7 +271,7 @@ extension NodeLane where Machine: ~Copyable {
             entry, own: result.outputs.last?.sequence, deadline: result.deadline,
             digest: { self.applier.digest(mayTakeLong: $0) }, at: now)
         if let recorded = result.recorded { history.append(recorded) }
-        if isWatched { for watcher in watchers { look(watcher.body) } }
+        if isWatched, !containment.hidesEntry { for watcher in watchers { look(watcher.body) } }
         if let last = result.outputs.last {
             proposalTimes.ended(through: last.sequence, at: now.monotonic)
             pending.finish(result.outputs, at: entry.index)

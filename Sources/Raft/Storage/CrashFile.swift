@@ -15,8 +15,9 @@
 /// | 48 | 4 | CRC32C of everything after it |
 /// | 52 | 4 | format version, 1 |
 /// | 56 | 8 | number of the start, see ``StartRecord`` |
-/// | 64 | 1 | number of suspects |
-/// | 65 | … | suspects: index 8, offset 4, traps 4, kills 4, three flags of 1; then zeros up to byte 512 |
+/// | 64 | 8 | a number that identifies the executable |
+/// | 72 | 1 | number of suspects |
+/// | 73 | … | suspects: index 8, offset 4, traps 4, kills 4, three flags of 1; then zeros up to byte 512 |
 package enum CrashFile {
     /// The words that change while the member runs.
     enum Word: Int {
@@ -30,8 +31,10 @@ package enum CrashFile {
     private static let version: UInt32 = 1
     private static let length: Int = 512
 
-    /// Reads the history, including the end of the last run, and the number of that run's start.
-    static func read(in fileSystem: any FileSystem) -> (history: CrashHistory, start: UInt64)? {
+    /// Reads the history, including the end of the last run, and that run's start and executable.
+    static func read(in fileSystem: any FileSystem) -> (
+        history: CrashHistory, start: UInt64, program: UInt64
+    )? {
         guard let file = try? fileSystem.open(path, .read) else { return nil }
         defer { fileSystem.close(file) }
         var bytes: [UInt8] = []
@@ -44,18 +47,19 @@ package enum CrashFile {
     /// Records the start of a run in a locked directory.
     /// - Returns: The history that the run begins with, and the open file; nil if it cannot be written.
     package static func beginRun(
-        in fileSystem: any FileSystem, isNewMember: Bool
+        in fileSystem: any FileSystem, isNewMember: Bool, program: UInt64
     ) -> (history: CrashHistory, file: FileHandle?) {
         let start: UInt64 = UInt64((try? StartRecord(in: fileSystem))?.latest?.count ?? 0)
         var history: CrashHistory = CrashHistory(isNewMember: isNewMember)
         if !isNewMember, let stored = read(in: fileSystem) {
             history = stored.history
             if stored.start &+ 1 != start { history.recordUnknownRuns() }
+            if stored.program != program { history.recordNewProgram() }
         }
         if let file = (try? fileSystem.open(path, .update)) ?? (try? fileSystem.open(path, .create))
         {
             do throws(FileError) {
-                try fileSystem.write(file, at: 0, encode(history, start: start))
+                try fileSystem.write(file, at: 0, encode(history, start: start, program: program))
                 try fileSystem.sync(file)
                 return (history, file)
             } catch {
@@ -68,7 +72,7 @@ package enum CrashFile {
         return (history, nil)
     }
 
-    private static func encode(_ history: CrashHistory, start: UInt64) -> [UInt8] {
+    private static func encode(_ history: CrashHistory, start: UInt64, program: UInt64) -> [UInt8] {
         var writer: ByteWriter = ByteWriter(capacity: length)
         for word: UInt64 in [0, 0, 0, history.horizon?.rawValue ?? .max, 0, 0] {
             writer.write(word)
@@ -76,6 +80,7 @@ package enum CrashFile {
         writer.write(UInt32(0))
         writer.write(version)
         writer.write(start)
+        writer.write(program)
         writer.write(UInt8(history.suspects.count))
         for suspect in history.suspects {
             writer.write(position: suspect.position)
@@ -90,13 +95,16 @@ package enum CrashFile {
         return writer.bytes
     }
 
-    private static func decode(_ bytes: [UInt8]) throws(DecodingFailure) -> (CrashHistory, UInt64) {
+    private static func decode(_ bytes: [UInt8]) throws(DecodingFailure) -> (
+        CrashHistory, UInt64, UInt64
+    ) {
         var reader: ByteReader = ByteReader(bytes)
         let end: RunEnd = try decodeEnd(from: &reader)
         guard try reader.read(UInt32.self) == CRC32C.checksum(bytes, in: 52..<length),
             try reader.read(UInt32.self) == version
         else { throw DecodingFailure("a crash history of version \(version)", at: 48) }
         let start: UInt64 = try reader.read()
+        let program: UInt64 = try reader.read()
         var history: CrashHistory = CrashHistory(isNewMember: false)
         for _ in 0..<(try reader.read(UInt8.self)) {
             history.suspects.append(
@@ -106,7 +114,7 @@ package enum CrashFile {
                     mayRetry: try Bool(from: &reader), isUntouchable: try Bool(from: &reader)))
         }
         history.record(end)
-        return (history, start)
+        return (history, start, program)
     }
 
     private static func decodeEnd(from reader: inout ByteReader) throws(DecodingFailure) -> RunEnd {

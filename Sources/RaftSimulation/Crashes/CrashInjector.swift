@@ -73,7 +73,7 @@ final class CrashInjector {
             switch output {
             case .horizon(let index): records[member.position].run.horizon = index
             case .event(let event): if let point = CrashMark(event) { mark(point) }
-            case .skipEnded: break
+            case .skipEnded, .held: break
             }
         }
     }
@@ -110,7 +110,7 @@ final class CrashInjector {
         guard let bug = commands.strike(member.id, in: entry.index, skipping: record.skipping)
         else { return true }
         if record.history.suspects.contains(where: {
-            $0.position == bug.position && $0.halts && !$0.mayRetry
+            $0.position == bug.position && $0.isAvoided
         }) {
             world.fail(
                 "a member that has died twice at a command does not apply it",

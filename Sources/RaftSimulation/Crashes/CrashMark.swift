@@ -25,7 +25,7 @@ package enum CrashMark: Int, CaseIterable, Sendable {
             }
         case .retrying: self = .commandRetried
         case .rebuilding: self = .rebuiltAfterSkip
-        case .skipped, .versionTooLow, .undecodable: return nil
+        case .skipped, .repeatRejected, .versionTooLow, .undecodable: return nil
         }
     }
 }

@@ -120,6 +120,7 @@ extension SimulationRecorder {
         case .read(let read):
             let range = "\(read.job.from)..\(read.job.through)"
             switch read.purpose {
+            case .halt: begin(member, isRead: true, "read \(range) while halted", now)
             case .apply: begin(member, isRead: true, "read \(range) to apply", now)
             case .follower(let id): begin(member, isRead: true, "read \(range) for \(id)", now)
             }

@@ -198,6 +198,7 @@ extension World {
         case .read(let read, _):
             trace.add(.logRead, member.id, at: now)
             switch read.purpose {
+            case .halt: break
             case .apply: mark(.fetchedToApply)
             case .follower: mark(.fetchedForFollower)
             }

@@ -32,8 +32,7 @@ final class HostedReplica: @unchecked Sendable {
             fileSystem: POSIXFileSystem(directory: directory)
         ) { [weak self] in self?.observe($0) }
         node.observeContainment { [weak self] event in
-            self?.write(event.level, LogRecord(event))
-            self?.server?.backEnd.refreshStatus()
+            self?.observe(event)
         }
         let loop: EventLoop = node.eventLoop
         loop.perform { [self] in serve(node, on: loop) }
@@ -75,6 +74,17 @@ final class HostedReplica: @unchecked Sendable {
         server?.close(because: error)
         (turnTakers, server) = ([], nil)
         (group, node) = (nil, nil)
+    }
+
+    private func observe(_ event: ContainmentEvent) {
+        server?.backEnd.refreshStatus()
+        guard case .halted(let halt) = event.kind else {
+            return write(event.level, LogRecord(event))
+        }
+        node?.status { [weak self] status in
+            let amongNodes: Halt = halt.mapMembers { status.node(of: $0) ?? $0 }
+            self?.write(event.level, LogRecord(ContainmentEvent(kind: .halted(amongNodes))))
+        }
     }
 
     private func write(_ level: Log.Level, _ record: LogRecord) {

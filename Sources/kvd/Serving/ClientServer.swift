@@ -71,6 +71,7 @@ final class ClientServer: @unchecked Sendable {
             },
             PhaseTaker { [unowned self] now in flush(now) },
         ]
+        node.observeHeldCommands { [unowned self] in backEnd.held($0) }
         node.watch { [unowned self] store, context in
             backEnd.applied(store, at: context.appliedIndex)
         }

@@ -23,7 +23,7 @@ extension ContainmentEvent {
     var level: Log.Level {
         switch kind {
         case .halted, .skipped, .rebuilding: .error
-        case .retrying, .versionTooLow, .undecodable: .warning
+        case .retrying, .repeatRejected, .versionTooLow, .undecodable: .warning
         }
     }
 }

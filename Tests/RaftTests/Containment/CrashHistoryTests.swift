@@ -51,6 +51,17 @@ import Testing
         }
     }
 
+    @Test func `after a trap outside an entry's commands, watchers do not see that entry`() {
+        var (history, end) = (CrashHistory(isNewMember: true), RunEnd())
+        (end.kind, end.position, end.applied) = (
+            .trapped, CommandPosition(endOf: LogIndex(7)), LogIndex(7)
+        )
+        history.record(end)
+        var gate = ApplyGate(decisions: SkipDecisions(), suspects: history.suspects, skipped: [])
+        #expect(gate.precautions(for: LogIndex(7), commit: LogIndex(9))?.isUnwatched == true)
+        #expect(gate.precautions(for: LogIndex(8), commit: LogIndex(9)) == nil)
+    }
+
     @Test func `a member that traps while it names the command leaves it alone`() {
         #expect(history(trap, trap).suspects.map(\.isUntouchable) == [false])
         #expect(history(trap, trap, trap).suspects.map(\.isUntouchable) == [true])

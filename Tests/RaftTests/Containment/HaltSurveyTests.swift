@@ -63,6 +63,17 @@ import Testing
         #expect(verdict(retry, report(), asked: true) == .init(resolution: .waiting(for: [ids[2]])))
     }
 
+    @Test func `a voter of an older release takes over instead of being waited for`() {
+        let peers = ids.map { Peer(id: $0, address: "\($0)") }
+        let members = ConfigurationHistory(
+            .init(index: .zero, configuration: Configuration(founders: peers)))
+        var survey = HaltSurvey(term: Term(2), timeout: .seconds(1))
+        survey.heard(ids[2], takesReports: false, at: now)
+        let verdict = survey.verdict(
+            of: ids[0], proof, among: members, since: .zero, lastDecision: .zero, at: now)
+        #expect(verdict.resolution == .installingSnapshot(from: ids[2]))
+    }
+
     @Test func `a report survives the wire`() throws {
         let risks = Halt.Risks(unreachable: [ids[0]], killed: ids, hasRemovedMember: true)
         let resolutions: [Halt.Resolution] = [

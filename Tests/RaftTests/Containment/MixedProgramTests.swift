@@ -46,7 +46,7 @@ import Testing
         let events = Locked<[ContainmentEvent.Kind]>([])
         func make<Machine: StateMachine>(_ number: Int) throws -> RaftNode<Machine>
         where Machine.Environment == Void {
-            var configuration = try NodeConfiguration(member: number, of: ["a", "b"])
+            var configuration = NodeConfiguration(member: number, of: ["a", "b"])
             configuration.options.core.setElectionTimeout(.seconds(1))
             let node = try RaftNode<Machine>(
                 configuration, transport: network.makeTransport(),

@@ -12,7 +12,9 @@ package struct GroupHalt {
     package static func all(_ status: NodeStatus, _ replicas: [GroupReport]) -> [GroupHalt] {
         let halts: [(GroupNumber, Halt?)] =
             [(.directory, status.halt)]
-            + replicas.filter { $0.group != .directory }.map { ($0.group, $0.status?.halt) }
+            + replicas.filter { $0.group != .directory }.map {
+                ($0.group, $0.status?.haltAmongNodes)
+            }
         return halts.compactMap { group, halt in halt.map { GroupHalt(group: group, halt: $0) } }
     }
 
@@ -26,6 +28,11 @@ package struct GroupHalt {
             ("raft_halt_detail_group\(group)", halt.resolution.description),
         ]
     }
+}
+
+extension NodeStatus {
+    /// The halt of a data group's replica, with the ids of nodes, which are the ones that operators know.
+    fileprivate var haltAmongNodes: Halt? { halt?.mapMembers { node(of: $0) ?? $0 } }
 }
 
 extension Halt {

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-/// Carries out a member's ``ContainmentOutput`` for a node. Confined to the event loop, except for ``observer`` and ``stalls``.
+/// Carries out a member's ``ContainmentOutput`` for a node. Confined to the event loop, except for the observers and ``stalls``.
 final class ContainmentDriver: @unchecked Sendable {
     typealias Completion = @Sendable (Result<Void, SkipError>) -> Void
 
@@ -11,6 +11,9 @@ final class ContainmentDriver: @unchecked Sendable {
     let observer: Locked<@Sendable (ContainmentEvent) -> Void> = Locked {
         Console.write("swift-raft: \($0)\n", to: .standardError)
     }
+    let heldObserver: Locked<(@Sendable (HeldCommand) -> Void)?> = Locked(nil)
+    /// True if watchers do not see the entry that is being applied; see ``Precautions/isUnwatched``.
+    var hidesEntry: Bool = false
     private var callers: [Completion] = []
     /// Gets an element whenever a halt waits for an operator or a corrected program.
     let stalls: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
@@ -26,6 +29,13 @@ final class ContainmentDriver: @unchecked Sendable {
                 observer.withLock { $0 }(event)
                 if case .halted(let halt) = event.kind, halt.resolution.needsIntervention {
                     stalls.continuation.yield()
+                }
+            case .held(let entries, let culprit):
+                guard let observer = heldObserver.withLock({ $0 }) else { break }
+                for entry in entries {
+                    for command in HeldCommand.all(in: entry, culprit: culprit) {
+                        observer(command)
+                    }
                 }
             case .horizon(let index): recorder?.setHorizon(index)
             case .skipEnded(let error):

@@ -97,7 +97,7 @@ struct CrashFileOwner: Sendable {
         }
         hasOpened = true
         let (history, file): (CrashHistory, FileHandle?) = CrashFile.beginRun(
-            in: fileSystem, isNewMember: isNewMember)
+            in: fileSystem, isNewMember: isNewMember, program: Process.executableStamp)
         recorder = file.flatMap(CrashRecorder.init)
         return (history, recorder)
     }

@@ -11,6 +11,16 @@ extension RaftNode where Machine: ~Copyable {
         lane.containment.observer.withLock { $0 = observer }
     }
 
+    /// Sets the observer of the commands that a halt keeps this member from applying. Call it before ``run()``.
+    ///
+    /// A halted member's state can be much older than it was before the crash. If the state decides who may use your
+    /// service, follow the later changes of permissions here.
+    /// - Parameter observer: Called on the event loop in log order. It gets the whole log from the halted entry on before
+    ///   the halt is reported, and later commands as they arrive.
+    public func observeHeldCommands(_ observer: @escaping @Sendable (HeldCommand) -> Void) {
+        lane.containment.heldObserver.withLock { $0 = observer }
+    }
+
     /// The machine version that is active on this member, or `nil` if it is not serving.
     ///
     /// Access this property only on the event loop.

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A command that is in a halted member's log, but that the member has not applied. It may be uncommitted.
+public struct HeldCommand: Sendable {
+    /// The command's position.
+    public let position: CommandPosition
+    /// The encoded command.
+    public let bytes: ByteReader
+    /// Whether the member is halted at this command.
+    public let isCulprit: Bool
+
+    /// The commands of an entry.
+    static func all(in entry: LogEntry, culprit: CommandPosition) -> [HeldCommand] {
+        ((try? CommandRecord.all(in: entry)) ?? []).enumerated().compactMap { offset, record in
+            let position: CommandPosition = CommandPosition(
+                index: entry.index, offset: UInt32(offset))
+            return record.command.map {
+                HeldCommand(position: position, bytes: $0, isCulprit: position == culprit)
+            }
+        }
+    }
+}
+
+/// How far a member has reported the entries that a halt holds back.
+struct HeldLogScan: Sendable {
+    let culprit: CommandPosition
+    var next: LogIndex
+    /// True while entries are being read from disk.
+    var isReading: Bool = false
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Rejects proposed commands that some member could not run.
+struct ProposalFilter: Sendable {
+    /// The last skipped command. A client that lost its connection in the crash is likely to send it again.
+    private var banned: (bytes: [UInt8], until: MonotonicTime)?
+
+    var hasBan: Bool { banned != nil }
+
+    mutating func ban(_ command: ByteReader, at now: MonotonicTime) {
+        banned = (command.copy(command.position..<command.end), now + .seconds(60))
+    }
+
+    /// Puts a ``RejectedRecord`` in the place of each command that is banned or needs a later version than `active`.
+    /// - Returns: How many commands were replaced, and why the last one was.
+    mutating func apply(
+        to chunks: inout [OutboxChunk], active: MachineVersion, _ inspector: CommandInspector,
+        at now: MonotonicTime
+    ) -> (count: Int, reason: ContainmentEvent.Kind?) {
+        if let until = banned?.until, now >= until { banned = nil }
+        var (total, last): (Int, ContainmentEvent.Kind?) = (0, nil)
+        for (index, chunk) in chunks.enumerated() {
+            let (bytes, count): ([UInt8], Int) = RejectedRecord.replacing(in: chunk.bytes) {
+                guard let reason = reason(against: $0, active: active, inspector) else {
+                    return false
+                }
+                last = reason
+                return true
+            }
+            total += count
+            chunks[index] = OutboxChunk(first: chunk.first, count: chunk.count, bytes: bytes)
+        }
+        return (total, last)
+    }
+
+    private func reason(
+        against record: CommandRecord, active: MachineVersion, _ inspector: CommandInspector
+    ) -> ContainmentEvent.Kind? {
+        guard let command = record.command else { return nil }
+        // A command with a stamp or token may be the retry of one that was executed before the crash.
+        if !record.head.keepsOutput, command.remaining == banned?.bytes.count,
+            command.copy(command.position..<command.end) == banned?.bytes
+        {
+            return .repeatRejected
+        }
+        let required: MachineVersion = inspector.requiredVersion(command)
+        return required > active ? .versionTooLow(required: required, active: active) : nil
+    }
+}
