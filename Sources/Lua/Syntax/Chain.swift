@@ -2,21 +2,21 @@
 
 /// Operations of which each takes the result of the previous one, such as `f()()` or `a.b.c + d`.
 ///
-/// The syntax tree of a chain is as deep as the chain is long, so the compiler must not recurse along it.
+/// The syntax tree of a chain is as deep as the chain is long, so the compiler must not recurse along it. Within one
+/// level of the parser's nesting, the precedence of operators never rises from left to right. So the compiler descends
+/// through at most an `or`, an `and`, a chain, a concatenation and another chain before it reaches the next level.
 struct Chain {
     /// The first operation, or the whole expression if it is no chain.
     private(set) var start: SyntaxTree.Node
     /// The other operations, in the order of execution.
     private(set) var links: [SyntaxTree.Node] = []
 
-    init(endingAt end: SyntaxTree.Node, in tree: SyntaxTree, _ dialect: Dialect) {
+    init(endingAt end: SyntaxTree.Node, in tree: SyntaxTree) {
         func input(of node: SyntaxTree.Node) -> SyntaxTree.Node? {
             switch tree.expressions[node] {
-            case .call(let left, _): left
-            case .method(let left, _, _), .index(let left, _), .arithmetic(_, let left, _),
-                .comparison(_, let left, _):
-                // The basic dialect takes a register for each of these, which bounds its recursion.
-                dialect == .extended ? left : nil
+            case .call(let left, _), .method(let left, _, _), .index(let left, _),
+                .arithmetic(_, let left, _), .comparison(_, let left, _):
+                left
             case .nil, .true, .false, .varargs, .number, .string, .local, .upvalue, .global,
                 .function,
                 .concatenation, .unary, .not, .and, .or, .table, .parentheses:

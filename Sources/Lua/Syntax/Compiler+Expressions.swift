@@ -26,30 +26,42 @@ extension Compiler {
     /// Computes a value into the next free register.
     @discardableResult
     mutating func push(_ node: Node) throws(SyntaxFault) -> Int {
-        let chain: Chain = Chain(endingAt: node, in: tree, dialect)
-        let register: Int = try push(startOfChain: chain.start)
-        for link in chain.links { try apply(link, to: register) }
+        let chain: Chain = Chain(endingAt: node, in: tree)
+        for link in chain.links { _ = try allocate(reservedRegisters(of: link)) }
+        var register: Int = try push(startOfChain: chain.start)
+        for link in chain.links { register = try apply(link, to: register) }
         return register
     }
 
-    /// Replaces the value in the last register with the result of an operation on it.
-    private mutating func apply(_ link: Node, to register: Int) throws(SyntaxFault) {
+    /// How far below its input a link puts its result.
+    private func reservedRegisters(of link: Node) -> Int {
+        switch (dialect, tree.expressions[link]) {
+        case (.extended, _), (.basic, .call): 0
+        case (.basic, .method): 2
+        case (.basic, _): 1
+        }
+    }
+
+    /// Applies an operation to the value in the last register.
+    /// - Returns: The register of the result, which is now the last.
+    private mutating func apply(_ link: Node, to input: Int) throws(SyntaxFault) -> Int {
+        let target: Int = input - reservedRegisters(of: link)
         switch tree.expressions[link] {
-        case .call(_, let arguments): try call(link, at: register, arguments, results: 1)
+        case .call(_, let arguments): try call(link, at: target, arguments, results: 1)
         case .method(_, let name, let arguments):
-            _ = try allocate()
-            try method(link, name, of: register, into: register)
-            try call(link, at: register, arguments, results: 1)
-        case .index(_, let key): try index(link, register, key, into: register)
+            if target == input { _ = try allocate() }
+            try method(link, name, of: input, into: target)
+            try call(link, at: target, arguments, results: 1)
+        case .index(_, let key): try index(link, input, key, into: target)
         case .arithmetic(let opcode, _, let right):
-            try arithmetic(link, opcode, register, right, into: register)
+            try arithmetic(link, opcode, input, right, into: target)
         case .comparison(let comparison, _, let right):
-            load(
-                trueAfter: [try compare(link, comparison, register, right, jumpIf: true)],
-                into: register)
+            let jump: Int = try compare(link, comparison, input, right, jumpIf: true)
+            load(trueAfter: [jump], into: target)
         case _: break
         }
-        release(from: register + 1)
+        release(from: target + 1)
+        return target
     }
 
     private mutating func push(startOfChain node: Node) throws(SyntaxFault) -> Int {
