@@ -52,6 +52,7 @@ struct Complaint: Error {
             case .cannotConnect:
                 "Check that kvd is running, or set --endpoints HOST:PORT,..."
             case .outcomeUnknown: "Check whether it took effect before you repeat it."
+            case .notExecuted(_, let message) where message.contains("skip-command"): ""
             case .notExecuted:
                 "The command had no effect. Repeat it when a majority of the members is up."
                     + " See: kvcli endpoint status"

@@ -88,7 +88,9 @@ struct SkipCommand: Equatable {
     {
         var reports: [EndpointReport] = await EndpointReport.askAll(
             arguments.endpoints, for: .health, arguments)
-        if reports.allSatisfy({ $0.failure != nil }), let error = reports.last?.failure {
+        if reports.allSatisfy({ $0.failure != nil }),
+            let error = (reports.first(where: \.isReachable) ?? reports.last)?.failure
+        {
             throw Complaint(error, endpointCount: reports.count)
         }
         let members: Value? = try? await call(

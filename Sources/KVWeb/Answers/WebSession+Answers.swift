@@ -36,7 +36,11 @@ extension WebSession {
     private mutating func tellReadiness(_ report: MemberReport, _ verbose: Bool) {
         var checks = [
             ("leader", report.status.leader != nil, "no leader is known"),
-            ("read", report.isReadable, "cannot confirm a read with a majority"),
+            (
+                "read", report.isReadable,
+                report.status.halt == nil
+                    ? "cannot confirm a read with a majority" : "halted after repeated crashes"
+            ),
             ("disk", !report.isDiskSilent, "the disk is not responding"),
         ]
         if report.isCreatingGroups {

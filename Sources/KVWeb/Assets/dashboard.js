@@ -104,6 +104,7 @@ function describe(member, groups) {
   if (member.isAway) return ['Down', member.silentMs >= 1000 ? `for ${duration(member.silentMs)}` : '']
   const note = !member.isReached ? 'unreachable from here' : member.voter === false ? 'learner' : ''
   if (member.isUnknown) return ['Unknown', note]
+  if (member.isReached && member.report.halts) return ['Halted', `at log position ${member.report.halts[0].position}`]
   if (groups && cluster.leaderId && !member.lag) {
     const own = groups.filter(g => g.replicas.some(r => r.node === member.id))
     const share = own.length ? `leads ${own.filter(g => g.leader === member.id).length} of its ${count(own.length, 'group')}` : 'no groups'

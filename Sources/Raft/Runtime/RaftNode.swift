@@ -320,7 +320,7 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     /// ```
     ///
     /// The index increases by one with each call. A larger step means that the member installed a
-    /// snapshot from another member, and the entries in between were not observed.
+    /// snapshot from another member, or has crashed at an entry before. Those were not observed.
     ///
     /// The watch lasts until the node stops. Use ``startWatching(_:)`` for one that you can cancel,
     /// and ``appliedCommands(timeout:)`` to receive the commands and their outputs.

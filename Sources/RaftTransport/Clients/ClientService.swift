@@ -95,7 +95,7 @@ public final class ClientService<Machine: StateMachine & ~Copyable>: Sendable {
         }
         driver.start()
         // The owner of the node learns from `RaftNode.run()` why it did not become ready.
-        if (try? await node.ready()) != nil {
+        if (try? await node.readyOrStalled()) != nil {
             driver.markReady()
             for await _ in node.roles {}
         }

@@ -2,7 +2,7 @@
 
 internal import SwiftRaftPlatform
 
-/// Carries out a member's ``ContainmentOutput`` for a node. Confined to the event loop, except for the observers and ``stalls``.
+/// Carries out a member's ``ContainmentOutput`` for a node. Confined to the event loop, except for what is locked.
 final class ContainmentDriver: @unchecked Sendable {
     typealias Completion = @Sendable (Result<Void, SkipError>) -> Void
 
@@ -15,9 +15,8 @@ final class ContainmentDriver: @unchecked Sendable {
     /// True if watchers do not see the entry that is being applied; see ``Precautions/isUnwatched``.
     var hidesEntry: Bool = false
     private var callers: [Completion] = []
-    /// Gets an element whenever a halt waits for an operator or a corrected program.
-    let stalls: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
-        AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    /// True once a halt has waited for an operator or a corrected program.
+    let hasStalled: Locked<Bool> = Locked(false)
 
     /// Has a caller wait for the result of the pending skip.
     func awaitSkip(_ completion: @escaping Completion) { callers.append(completion) }
@@ -28,7 +27,7 @@ final class ContainmentDriver: @unchecked Sendable {
             case .event(let event):
                 observer.withLock { $0 }(event)
                 if case .halted(let halt) = event.kind, halt.resolution.needsIntervention {
-                    stalls.continuation.yield()
+                    hasStalled.withLock { $0 = true }
                 }
             case .held(let entries, let culprit):
                 guard let observer = heldObserver.withLock({ $0 }) else { break }

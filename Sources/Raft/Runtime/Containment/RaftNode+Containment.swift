@@ -29,13 +29,14 @@ extension RaftNode where Machine: ~Copyable {
         return lane.member.replica?.versions.machine
     }
 
-    /// Waits like ``ready()``, but not for an operator, who needs a running program to end a halt. Call it once.
-    func readyOrStalled() async throws {
+    /// Waits like ``ready()``, but not for an operator, who needs a running program to end a halt.
+    package func readyOrStalled() async throws {
         try await withThrowingTaskGroup { tasks in
             tasks.addTask { try await self.ready() }
             tasks.addTask {
-                for await _ in self.lane.containment.stalls.stream { return }
-                throw CancellationError()
+                while !self.lane.containment.hasStalled.withLock({ $0 }) {
+                    try await Task.sleep(for: .milliseconds(100))
+                }
             }
             defer { tasks.cancelAll() }
             try await tasks.next()
