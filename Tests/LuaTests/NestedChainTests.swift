@@ -26,7 +26,7 @@ import Testing
         -> String?
     {
         let parts = construct.split(separator: "@").map(String.init)
-        let end = parts[1] + String(repeating: link, count: Self.chains[link]!)
+        let end = parts[1] + String(repeating: link, count: Self.chains[link] ?? 0)
         let text =
             "return " + String(repeating: parts[0], count: depth) + "a"
             + String(repeating: end, count: depth)
