@@ -96,6 +96,39 @@ def permissions():
         Import(cluster, file, *login).ends(0, "Copied 2 keys")
 
 
+def hidden_limits():
+    """A limit is read in either of two ways. A user with neither is warned, and can import."""
+    with target(max_memory="1mi") as cluster, cluster.proxy() as connection:
+        password = cluster.folder / "password"
+        password.write_text("secret")
+        login = ("--user", "importer", "--password-file", password)
+        user = ("ACL", "SETUSER", "importer", "on", ">secret", "~*", "+@all")
+        file = aof(cluster, *(["SET", key, "v" * 10_000] for key in range(200)))
+        for rule in ("-info", "-config"):
+            connection.call(*user, rule)
+            refuses(cluster, 1, "--max-memory", file, *login)
+        file = aof(cluster, "SET a 1")
+        expect("Warning" not in Import(cluster, file).ends(0, "Done.").text, "a needless warning")
+        connection.call(*user, "-info", "-config")
+        Import(cluster, file, *login, "--replace").ends(0, "--max-memory (needs INFO)")
+
+
+def script_slots():
+    """In a sharded cluster, a script must stay in the slot of its keys."""
+    with target(groups=2) as cluster:
+        write = "redis.call('set', '{a}b', 1)"
+        for phrase, *words in (
+            ("outside the slot", write, 1, "b"),
+            ("outside the slot", write, 0),
+            ("cannot flush", "redis.call('flushall')", 1, "a"),
+        ):
+            refuses(cluster, 3, phrase, aof(cluster, ["EVAL", *words]))
+        load = ["FUNCTION", "LOAD", library("a")]
+        file = aof(cluster, "SET a 1", "FLUSHALL", "RPUSH a 1", load, ["EVAL", write, 1, "a"])
+        running = Import(cluster, file).ends(0, "Copied 2 keys")
+        expect("Warning" not in running.text, "a needless warning")
+
+
 def export_warning():
     """An export names the stream entries whose lengths Redis 7.0 cannot read."""
     for groups in (1, 2):
@@ -121,7 +154,8 @@ def export(cluster):
 
 
 def body(options):
-    checks = [wide_entry, failing_commands, memory_limits, permissions, export_warning]
+    checks = [wide_entry, failing_commands, memory_limits, permissions]
+    checks += [hidden_limits, script_slots, export_warning]
     run_checks(select_checks(checks, options.names))
 
 

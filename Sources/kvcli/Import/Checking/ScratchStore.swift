@@ -28,6 +28,11 @@ final class ScratchStore {
         (self.version, self.keepsAllKeys, self.capacity) = (version, keepsAllKeys, capacity)
     }
 
+    /// Makes the store a group that owns all slots, so that it enforces the rules of a sharded cluster.
+    func enableSharding() throws(KVError) {
+        try apply(KVCommand(DirectoryChange.enable(groups: 1, replicas: 1)))
+    }
+
     /// - Throws: The command's error reply.
     func run(_ words: [[UInt8]], database: Int) throws(KVError) -> Growth {
         guard let id = CommandID(named: words[0]), id.kind != .gateway else { return Growth() }
@@ -40,7 +45,7 @@ final class ScratchStore {
         try makeSpace(before: words, id)
         if hasOverflowed, !id.isScripting || id.isScript { return Growth() }
         let before: Growth = size
-        try apply(command)
+        try apply(routed(command, SlotUse(words)))
         return Growth(
             datasetBytes: size.datasetBytes - before.datasetBytes,
             keyBytes: size.keyBytes - before.keyBytes)
@@ -55,7 +60,22 @@ final class ScratchStore {
         let mayDrop: Bool = isIndependent && !keepsAllKeys
         guard size.datasetBytes > (mayDrop ? capacity / 32 : capacity) else { return }
         if !mayDrop { hasOverflowed = true }
-        try apply(KVCommand("FLUSHALL"))
+        try apply(routed(KVCommand("FLUSHALL"), .flushes))
+    }
+
+    private func routed(_ command: KVCommand, _ use: @autoclosure () -> SlotUse) throws(KVError)
+        -> KVCommand
+    {
+        guard let slots = store.slots else { return command }
+        switch use() {
+        case .none: return command
+        case .slot(let slot):
+            return command.routed(SlotRoute(slot: slot, epoch: slots.owners[slot].epoch))
+        case .readsAll, .flushes:
+            return command.routed(
+                SlotRoute(slot: SlotRoute.wholeGroup, epoch: slots.owners.digest(of: slots.group)))
+        case .refused(let error): throw error
+        }
     }
 
     private func apply(_ command: KVCommand) throws(KVError) {

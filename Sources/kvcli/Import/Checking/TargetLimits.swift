@@ -20,20 +20,24 @@ struct TargetLimits {
     /// The limit on the queued commands of a transaction.
     var queuedBytes: Int = .max
     var version: MachineVersion = KVStore.machineVersions.upperBound
+    /// For each question that the cluster has refused, what cannot be checked and why.
+    var gaps: [String] = []
 }
 
 extension TargetLimits {
-    /// The fields of a member's `INFO`, and its setting `maxmemory-clients`.
+    /// The fields of a member's `INFO`, and the settings from `CONFIG GET`.
     private typealias Settings = [String: String]
 
-    /// Asks the members. A setting that no member reveals counts as no limit.
+    /// Asks the members. A setting that no member reveals counts as no limit, and is listed in `gaps`.
     init(of target: ImportTarget) throws {
         let questions: [[String]] = [
             ["INFO", "memory", "raft"], ["CONFIG", "GET", "maxmemory-clients"],
+            ["CONFIG", "GET", "maxmemory"],
         ]
         let members: [Settings] = try target.askEachMember(questions).map { replies in
             var settings: Settings = EndpointReport.fields(of: replies[0])
             settings["maxmemory-clients"] = replies[1].elements?.last?.text
+            settings["maxmemory"] = settings["maxmemory"] ?? replies[2].elements?.last?.text
             return settings
         }
         self.init()
@@ -42,9 +46,20 @@ extension TargetLimits {
         version = min(version, MachineVersion(UInt32(clamping: active)))
         groups[0].datasetBytes = Self.least("maxmemory", of: members)
         groups[0].keyBytes = Self.least("resident_key_limit", of: members)
-        guard target.isSharded,
-            let list = GroupList(try target.ask([["KV.GROUP", "LIST"]])[0]), !list.groups.isEmpty
-        else { return }
+        for (field, what, command) in [
+            (target.isSharded ? "maxmemory_member" : "maxmemory", "--max-memory", "INFO"),
+            ("raft_machine_version", "--resident-memory and machine version", "INFO"),
+            ("maxmemory-clients", "--client-memory", "CONFIG GET"),
+        ] where members.allSatisfy({ $0[field] == nil }) {
+            gaps.append("\(what) (needs \(command))")
+        }
+        guard target.isSharded else { return }
+        guard let list = GroupList(try target.ask([["KV.GROUP", "LIST"]])[0]), !list.groups.isEmpty
+        else {
+            groups = [Group()]
+            gaps.append("memory limits for each group (needs KV.GROUP LIST)")
+            return
+        }
         groups = list.groups.map { Self.share(of: $0, in: list, members) }
     }
 

@@ -5,6 +5,7 @@ import KVStateMachine
 /// Takes the commands of an import in place of the cluster, and finds those that the cluster would refuse.
 final class TrialRun {
     private let store: ScratchStore
+    private let gaps: [String]
     private var capacity: CapacityCheck
     private var permissions: PermissionCheck
 
@@ -12,6 +13,8 @@ final class TrialRun {
     init(for target: ImportTarget, replaysAOF: Bool) throws {
         let limits: TargetLimits = try TargetLimits(of: target)
         store = ScratchStore(version: limits.version, keepsAllKeys: replaysAOF)
+        if target.isSharded { try store.enableSharding() }
+        gaps = limits.gaps
         capacity = CapacityCheck(limits)
         permissions = try PermissionCheck(target)
     }
@@ -38,6 +41,12 @@ final class TrialRun {
     func finish(_ report: ImportReport) throws {
         if let (reason, option) = capacity.shortage {
             throw Complaint("\(reason). Nothing was written. Raise kvd's \(option)", .failure)
+        }
+        if !gaps.isEmpty {
+            report.say(
+                "Warning: this user cannot check the data against kvd's \(gaps.joined(separator: ", "))."
+                    + " If the data does not fit, the import fails partway, after --replace has deleted the old data."
+            )
         }
         guard store.hasOverflowed else { return }
         report.say(
