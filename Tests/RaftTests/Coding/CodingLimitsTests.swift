@@ -77,6 +77,49 @@ private func decoded<Value: Decodable>(_ bytes: [UInt8], as _: Value.Type) throw
             ])
     }
 
+    @Test func `a changed property leaves the values around it as they were`() throws {
+        enum Either<First: Decodable & Equatable, Second: Decodable & Equatable>: Decodable,
+            Equatable
+        {
+            case first(First)
+            case second(Second)
+            init(from decoder: any Decoder) throws {
+                let item = try decoder.singleValueContainer()
+                self =
+                    try (try? .first(item.decode(First.self))) ?? .second(item.decode(Second.self))
+            }
+        }
+        struct Old: Encodable { var before = 2.0, price = 1, after = [2.0] }
+        struct New: Decodable, Equatable {
+            var before = Either<Int, Double>.second(2)
+            var price = 1.0
+            var after = Either<[Int], [Double]>.second([2])
+        }
+        try expect(Array(repeating: Old(), count: 40), becomes: Array(repeating: New(), count: 40))
+
+        struct Inline: Decodable {
+            enum CodingKeys: CodingKey { case before, price, after }
+            init(from decoder: any Decoder) throws {
+                let container = try decoder.container(keyedBy: CodingKeys.self)
+                #expect((try? container.decode(Int.self, forKey: .before)) == nil)
+                _ = try container.decode(Double.self, forKey: .price)
+                #expect((try? container.decode([Int].self, forKey: .after)) == nil)
+            }
+        }
+        _ = try decoded(encoded(Old()).bytes, as: Inline.self)
+    }
+
+    @Test func `conversions in deep and wide values stay within the limit on work`() throws {
+        struct Tree<Number: Codable>: Codable {
+            var unchanged: [UInt8] = []
+            var children: [Tree] = []
+            var numbers: [Number]
+        }
+        let leaf = Tree(unchanged: Array(repeating: 0, count: 1 << 20), numbers: Array(0..<5000))
+        let deep = (0..<250).reduce(leaf) { Tree(children: [$0], numbers: [$1]) }
+        #expect(try decoded(encoded(deep).bytes, as: Tree<Double>.self).numbers == [249])
+    }
+
     @Test func `a type that tries several number types reads the one that was written`() throws {
         struct Number: Decodable {
             let isInteger: Bool
@@ -118,6 +161,13 @@ private func decoded<Value: Decodable>(_ bytes: [UInt8], as _: Value.Type) throw
 
     @Test func `recursion without containers ends with an error`() {
         #expect(throws: DecodingFailure.self) { try decoded([0], as: Endless.self) }
+        struct Converting: Decodable {
+            init(from decoder: any Decoder) throws {
+                _ = try Double(from: decoder)
+                self = try decoder.singleValueContainer().decode(Self.self)
+            }
+        }
+        #expect(throws: DecodingFailure.self) { try decoded([0], as: Converting.self) }
     }
 
     @Test func `repeated keys do not multiply the work`() throws {

@@ -24,8 +24,12 @@ final class CBORSource {
     private var skipper: CBORSkipper = CBORSkipper()
     /// The offsets of the values by key, for each large map that is not read in order.
     private var indexes: [Int: [MapKey: Int]] = [:]
-    /// True if values convert between types, and errors have the types, as with JSON.
-    private var isLenient: Bool = false
+    /// Set while the innermost `init(from:)` is one that has failed to decode strictly.
+    private var repair: CBORRepair?
+    /// Saves each level of a repair from finding the same error again. It is nil until the first repair.
+    private var strictErrors: [CBORRepair.Read: any Error]?
+    /// True if keys and containers convert, and their errors have the types, as with JSON.
+    private var isLenient: Bool { repair != nil }
     /// The number of `init(from:)` calls in progress.
     private var calls: Int = 0
     /// How many more elements may be visited. A type that tries alternatives could otherwise take exponential time.
@@ -48,15 +52,15 @@ final class CBORSource {
 
     /// Decodes a whole value, and leaves the reader after it.
     ///
-    /// Conversions apply only if the value does not decode without them. So a type that tells `2` from `2.0` by trying
+    /// Conversions apply only to items whose errors the types do not handle. So a type that tells `2` from `2.0` by trying
     /// both reads back what it wrote.
     func decodeAll<Value: Decodable>(at offset: Int) throws(DecodingFailure) -> Value {
         let end: Int = try end(ofItemAt: offset)
         var value: Value
         do {
             do { value = try decode(Value.self, at: offset, in: 0) } catch {
-                (isLenient, places) = (true, [])
-                value = try decode(Value.self, at: offset, in: 0)
+                strictErrors = [:]
+                value = try repaired(at: offset, in: 0).get()
             }
         } catch {
             throw exceeded ?? failure(error, decoding: Value.self)
@@ -66,22 +70,76 @@ final class CBORSource {
         return value
     }
 
+    /// - Parameter isAttempt: True if `repair` belongs to this value, and not to the one around it.
     func decode<Value: Decodable>(
-        _: Value.Type, at offset: Int, in level: Int
+        _: Value.Type, at offset: Int, in level: Int, isAttempt: Bool = false
     ) throws -> Value {
+        // This frame is on the stack once for each call in progress, so other work has its own functions.
+        if isLenient, !isAttempt { return try decodePart(Value.self, at: offset, in: level) }
         calls += 1
         defer { calls -= 1 }
+        try checkLimits(at: offset)
+        if Value.self == [UInt8].self, let value: Value = try byteArray(at: offset) { return value }
+        do { return try Value(from: CBORDecoder(source: self, offset: offset, level: level)) } catch
+        {
+            if !isAttempt { remember(error, of: CBORRepair.Read(Value.self, at: offset)) }
+            throw error
+        }
+    }
+
+    private func checkLimits(at offset: Int) throws {
         if calls > CBOR.maximumCalls {
             exceeded = DecodingFailure(
                 "at most \(CBOR.maximumCalls) levels of nested values", at: offset)
         }
         if let exceeded { throw exceeded }
         reader.seek(to: offset)
-        if Value.self == [UInt8].self {
-            if let bytes = try bytes(at: offset), let value = bytes as? Value { return value }
-            guard isLenient else { throw DecodingFailure("bytes", at: offset) }
+    }
+
+    private func byteArray<Value>(at offset: Int) throws -> Value? {
+        if let bytes = try bytes(at: offset) { return bytes as? Value }
+        guard isLenient else { throw DecodingFailure("bytes", at: offset) }
+        return nil
+    }
+
+    private func remember(_ error: (any Error)?, of read: CBORRepair.Read) {
+        strictErrors?[read] = error
+    }
+
+    /// Decodes a part of the value under repair: strictly if that works, and otherwise with a repair of its own.
+    private func decodePart<Value: Decodable>(_: Value.Type, at offset: Int, in level: Int) throws
+        -> Value
+    {
+        let read: CBORRepair.Read = CBORRepair.Read(Value.self, at: offset)
+        let outer: CBORRepair? = repair.take()
+        // A repair takes more stack.
+        calls += 2
+        defer { (repair, calls) = (outer, calls - 2) }
+        if let known: Result<Value, any Error> = outer?.result(of: read) { return try known.get() }
+        do {
+            if let known = strictErrors?[read] { throw known }
+            return try decode(Value.self, at: offset, in: level)
+        } catch {
+            guard outer?.requestConversion(at: offset) == true else { throw error }
         }
-        return try Value(from: CBORDecoder(source: self, offset: offset, level: level))
+        remember(nil, of: read)
+        let result: Result<Value, any Error> = repaired(at: offset, in: level)
+        outer?.keep(result, of: read)
+        return try result.get()
+    }
+
+    private func repaired<Value: Decodable>(at offset: Int, in level: Int) -> Result<
+        Value, any Error
+    > {
+        let attempts: CBORRepair = CBORRepair()
+        repair = attempts
+        while true {
+            do {
+                return .success(try decode(Value.self, at: offset, in: level, isAttempt: true))
+            } catch {
+                guard exceeded == nil, attempts.widen() else { return .failure(error) }
+            }
+        }
     }
 
     func item<Item: CBORItem>(at offset: Int) throws -> Item {
@@ -92,7 +150,8 @@ final class CBORSource {
             return item
         } catch {
             reader.seek(to: offset)
-            guard isLenient, let item = CBORNumber(reader).flatMap(Item.converting) else {
+            guard repair?.requestConversion(at: offset) == true else { throw error }
+            guard let item = CBORNumber(reader).flatMap(Item.converting) else {
                 throw mismatch(error, Item.self, at: offset)
             }
             try reader.skipItems()
@@ -115,7 +174,7 @@ final class CBORSource {
         writer.writeHead(.array, UInt64(bytes.count))
         for byte in bytes { byte.writeItem(to: &writer) }
         let array: CBORSource = CBORSource(ByteReader(writer.bytes))
-        (array.isLenient, array.calls) = (true, calls)
+        (array.repair, array.strictErrors, array.calls) = (CBORRepair(allowsAll: true), [:], calls)
         return array
     }
 
