@@ -4,24 +4,29 @@ internal import Raft
 
 /// The responses that clients have not read yet, and the limits on them.
 struct ResponseBacklog {
-    /// A connection with more unsent bytes is not read, and its queries wait.
+    /// A connection with more unsent bytes is not read, and its requests wait.
     static let pauseBytes: Int = 1 << 20
-    /// A connection with more is closed. Only the outputs of commands can add up to this.
+    /// A connection with more is closed if it stalls. Only unexpectedly large outputs can add up to this.
     private static let connectionBytes: Int = 64 << 20
-    /// While all connections together have more, all queries wait, and stalled connections are closed.
+    /// While all connections together have this much, all requests wait, and stalled connections are closed.
     private static let serviceBytes: Int = 128 << 20
     private static let stallTimeout: Interval = .seconds(1)
 
     /// For each connection with unsent bytes, their number and when the connection counts as stalled.
     private var unsent: [Int: (byteCount: Int, stallsAt: MonotonicTime)] = [:]
     private(set) var totalBytes: Int = 0
+    /// The bytes above `connectionBytes`. They do not count, so that one client cannot make all others wait.
+    private var excessBytes: Int = 0
 
-    private var isFull: Bool { totalBytes > Self.serviceBytes }
+    private var isFull: Bool { totalBytes - excessBytes >= Self.serviceBytes }
 
     var connections: [Int] { unsent.keys.sorted() }
 
     var deadline: MonotonicTime? {
-        isFull ? connections.compactMap { unsent[$0]?.stallsAt }.min() : nil
+        guard isFull || excessBytes > 0 else { return nil }
+        return connections.compactMap { unsent[$0] }.filter { mustRead($0.byteCount) }.map(
+            \.stallsAt
+        ).min()
     }
 
     func hasRoom(on id: Int) -> Bool { !isFull && unsent[id]?.byteCount ?? 0 <= Self.pauseBytes }
@@ -35,8 +40,15 @@ struct ResponseBacklog {
         guard byteCount > 0 else { return true }
         unsent[id] = (byteCount, stallsAt)
         totalBytes += byteCount
-        return byteCount <= Self.connectionBytes && !(isFull && stallsAt <= now)
+        excessBytes += max(0, byteCount - Self.connectionBytes)
+        return now < stallsAt || !mustRead(byteCount)
     }
 
-    mutating func remove(_ id: Int) { totalBytes -= unsent.removeValue(forKey: id)?.byteCount ?? 0 }
+    mutating func remove(_ id: Int) {
+        let byteCount: Int = unsent.removeValue(forKey: id)?.byteCount ?? 0
+        totalBytes -= byteCount
+        excessBytes -= max(0, byteCount - Self.connectionBytes)
+    }
+
+    private func mustRead(_ byteCount: Int) -> Bool { isFull || byteCount > Self.connectionBytes }
 }

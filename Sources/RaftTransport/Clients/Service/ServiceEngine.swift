@@ -40,16 +40,19 @@ package struct ServiceEngine {
     private var statusRequests: [ServiceWork.Ticket] = []
     private var statusRequestsDue: Int = 0
     private(set) var backlog: ResponseBacklog = ResponseBacklog()
+    private var pacer: CommandPacer
+    private var lastFlush: MonotonicTime = .zero
     private var refusals: RefusalReporter
     private var requestCounts: (commands: Int, queries: Int) = (0, 0)
 
     /// - Parameters:
     ///   - version: The highest protocol version. Tests lower it.
+    ///   - outputEstimate: The size that is assumed for the first outputs of a connection.
     ///   - clientAddress: Returns the address of a member's service, given that member and this one.
     ///   - random: The source of nonces.
     package init<Machine: StateMachine & ~Copyable>(
         for _: Machine.Type, secret: ClientSecret?, options: ClientServiceOptions,
-        version: UInt16 = ClientWire.version,
+        version: UInt16 = ClientWire.version, outputEstimate: Int = 0,
         authorize: @escaping (ClientIdentity, ClientRequest<Machine.Command>) -> Bool = { _, _ in
             true
         },
@@ -57,6 +60,7 @@ package struct ServiceEngine {
     ) {
         self.secret = secret
         self.version = version
+        pacer = CommandPacer(firstEstimate: outputEstimate)
         refusals = RefusalReporter(options.observe)
         self.options = options
         gate = MachineGate<Machine>(authorize: authorize)
@@ -66,6 +70,7 @@ package struct ServiceEngine {
 
     /// The time of the next flush, unless an event comes first.
     package var deadline: MonotonicTime? {
+        if pacer.canRelease(backlog) { return lastFlush }
         let handshake: MonotonicTime? = handshakes.first?.handshakeDeadline
         return backlog.deadline.map { min($0, handshake ?? $0) } ?? handshake
     }
@@ -117,6 +122,7 @@ package struct ServiceEngine {
     package mutating func disconnected(_ id: Int) {
         connections[id] = nil
         backlog.remove(id)
+        pacer.remove(id)
         handshakes.removeAll { $0.id == id }
     }
 
@@ -159,6 +165,7 @@ package struct ServiceEngine {
 
     /// Closes overdue handshakes, and returns at most one write for each connection.
     package mutating func flush(at now: MonotonicTime) -> [Action] {
+        lastFlush = now
         refusals.advance(to: now)
         while let oldest = handshakes.first, oldest.handshakeDeadline <= now {
             oldest.close(.protocolError, "the handshake timed out")
@@ -214,8 +221,7 @@ package struct ServiceEngine {
             }
             ticket.commandBytes = command.bytes.count
             ticket.requiredVersion = command.requiredVersion
-            work.batch.append(as: stamp) { $0.bytes.append(contentsOf: command.bytes) }
-            work.tickets.append(ticket)
+            pacer.add(.init(ticket: ticket, stamp: stamp, bytes: command.bytes), to: &work, backlog)
         case .query:
             requestCounts.queries += 1
             let range = try reader.readCountedRange()
@@ -260,6 +266,7 @@ package struct ServiceEngine {
             nextStatus = now + Self.statusInterval
         }
         wantsStatus = false
+        pacer.release(to: &work, backlog)
         defer { work = ServiceWork() }
         return work
     }
@@ -283,10 +290,13 @@ package struct ServiceEngine {
         var longest: Int?
         for result in results {
             let ticket = tickets[result.ordinal]
+            var outputBytes: Int?
+            defer { pacer.finish(ticket, outputBytes: outputBytes) }
             switch result.result {
             case .success(let applied):
                 writer.bytes.removeAll(keepingCapacity: true)
                 Machine.write(output: applied.output, to: &writer)
+                outputBytes = writer.bytes.count
                 if let failure = writer.failure.take() {
                     let message: String = "the output cannot be encoded: \(failure)"
                     finish(ticket, .failure(.outputLost, message, at: applied.index))

@@ -11,6 +11,8 @@ package struct ServiceWork {
         let byteCount: Int
         /// The size of a command as it is proposed.
         var commandBytes: Int = 0
+        /// The expected size of a running command's output.
+        var reservedBytes: Int = 0
         /// The machine version that a command needs.
         var requiredVersion: MachineVersion = .first
     }

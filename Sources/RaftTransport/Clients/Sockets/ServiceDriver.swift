@@ -45,7 +45,8 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
         demand = options.requiresClientCertificate ? .required : .none
         let port = listener.address.port
         engine = ServiceEngine(
-            for: Machine.self, secret: secret, options: options, authorize: authorize,
+            for: Machine.self, secret: secret, options: options,
+            outputEstimate: CommandPacer.cautiousEstimate, authorize: authorize,
             clientAddress: { options.address(of: $0, own: $1, port: port) },
             random: { SystemRandom.uint64() })
     }
@@ -85,7 +86,7 @@ final class ServiceDriver<Machine: StateMachine & ~Copyable>: TurnTaker, @unchec
             engine.unsent(sockets[id]?.unsentBytes ?? 0, on: id, at: now)
         }
         takeCompletions()
-        // The answers must count as unsent before further queries are scheduled.
+        // The answers must count as unsent before further requests are scheduled.
         flush()
         submit(engine.takeWork(at: now))
         flush()
