@@ -13,6 +13,24 @@ struct LockChecks {
         try await aLockIsExtendedUntilItIsLost()
         try await aCancelledCallerKeepsTheLockUntilItsClosureEnds()
         try await successNeedsProofThatTheLockWasHeld()
+        try await aClosureMayReleaseItsLock()
+    }
+
+    private func aClosureMayReleaseItsLock() async throws {
+        expect(try await client.withLock("h") { try await $0.release() }, true)
+        try await client.withLock("h", ttl: .seconds(3)) { lock in
+            try await lock.release()
+            // Waiting for another holder's TTL outlasts the first renewal.
+            _ = try await client.lock("h", ttl: .milliseconds(1500))
+            _ = try await client.lock("h", ttl: .seconds(500), wait: .seconds(30))
+        }
+        expect(try await client.del(keys: ["h"]), 1)
+        await expectError("lock 'h' was lost") {
+            try await client.withLock("h") { lock in
+                try await client.del(keys: ["h"])
+                try await lock.release()
+            }
+        }
     }
 
     private func aCancelledCallerKeepsTheLockUntilItsClosureEnds() async throws {

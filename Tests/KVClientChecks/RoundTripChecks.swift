@@ -15,6 +15,7 @@ struct RoundTripChecks {
 
     func run() async throws {
         try await optionalsKeepEveryLevel()
+        try await anOptionalIsStoredLikeItsValue()
         try await optionalsOfTheLastReleaseAreRead()
         try await whatCouldNotBeReadIsNotStored()
         try await hashFieldsKeepTheirBytes()
@@ -44,7 +45,8 @@ struct RoundTripChecks {
         try await roundTrip([nil, .some(nil), .some(.some(nil)), 1] as [Int???])
         let markers: [[UInt8]] = ["nil0", "nil=", "nil=null"].map { [0xFF] + $0.storedBytes }
         try await roundTrip(markers)
-        try await roundTrip([nil, [], [0xFF], "null".storedBytes] + markers.map(Optional.some))
+        try await roundTrip(
+            [nil, [], [0xFF], "null".storedBytes] + markers[1...].map(Optional.some))
         try await roundTrip([nil, .some(nil), [], [1]] as [[UInt8]??])
         try await roundTrip([nil, Patch(), Patch(note: .some(nil)), Patch(note: "a")])
         for text in texts {
@@ -53,12 +55,25 @@ struct RoundTripChecks {
         }
     }
 
+    private func anOptionalIsStoredLikeItsValue() async throws {
+        try await client.set("value", to: "null")
+        let read = try await client.get("value", as: String.self)
+        expect(try await client.setifeq("value", to: "next", expected: read), true)
+        for bytes in ["null".storedBytes, [0xFF] + "nil0".storedBytes, [0xFF] + "nil=".storedBytes]
+        {
+            try await client.set("value", to: Optional(bytes))
+            expect(try await client.get("value", as: [UInt8].self), bytes)
+        }
+    }
+
     private func optionalsOfTheLastReleaseAreRead() async throws {
         try await client.rpush("old", elements: ["null", "[1]"])
         expect(try await client.lrange("old"), ["null", "[1]"])
-        expect(try await client.lrange("old", as: String?.self), [nil, "[1]"])
+        expect(try await client.lrange("old", as: String?.self), ["null", "[1]"])
         expect(try await client.lrange("old", as: [Int]?.self), [nil, [1]])
-        expect(try await client.lrange("old", as: [UInt8]?.self), [nil, "[1]".storedBytes])
+        expect(
+            try await client.lrange("old", as: [UInt8]?.self),
+            ["null".storedBytes, "[1]".storedBytes])
         expect(try await client.lrange("old", as: [UInt8]??.self), [nil, [1]])
     }
 

@@ -21,6 +21,8 @@ extension KV {
         let owner: String
         /// The first TTL, counted from before the request that acquired the lock.
         let firstLease: TimeBudget
+        /// The calls of ``release()`` on all copies of this value.
+        let releases: Locked<(pending: Int, hasSucceeded: Bool)> = Locked((0, false))
 
         /// Restarts the lock's TTL.
         /// - Parameter ttl: The new TTL.
@@ -35,7 +37,11 @@ extension KV {
         /// - Throws: ``ClientError``.
         @discardableResult
         public func release() async throws(ClientError) -> Bool {
-            try await client.delifeq(key, value: owner)
+            releases.withLock { $0.pending += 1 }
+            defer { releases.withLock { $0.pending -= 1 } }
+            guard try await client.delifeq(key, value: owner) else { return false }
+            releases.withLock { $0.hasSucceeded = true }
+            return true
         }
 
         /// Runs commands atomically, and only if the lock is still held at that moment.
@@ -120,13 +126,13 @@ extension KVClient {
     ///
     /// The client extends the lock three times per TTL. If that fails, it cancels the closure. If you
     /// cancel the calling task, the closure is cancelled too, but keeps the lock until it ends. The call
-    /// succeeds only if the cluster confirms that the lock was held from start to end.
+    /// succeeds only if the cluster confirms that the lock was held until its release.
     /// - Parameters:
     ///   - key: The lock's key. Use it for nothing else.
     ///   - ttl: How long the lock outlives this process. Choose several seconds, so that the lock
     ///     survives a failover.
     ///   - wait: How long to wait while another client holds the lock.
-    ///   - body: The work to do. It must not release the lock.
+    ///   - body: The work to do. It may release the lock early.
     /// - Returns: What `body` returns.
     /// - Throws: ``KV/LockError``, ``ClientError``, or what `body` throws.
     public func withLock<Success: Sendable>(

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftPlatform
+
 /// Keeps a lock for as long as a closure runs, and then releases it.
 struct LockKeeper: Sendable {
     private let lock: KV.Lock
@@ -48,7 +50,15 @@ struct LockKeeper: Sendable {
             guard let next = await renew(within: lease.left) else { break }
             lease = next
         }
-        return Task.isCancelled
+        return await isReleased(within: lease) || Task.isCancelled
+    }
+
+    /// Whether the closure has released the lock. It waits for a pending release, whose effect may be visible already.
+    private func isReleased(within budget: TimeBudget) async -> Bool {
+        while lock.releases.withLock({ $0.pending > 0 }), !budget.isSpent, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(5))
+        }
+        return lock.releases.withLock { $0.hasSucceeded }
     }
 
     private func timeUntilRenewal(of lease: TimeBudget) -> Duration {
@@ -63,6 +73,9 @@ struct LockKeeper: Sendable {
 
     /// - Returns: True if the key still had this holder's value, which proves that there was no other holder in between.
     private func release() async -> Bool {
-        await Task { (try? await lock.release()) == true }.value
+        await Task {
+            if !lock.releases.withLock({ $0.hasSucceeded }) { _ = try? await lock.release() }
+            return await isReleased(within: TimeBudget(ttl))
+        }.value
     }
 }

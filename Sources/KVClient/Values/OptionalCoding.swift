@@ -2,16 +2,11 @@
 
 /// Stores optionals. One that has a value is stored like that value, and nil as `null`, unless that would be ambiguous.
 ///
-/// | Value | Bytes |
-/// | --- | --- |
-/// | nil for a string or bytes; nil inside `n` other optionals | `FF`, `nil`, `n` in decimal |
-/// | A string or bytes that would read as nil or as a marker | `FF`, `nil=`, the bytes |
-///
-/// Neither UTF-8 nor JSON contains the byte `FF`. Release 0.2.0 stored every nil as `null`, so that still reads as nil.
+/// A nil string, nil bytes and a nil inside `n` other optionals are stored as the byte `FF`, `nil` and `n` in decimal.
+/// Neither UTF-8 nor JSON contains the byte `FF`.
 enum OptionalCoding {
     private static let null: [UInt8] = Array("null".utf8)
     private static let marker: [UInt8] = [0xFF] + "nil".utf8
-    private static let escape: [UInt8] = marker + "=".utf8
 
     /// The bytes of a `String?` that is nil.
     static let nilText: [UInt8] = nilMarker(depth: 0)
@@ -24,8 +19,7 @@ enum OptionalCoding {
             guard let value = value as? any Encodable else {
                 throw CodingFailure("\(type(of: value)) is not Encodable")
             }
-            let bytes: [UInt8] = try isRaw ? ValueCoding.encode(value) : ValueCoding.json(of: value)
-            return isRaw && (bytes == null || bytes.starts(with: marker)) ? escape + bytes : bytes
+            return try isRaw ? ValueCoding.encode(value) : ValueCoding.json(of: value)
         }
     }
 
@@ -33,19 +27,18 @@ enum OptionalCoding {
     static func decode(_ type: any OptionalValue.Type, from bytes: [UInt8]) throws -> (
         any OptionalValue
     )? {
-        if bytes == null { return type.make(.missing(depth: 0)) }
+        if bytes == null, !isRaw(type) { return type.make(.missing(depth: 0)) }
         if let depth = (0..<type.levels).first(where: { bytes == nilMarker(depth: $0) }) {
             return type.make(.missing(depth: depth))
         }
         guard isRaw(type) else { return nil }
         if type.innermost == String.self { return type.make(.value(try text(from: bytes))) }
-        return type.make(.value(Array(unescaped(bytes))))
+        return type.make(.value(bytes))
     }
 
     /// Reads what was stored as a `String` or as an optional one.
     static func text(from bytes: [UInt8]) throws -> String {
         if let text = String(validating: bytes, as: UTF8.self) { return text }
-        if bytes == escape + null { return "null" }
         throw CodingFailure(
             bytes == nilText ? "it is nil; read it as String?" : "invalid UTF-8; read it as [UInt8]"
         )
@@ -57,8 +50,4 @@ enum OptionalCoding {
     }
 
     private static func nilMarker(depth: Int) -> [UInt8] { marker + String(depth).utf8 }
-
-    private static func unescaped(_ bytes: [UInt8]) -> ArraySlice<UInt8> {
-        bytes.dropFirst(bytes.starts(with: escape) ? escape.count : 0)
-    }
 }
