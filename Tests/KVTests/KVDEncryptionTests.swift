@@ -98,7 +98,7 @@ import Testing
             try certificates.run(
                 "cp foreign.crt server.crt && cp foreign.key server.key && cp other.crt ca.crt")
             try member.process.send(.hangup)
-            _ = try text(from: member.log) { $0.contains("reloaded TLS certificates") }
+            _ = try text(from: member.log) { $0.contains("previous CA file will reject") }
             #expect(try Self.ask(member, certificates, "get", "a").output == "1\n")
         }
     }

@@ -96,6 +96,25 @@ import Testing
         }
     }
 
+    @Test(arguments: ["to=2021", "from=2119", ""])
+    func `wrong dates of the first files are reported`(dates: String) async throws {
+        try await renew(from: "\(dates) issue server ca", by: "true") {
+            #expect(($0.dateProblem == nil) == dates.isEmpty)
+        }
+    }
+
+    @Test(arguments: [("true", true), ("cat other.crt >> ca.crt", false)])
+    func `a certificate that the previous CA file does not cover is reported`(
+        before: String, isReported: Bool
+    ) async throws {
+        try await renew(from: before, by: "use foreign && cp other.crt ca.crt") {
+            credentials throws in
+            let previous = credentials.context
+            #expect(try credentials.reload())
+            #expect((credentials.rejection(by: previous) != nil) == isReported)
+        }
+    }
+
     @Test func `a service that dials nobody needs no clientAuth`() async throws {
         try await renew(by: "issue server ca extendedKeyUsage=serverAuth", asMember: false) {
             credentials throws in #expect(try credentials.reload())

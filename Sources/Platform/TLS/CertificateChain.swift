@@ -39,7 +39,10 @@ struct CertificateChain {
     let faults: [Fault]
 
     /// Verifies the chain, and continues after each fault. Without a certificate, the chain is empty.
-    init(of context: TLSContext, for purpose: Purpose) throws(TLSError) {
+    /// - Parameter peer: The context whose CA file is used instead.
+    init(of context: TLSContext, for purpose: Purpose, seenBy peer: TLSContext? = nil)
+        throws(TLSError)
+    {
         let openSSL: OpenSSL = context.openSSL
         guard let certificate = openSSL.ownCertificate(context.pointer) else {
             (links, faults) = ([], [])
@@ -52,7 +55,7 @@ struct CertificateChain {
         guard let verifier = openSSL.newVerifier() else { throw openSSL.reason() }
         defer { openSSL.freeVerifier(verifier) }
         let found: FaultList = FaultList()
-        let store: OpaquePointer? = openSSL.store(context.pointer)
+        let store: OpaquePointer? = openSSL.store((peer ?? context).pointer)
         guard openSSL.prepareVerifier(verifier, store, certificate, intermediates) == 1,
             openSSL.setPurpose(verifier, purpose.rawValue) == 1,
             openSSL.setVerifierData(verifier, 0, Unmanaged.passUnretained(found).toOpaque()) == 1

@@ -42,7 +42,7 @@ struct RenewalCheck {
     }
 
     /// - Returns: False if the chain has faults that are no reason to refuse it.
-    private func checkChain(for purpose: CertificateChain.Purpose) throws(TLSError) -> Bool {
+    func checkChain(for purpose: CertificateChain.Purpose) throws(TLSError) -> Bool {
         let chain: CertificateChain = try CertificateChain(of: new, for: purpose)
         try checkDates(of: chain)
         let known: [Int32] = try CertificateChain(of: current, for: purpose).faults.map(\.code)

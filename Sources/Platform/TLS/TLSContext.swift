@@ -168,6 +168,26 @@ public final class TLSCredentials: Sendable {
         uses.withLock { if !$0.addresses.contains(address) { $0.addresses.append(address) } }
     }
 
+    /// Says which certificate or revocation list in use has expired or is not yet valid; nil if none.
+    package var dateProblem: TLSError? {
+        guard let path = files.certificate else { return nil }
+        let current: TLSContext = context
+        // Compared with themselves, files can fail only for their dates.
+        let check: RenewalCheck = RenewalCheck(
+            current: current, new: current, uses: .init(), path: path)
+        do throws(TLSError) { _ = try check.checkChain(for: .server) } catch { return error }
+        return nil
+    }
+
+    /// Says why a peer that still has an earlier CA file would reject the certificate; nil if it has no new reason to.
+    package func rejection(by previous: TLSContext) -> String? {
+        let known: [Int32] =
+            (try? CertificateChain(of: previous, for: .server))?.faults.map(\.code) ?? []
+        let chain: CertificateChain? = try? CertificateChain(
+            of: context, for: .server, seenBy: previous)
+        return chain?.faults.first { !known.contains($0.code) }?.text
+    }
+
     /// Takes the files as they are now. Blocks.
     /// - Returns: Whether they have changed.
     /// - Throws: If a file is invalid, or peers or clients could not use the certificate. The current files then stay.

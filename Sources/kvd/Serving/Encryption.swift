@@ -30,6 +30,10 @@ final class Encryption: TurnTaker, @unchecked Sendable {
         self.log = log
         nextLook = loop.now + Self.lookNanoseconds
         loop.add(self, phase: .collect)
+        if let error = credentials.dateProblem {
+            log.write(
+                .warning, "TLS connections will fail until the files are valid", ["error": error])
+        }
     }
 
     /// Where clients stay until they have agreed on TLS.
@@ -56,10 +60,18 @@ final class Encryption: TurnTaker, @unchecked Sendable {
         guard !isReading else { return }
         isReading = true
         Thread.spawn(name: "certificates") { [self] in
+            let previous: TLSContext = credentials.context
             let result = Result { () throws(TLSError) in try credentials.reload() }
+            let rejection: String? =
+                result == .success(true) ? credentials.rejection(by: previous) : nil
             loop.perform { [self] in
                 isReading = false
                 tell(result, isAsked: isAsked)
+                guard let rejection else { return }
+                log.write(
+                    .warning,
+                    "members and clients with the previous CA file will reject the new TLS certificate",
+                    ["error": rejection])
             }
         }
     }
