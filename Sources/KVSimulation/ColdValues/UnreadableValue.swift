@@ -3,11 +3,14 @@
 import KVStateMachine
 
 extension String {
+    /// Whether this is the error of a skipped command.
+    var isSkip: Bool { utf8.elementsEqual(KVError.skipped.text) }
+
     /// The code of an error reply. A member that cannot read a value refuses as one that is loading its state.
     ///
     /// Any other `TRYAGAIN` is wrong in a cluster that is not sharded. A skipped command counts as refused.
     var refusalCode: Substring {
-        if utf8.elementsEqual(KVError.skipped.text) { return "BUSY" }
+        if isSkip { return "BUSY" }
         return utf8.elementsEqual(KVError.valueUnreadable.text) ? "LOADING" : prefix { $0 != " " }
     }
 }

@@ -78,7 +78,7 @@ extension Value {
     /// The first word of an error; nil for any other reply.
     var errorCode: String? {
         guard case .error(let text) = self else { return nil }
-        return String(text.prefix { $0 != " " })
+        return text.isSkip ? "BUSY" : String(text.prefix { $0 != " " })
     }
 
     /// The texts of an array's elements.

@@ -17,6 +17,12 @@ struct ContainmentState: Sendable {
     var nextRejectionEvent: MonotonicTime = .zero
     /// A skipped command that the state has executed, until the member takes the news.
     var violation: CommandPosition?
+
+    /// When a halted member next has something to send; nil if the member is not halted.
+    var deadline: MonotonicTime? {
+        guard resolver != nil else { return nil }
+        return resolver?.source == nil ? nextReport : min(nextReport, nextSnapshotRequest)
+    }
 }
 
 // Carries out what the parts of `ContainmentState` decide.
@@ -178,7 +184,9 @@ extension Replica {
         }
         if let step { perform(step, for: resolver.halt.position, at: now) }
         guard isNews || now.monotonic >= containment.nextReport else { return }
-        containment.nextReport = now.monotonic + options.core.heartbeatInterval
+        // Out of step with heartbeats, or a control queue with space for one frame would drop every report.
+        let interval: UInt64 = options.core.heartbeatInterval.nanoseconds / 4 * 3
+        containment.nextReport = now.monotonic + Interval(nanoseconds: max(1, interval))
         for contact in containment.survey.contacts where contact.takesReports {
             sendReport(to: contact.member, at: now)
         }
@@ -193,9 +201,9 @@ extension Replica {
             report(.retrying(position))
             updateGate(at: now)
         case .requestSnapshot(let source):
-            guard now.monotonic >= containment.nextSnapshotRequest, !snapshots.receiver.hasAllParts
-            else { return }
+            guard now.monotonic >= containment.nextSnapshotRequest else { return }
             containment.nextSnapshotRequest = now.monotonic + options.core.electionTimeoutMaximum
+            guard !snapshots.receiver.hasAllParts else { return }
             let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: position.index)
             send(.snapshotRequest(request), to: source, at: now)
             // The source can serve clients while this member waits for the snapshot.

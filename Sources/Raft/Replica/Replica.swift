@@ -240,6 +240,7 @@ package struct Replica: Sendable {
         if let other = versionDeadline { deadline = min(deadline, other) }
         if let other = snapshots.sender.deadline { deadline = min(deadline, other) }
         if let other = membership.calls.deadline { deadline = min(deadline, other) }
+        if let other = containment.deadline { deadline = min(deadline, other) }
         for call in transfers { deadline = min(deadline, call.deadline) }
         return deadline
     }
@@ -258,7 +259,9 @@ extension Replica {
             throw DecodingFailure(expected, at: FrameHeader.length)
         }
         try check(header, message, at: now)
-        let isFirstContact = clock.heard(header, from: frame.peer, at: now.monotonic)
+        let isFirstContact = clock.heard(
+            header, from: frame.peer, at: now.monotonic,
+            keeping: options.core.electionTimeoutMaximum)
         if isFirstContact, clock.awaitsMajority { nextClockCheck = now.monotonic }
         hear(header, from: frame.peer)
         // There may be room for one answer only. Where a leader is known the other one would be a refusal.

@@ -76,10 +76,13 @@ package struct ClusterClock: Sendable {
     }
 
     /// Notes what a frame from another member says of its clocks.
+    /// - Parameter recent: How long a reading of cluster time outlasts frames that have none.
     /// - Returns: Whether this is the first frame from that member.
     @discardableResult
-    mutating func heard(_ header: FrameHeader, from member: MemberID, at now: MonotonicTime) -> Bool
-    {
+    mutating func heard(
+        _ header: FrameHeader, from member: MemberID, at now: MonotonicTime,
+        keeping recent: Interval = Interval(nanoseconds: 0)
+    ) -> Bool {
         let other = Other(
             member: member,
             estimate: header.clock.map { SteeredClock(showing: $0, at: now) },
@@ -88,7 +91,11 @@ package struct ClusterClock: Sendable {
             others.append(other)
             return true
         }
-        others[index] = other
+        // A delayed frame without a clock must not erase the time that a vote has just brought.
+        let known: Other = others[index]
+        if other.estimate != nil || known.estimate == nil || now - known.heard > recent {
+            others[index] = other
+        }
         return false
     }
 

@@ -33,6 +33,8 @@ struct CorruptionDrill {
         if world.corruption?.hasCorruptSnapshot == true, drill.random.below(3) == 0 {
             drill.restart(victim)
         }
+        // The victim may have noticed already, while it was the leader.
+        if drill.leader == nil { drill.converge("a leader is found after a rebuild") }
         // A message with a checksum may be lost, and a transfer may fail.
         for _ in 0..<10 where world.corruption?.isActive == true && drill.leader != nil {
             compareStates(snapshotting: drill.flip() ? victim : nil)

@@ -39,6 +39,21 @@ import Testing
         return (clock.estimate(at: now.monotonic)?.milliseconds, beginning)
     }
 
+    @Test func `a delayed frame without a clock does not erase a voter's time`() throws {
+        var clock = ClusterClock()
+        let (voter, wall) = (try #require(MemberID(2)), ClusterTime(milliseconds: 9000))
+        var now = MonotonicTime.zero
+        for time in [ClusterTime(milliseconds: 5000), nil] {
+            now = now + .milliseconds(1)
+            let header = FrameHeader(group: .first, clock: time, wall: wall)
+            _ = clock.heard(header, from: voter, at: now, keeping: .seconds(1))
+        }
+        _ = clock.lead(
+            after: .zero, at: Moment(monotonic: now, wall: wall), recent: .seconds(1),
+            jumpLimit: .seconds(60))
+        #expect(clock.estimate(at: now)?.milliseconds == 5001)
+    }
+
     @Test func `a follower counts on from what the leader said last`() {
         var clock = ClusterClock()
         #expect(clock.estimate(at: at(seconds: 5)) == nil)

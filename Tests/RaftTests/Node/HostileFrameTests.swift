@@ -125,44 +125,34 @@ import Testing
         #expect(member.replica.clusterTime(at: member.now) < far)
     }
 
-    /// Once in the log, it would stop every member, at every start.
-    @Test func `a leader takes no command that cannot be applied`() throws {
+    /// Forwards a batch to a leader, and returns which of its commands the leader's log holds.
+    private func logged(_ batch: ProposalBatch) throws -> [Bool] {
         var leader = try HearingReplica.started(isLeader: true)
         let stream = StreamID(member: Self.other, boot: 1)
-        for length in [7, 9, 8] {
-            var batch = ProposalBatch()
+        let forward = Forward(
+            term: Term(1), stream: stream, position: 1, count: UInt32(batch.count),
+            bytes: batch.stamped(stream: stream, first: 1)[0].bytes)
+        try leader.hear(.forward(forward))
+        let entry = leader.replica.window.entry(at: LogIndex(2))
+        return try CommandRecord.all(in: #require(entry)).map { $0.command != nil }
+    }
+
+    /// Once in the log, it would stop every member, at every start.
+    @Test func `a leader takes no command that cannot be applied`() throws {
+        var batch = ProposalBatch()
+        // A counter's commands have eight bytes.
+        for length in [7, 8, 9] {
             batch.append { $0.write(raw: [UInt8](repeating: 1, count: length)) }
-            let forward = Forward(
-                term: Term(1), stream: stream, position: 1, count: 1,
-                bytes: batch.stamped(stream: stream, first: 1)[0].bytes)
-            // A counter's commands have eight bytes.
-            if length == 8 {
-                try leader.hear(.forward(forward))
-            } else {
-                #expect(throws: DecodingFailure.self) { try leader.hear(.forward(forward)) }
-            }
         }
-        #expect(leader.replica.core.log.lastIndex == LogIndex(2))
+        #expect(try logged(batch) == [false, true, false])
     }
 
     /// What is kept of it is replicated, and may differ between members.
     @Test func `nor a read that is to be recognised when it comes again`() throws {
-        var leader = try HearingReplica.started(isLeader: true)
-        let stream = StreamID(member: Self.other, boot: 1)
+        var batch = ProposalBatch()
         // Adding nothing is how a counter is read.
-        for number in [Int64(0), 1] {
-            var batch = ProposalBatch()
-            batch.append(number, as: CommandToken([1]))
-            let forward = Forward(
-                term: Term(1), stream: stream, position: 1, count: 1,
-                bytes: batch.stamped(stream: stream, first: 1)[0].bytes)
-            if number == 0 {
-                #expect(throws: DecodingFailure.self) { try leader.hear(.forward(forward)) }
-            } else {
-                try leader.hear(.forward(forward))
-            }
-        }
-        #expect(leader.replica.core.log.lastIndex == LogIndex(2))
+        for number in [Int64(0), 1] { batch.append(number, as: CommandToken([1])) }
+        #expect(try logged(batch) == [false, true])
     }
 
     /// Every message that there is, as another member might send it in term 1.
@@ -202,6 +192,10 @@ import Testing
             .versionAnswer(VersionAnswer(term: term, number: 1, abilities: Abilities())),
             .snapshotRequest(SnapshotRequest(term: term, needed: index)),
             .stateMark(StateMark(index: index, hash: 7)),
+            .haltReport(
+                HaltReport(
+                    term: Term(1), stream: StreamID(rawValue: 1), applied: index, commit: index,
+                    lastIndex: index)),
         ]
     }
 

@@ -247,7 +247,7 @@ import Testing
         let archived = try Files.list("\(path)/\(aside)").map {
             StartID($0) == nil ? $0 : "start"
         }
-        #expect(archived.sorted() == ["identity", "snapshots", "start", "wal"])
+        #expect(archived.sorted() == ["crashes", "identity", "snapshots", "start", "wal"])
         if isInterrupted {
             try directory.rename("\(aside)/wal", to: "wal")
         }
