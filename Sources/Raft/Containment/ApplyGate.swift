@@ -27,9 +27,9 @@ struct ApplyGate: Sendable {
     var isIdle: Bool { barrier == nil && decisions.all.isEmpty && suspects.isEmpty }
 
     /// The last entry to fetch for applying.
-    func limit(commit: LogIndex) -> LogIndex {
-        guard let barrier else { return commit }
-        return min(commit, heldEntry == nil ? barrier : barrier.previous)
+    var limit: LogIndex {
+        guard let barrier else { return LogIndex(.max) }
+        return heldEntry == nil ? barrier : barrier.previous
     }
 
     /// Moves the barrier.

@@ -1,38 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// The parts of a replica that keep one command from ending the group. `docs/internals/containment.md` has the protocol.
-struct ContainmentState: Sendable {
-    var gate: ApplyGate
-    /// nil if the member's driver records no crashes.
-    var horizon: HorizonTracker?
-    var survey: HaltSurvey
-    let inspector: CommandInspector
-    /// nil unless the member is halted.
-    var resolver: HaltResolver?
-    var scan: HeldLogScan?
-    var filter: ProposalFilter = ProposalFilter()
-    var nextReport: MonotonicTime = .zero
-    var nextSnapshotRequest: MonotonicTime = .zero
-    /// Rejected commands are reported at most once a second.
-    var nextRejectionEvent: MonotonicTime = .zero
-    /// A skipped command that the state has executed, until the member takes the news.
-    var violation: CommandPosition?
-
-    /// When a halted member next has something to send; nil if the member is not halted.
-    var deadline: MonotonicTime? {
-        guard resolver != nil else { return nil }
-        return resolver?.source == nil ? nextReport : min(nextReport, nextSnapshotRequest)
-    }
-}
-
 // Carries out what the parts of `ContainmentState` decide.
 extension Replica {
-    package var halt: Halt? { containment.resolver?.halt }
+    package var halt: Halt? { gating.isHalted ? containment.resolver?.halt : nil }
 
     /// How to apply the next entry; nil if it is an ordinary one. Call it once, just before applying.
     @inline(never)
     package mutating func precautions(for entry: LogIndex) -> Precautions? {
-        guard !containment.gate.isIdle else { return nil }
+        guard gating.isActive else { return nil }
         let precautions: Precautions? = containment.gate.precautions(
             for: entry, commit: core.commitIndex)
         for offset in precautions?.skipped ?? [] {
@@ -52,14 +27,17 @@ extension Replica {
         containment.nextReport = now.monotonic
     }
 
+    @inline(__always)
     mutating func contain(at now: Moment) {
-        if containment.horizon != nil { trackHorizon(at: now) }
-        guard !containment.gate.isIdle else { return }
+        if let horizon, horizon.index == nil || core.role == .leader { trackHorizon(at: now) }
+        guard gating.isActive else { return }
         updateGate(at: now)
-        if containment.resolver != nil { resolveHalt(at: now) }
+        if gating.isHalted { resolveHalt(at: now) }
     }
 
+    @inline(never)
     mutating func updateGate(at now: Moment) {
+        defer { gating = containment.summary }
         containment.gate.update(applied: applied, settled: core.settledIndex)
         let gate: ApplyGate = containment.gate
         if let decision = gate.violation(applied: applied), decision.index <= core.commitIndex {
@@ -129,6 +107,7 @@ extension Replica {
     }
 
     /// Notes a heartbeat, or a reply to one, while the member is halted.
+    @inline(never)
     mutating func noteContact(
         _ message: Message, _ header: FrameHeader, from peer: MemberID, at now: Moment
     ) {
@@ -140,6 +119,7 @@ extension Replica {
         containment.survey.heard(peer, takesReports: header.takesHaltReports, at: now.monotonic)
     }
 
+    @inline(never)
     mutating func receive(_ report: HaltReport, from peer: MemberID, at now: Moment) {
         guard report.term == core.term, core.role == .leader || peer == core.leader else { return }
         renewSurvey()
@@ -153,23 +133,25 @@ extension Replica {
             term: core.term, timeout: options.core.electionTimeoutMaximum * 2)
     }
 
+    @inline(never)
     private mutating func trackHorizon(at now: Moment) {
         guard core.departedCount == 0 else {
-            if containment.horizon?.invalidate() == true {
+            if horizon?.invalidate() == true {
                 output.containment.append(.horizon(nil))
             }
             return
         }
-        guard containment.horizon?.index == nil, let leader = core.leader,
-            var horizon = containment.horizon
+        guard horizon?.index == nil, let leader = core.leader,
+            var tracker = horizon
         else { return }
-        let id: UInt64? = horizon.nextRequest(
+        let id: UInt64? = tracker.nextRequest(
             at: now.monotonic, retry: options.core.heartbeatInterval * 2
         ) { reads.reserveID() }
-        containment.horizon = horizon
+        horizon = tracker
         if let id { requestReadIndex(id, from: leader, at: now) }
     }
 
+    @inline(never)
     private mutating func resolveHalt(at now: Moment) {
         renewSurvey()
         guard var resolver = containment.resolver else { return }

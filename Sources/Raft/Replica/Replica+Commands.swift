@@ -19,9 +19,8 @@ extension Replica {
         let first = nextSequence
         var chunks: [OutboxChunk] = batch.stamped(stream: stream, first: first)
         if versions.machine < abilities.machine.upperBound || containment.filter.hasBan {
-            let inspector: CommandInspector = containment.inspector
             let (rejected, reason): (Int, ContainmentEvent.Kind?) = containment.filter.apply(
-                to: &chunks, active: versions.machine, inspector, at: now.monotonic)
+                to: &chunks, active: versions.machine, containment.inspector, at: now.monotonic)
             if let reason { reportRejection(reason, at: now) }
             if rejected == count { return .failure(RejectedProposal(reason: .malformed)) }
         }
@@ -55,7 +54,7 @@ extension Replica {
 
     mutating func flushCommands(at now: Moment) {
         // A halted member could not learn their outcomes.
-        guard containment.resolver == nil else { return }
+        guard !gating.isHalted else { return }
         if core.role == .leader {
             // While leadership is handed over they wait, as they do in an election.
             if core.mayAppend { appendCommands(at: now) }
@@ -138,7 +137,7 @@ extension Replica {
     mutating func receive(
         _ forward: Forward, from peer: MemberID, at now: Moment
     ) throws(DecodingFailure) {
-        guard core.role == .leader, forward.term == core.term, hasRoom, containment.resolver == nil
+        guard core.role == .leader, forward.term == core.term, hasRoom, !gating.isHalted
         else { return }
         // What is in the log and cannot be applied would stop every member, at every start.
         let isDecodable: Bool = try forward.check(isCommand)
@@ -180,6 +179,7 @@ extension Replica {
     }
 
     mutating func expireCommands(at now: Moment) {
+        guard !outbox.isEmpty else { return }
         let time = now.monotonic
         let expired = outbox.expire(
             queuedBefore: time.minus(options.leaderWait),

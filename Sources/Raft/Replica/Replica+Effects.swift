@@ -69,7 +69,7 @@ extension Replica {
             }
             announceAwaited(through: index, at: now)
         case .readable(let id, let index):
-            if containment.horizon?.confirmed(id, at: index) == true {
+            if horizon?.confirmed(id, at: index) == true {
                 output.containment.append(.horizon(index))
             }
             reads.confirmed(id, at: index, clock: leaderTime(attachment.clock, at: now))
@@ -110,7 +110,10 @@ extension Replica {
 
     mutating func appendToWindow(_ entry: LogEntry) {
         window.append(entry)
-        if entry.kind == .tick { containment.gate.decisions.note(entry) }
+        if entry.kind == .tick {
+            containment.gate.decisions.note(entry)
+            gating = containment.summary
+        }
         announcementDeadline = nil
         snapshots.local.noteAppended(byteCount: entry.bytes.count)
         lastStamp = max(lastStamp, entry.time)
@@ -251,8 +254,9 @@ extension Replica {
                 }
                 break
             }
-            guard entry.index != containment.gate.barrier else {
+            guard entry.index != gating.limit else {
                 containment.gate.heldEntry = entry
+                gating = containment.summary
                 break
             }
             _ = readBack.popFirst()
@@ -263,15 +267,18 @@ extension Replica {
         return taken
     }
 
-    private var applyLimit: LogIndex { containment.gate.limit(commit: core.commitIndex) }
+    @inline(__always)
+    private var applyLimit: LogIndex { min(core.commitIndex, gating.limit) }
 
     /// Whether ``takeCommitted(maximumBytes:)`` would bring the state machine on: by what is at hand, or by asking
     /// for what has to be read back.
+    @inline(__always)
     package var hasCommitted: Bool {
         dispatched < applyLimit && (!readBack.isEmpty || !isReadingBack)
     }
 
     /// Whether committed entries are on their way through the state machine: what became of a command may be known soon.
+    @inline(__always)
     var isApplying: Bool { applied < dispatched || hasCommitted }
 
     /// An entry was applied.

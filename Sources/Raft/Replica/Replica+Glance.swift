@@ -42,7 +42,9 @@ extension Replica {
     @inline(never)
     mutating func takeNews() -> News? {
         if let index = membership.removal.take() { return .removal(since: index) }
-        if let command = containment.violation.take() { return .violation(command) }
+        if gating.isActive, let command = containment.violation.take() {
+            return .violation(command)
+        }
         return marks.takeDivergence().map { .divergence($0) }
     }
 

@@ -99,7 +99,11 @@ package struct Replica: Sendable {
     // Members.
     var membership: MembershipState
 
-    var containment: ContainmentState
+    // Commands that crash members.
+    let containment: ContainmentState
+    var gating: ContainmentSummary = ContainmentSummary()
+    /// nil if the member's driver records no crashes.
+    var horizon: HorizonTracker?
 
     /// Commands another member forwarded, admitted but not yet appended.
     struct Forwarded: Sendable {
@@ -170,11 +174,11 @@ package struct Replica: Sendable {
             log: recovered.terms, commit: max(recovered.commit, origin.last.index),
             window: recovered.tail.map { $0.bytes.count },
             random: random, now: now.monotonic)
+        horizon = crashes.map { HorizonTracker($0.horizon) }
         containment = ContainmentState(
             gate: ApplyGate(
                 decisions: recovered.decisions, suspects: crashes?.suspects ?? [],
                 skipped: recovered.state?.restored.skipped ?? []),
-            horizon: crashes.map { HorizonTracker($0.horizon) },
             survey: HaltSurvey(term: .zero, timeout: options.core.electionTimeoutMaximum * 2),
             inspector: inspector)
         noteRemoval(through: origin.last.index)
@@ -240,7 +244,7 @@ package struct Replica: Sendable {
         if let other = versionDeadline { deadline = min(deadline, other) }
         if let other = snapshots.sender.deadline { deadline = min(deadline, other) }
         if let other = membership.calls.deadline { deadline = min(deadline, other) }
-        if let other = containment.deadline { deadline = min(deadline, other) }
+        if gating.isHalted, let other = containment.deadline { deadline = min(deadline, other) }
         for call in transfers { deadline = min(deadline, call.deadline) }
         return deadline
     }
@@ -274,7 +278,7 @@ extension Replica {
         case .message(.preVoteRequest):
             if !isDismissedFirst { dismissIfRemoved(frame.peer, at: now) }
         case .message(let message):
-            if containment.resolver != nil {
+            if gating.isHalted {
                 noteContact(message, header, from: frame.peer, at: now)
             }
         case .promise, .entries: break
