@@ -192,7 +192,7 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-// The program that Tests/Cluster/swift_client.py runs against a cluster.
+// The program that Tests/Process/failover/swift_client.py runs against a cluster.
 if isCI || Context.environment["SWIFT_RAFT_EXAMPLES"] == "1" {
     package.targets.append(
         .executableTarget(

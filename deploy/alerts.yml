@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Prometheus alert rules for kvd, which expect the job name "kvd".
-# alerts_test.yml and Tests/Cluster/alerts.py trigger each of them.
+# alerts_test.yml and Tests/Process/operations/alerts.py trigger each of them.
 groups:
   - name: kvd
     rules:

@@ -11,16 +11,14 @@ import itertools
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "Cluster"))
-
+import _harness  # noqa: F401
 from cluster import Failure, expect, require_free
 from script import run, say
 
+HERE = Path(__file__).resolve().parent
 PACKAGE = HERE / "lock-service"
 SECONDS = 5
 

@@ -3,7 +3,7 @@
 import KVClient
 import Synchronization
 
-/// Checks KVClient against a running cluster. Tests/Cluster/swift_client.py runs it.
+/// Checks KVClient against a running cluster. Tests/Process/failover/swift_client.py runs it.
 ///
 /// It imports no other module of the package, so it also shows that a user needs none.
 @main struct Checks {

@@ -5,7 +5,7 @@ import Testing
 @testable import KVServer
 @testable import KVStateMachine
 
-/// `Tests/Cluster/command_table.py` compares every command with a real Redis.
+/// `Tests/Process/compatibility/command_table.py` compares every command with a real Redis.
 @Suite struct `Keys and flags in COMMAND` {
     private let harness = GatewayHarness()
 

@@ -4,7 +4,7 @@ import KVStateMachine
 import Raft
 import Testing
 
-/// Commands in a log of segment format 1. `Tests/Cluster/stored_data.py` covers all of them, as the release wrote them.
+/// Commands in a log of segment format 1. `Tests/Process/operations/stored_data.py` covers all of them, as the release wrote them.
 @Suite struct `Commands of a legacy log` {
     private static let key: [UInt8] = [1, 0, 0, 0] + "k".utf8
     private static let value: [UInt8] = [1, 0, 0, 0] + "v".utf8

@@ -9,13 +9,11 @@ defines must break the property that it names.
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Cluster"))
-
+import _harness  # noqa: F401
 from cluster import Failure
 from environment import require_packages
 from script import run, say

@@ -11,9 +11,8 @@ import subprocess
 import time
 from pathlib import Path
 
+import _harness  # noqa: F401
 from raftsim import REPOSITORY, Failure
-
-# isort: split
 from script import run, say
 
 TARGETS = sorted(path.stem for path in (REPOSITORY / "Tests/KVTests/Fuzzers/Seeds").glob("*.txt"))

@@ -6,9 +6,8 @@ import os
 import re
 import subprocess
 
+import _harness  # noqa: F401
 from raftsim import REPOSITORY, Failure
-
-# isort: split
 from script import run, say
 
 

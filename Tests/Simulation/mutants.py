@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 
+import _harness  # noqa: F401
 from raftsim import REPOSITORY, Failure
 
 from script import run, say

@@ -14,6 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import _harness  # noqa: F401
 from raftsim import REPOSITORY, Failure
 
 import environment

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import _harness  # noqa: F401
 from raftsim import REPOSITORY, Failure
 
 from cluster import compile_with_library

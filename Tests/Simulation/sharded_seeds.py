@@ -5,6 +5,7 @@
 import argparse
 import subprocess
 
+import _harness  # noqa: F401
 from raftsim import Failure, binary
 from script import run, say
 

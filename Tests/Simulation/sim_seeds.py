@@ -4,6 +4,7 @@
 
 import statistics
 
+import _harness  # noqa: F401
 from raftsim import Failure, Run
 
 from script import run, say, target

@@ -12,6 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import _harness  # noqa: F401
 from case_search import CaseSearch
 from raftsim import REPOSITORY, Failure
 

@@ -4,6 +4,7 @@
 
 import argparse
 
+import _harness  # noqa: F401
 from raftsim import Run
 from script import run, say
 

@@ -6,7 +6,7 @@ import RaftSimulation
 
 /// Writes a data directory in identity format 2 and log segment format 1, without the code that reads them.
 ///
-/// `Tests/Cluster/stored_data.py` opens directories that the release itself wrote.
+/// `Tests/Process/operations/stored_data.py` opens directories that the release itself wrote.
 struct LegacyDirectory {
     let disk = StorageDisk()
     private var owner = ByteWriter()

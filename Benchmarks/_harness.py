@@ -1,0 +1,1 @@
+../Tests/Process/harness/_harness.py

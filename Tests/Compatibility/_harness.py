@@ -1,0 +1,1 @@
+../Process/harness/_harness.py

@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Single commands on collections larger than --resident-memory stay within it, and do not block.
+
+A second member has no limit, and must give the same replies and state hash.
+"""
+
+import argparse
+import random
+from pathlib import Path
+
+import _harness  # noqa: F401
+import tiering
+import usage
+from cluster import Cluster, Member, expect, wait_until
+from script import run, say
+from sharded import expect_equal, expect_error, pipeline
+from tiering import MIB, PEAK_FACTOR, statistic
+
+LIMIT = 96 * MIB
+#: The elements of each collection. Each has 1,000 bytes.
+COUNT = 110_000
+TIMEOUT = 300
+
+#: `NUMBERS` and `IDS` stand for 3,000 scattered fields and stream ids.
+READS = """
+    HMGET hash NUMBERS, SMISMEMBER set NUMBERS, ZMSCORE zset NUMBERS, HTTL hash FIELDS 3000 NUMBERS,
+    HSCAN hash 0 MATCH none COUNT 1000, LPOS list none, LRANGE list 500 4500,
+    ZREVRANGE zset 500 4500, XREAD COUNT 4000 STREAMS stream 500, SINTER tiny set, SDIFF sample set,
+    SINTERCARD 2 set set, XPENDING stream busy IDLE 99999999 - + 1
+"""
+OTHERS = """
+    HRANDFIELD hash 3000, SRANDMEMBER set -3000, LREM list 0 none, LINSERT list BEFORE none x,
+    SUNIONSTORE new set tiny, SPOP new 3000, ZRANGESTORE new zset 0 30000, ZPOPMIN zset 3000,
+    ZREMRANGEBYRANK zset 0 5000, SADD set NUMBERS, HDEL hash NUMBERS,
+    HEXPIRE hash 9999 FIELDS 3000 NUMBERS, XREADGROUP GROUP fresh a COUNT 4000 STREAMS stream >,
+    XCLAIM stream busy b 0 IDS JUSTID, XAUTOCLAIM stream busy c 0 0 COUNT 30000 JUSTID,
+    XACK stream busy IDS, XDELEX stream DELREF ids 3000 IDS, XGROUP DELCONSUMER stream busy c,
+    XTRIM stream MAXLEN 10 DELREF, XGROUP DESTROY stream busy
+"""
+TOO_LONG = "HGETALL hash, LRANGE list 0 -1, SMEMBERS set, XRANGE stream - +, XREAD STREAMS stream 0"
+
+
+def element(number: int) -> bytes:
+    return b"%01000d" % number
+
+
+def expand(line: str) -> list[object]:
+    numbers = random.Random(line).sample(range(COUNT), 3000)
+    lists = {"NUMBERS": numbers, "IDS": [f"{number}-1" for number in numbers]}
+    return [part for word in line.split() for part in lists.get(word, [word])]
+
+
+def fill(member: Member) -> None:
+    with member.connect(TIMEOUT) as connection:
+        for group in ("fresh", "busy"):
+            connection.call("XGROUP", "CREATE", "stream", group, 0, "MKSTREAM")
+        for start in range(0, COUNT, 500):
+            pairs = [(number, element(number)) for number in range(start, start + 500)]
+            words = [word for pair in pairs for word in pair]
+            commands = [["RPUSH", "list", *words[1::2]], ["SADD", "set", *words[1::2]]]
+            commands += [["HSET", "hash", *words], ["ZADD", "zset", *words]]
+            commands += [["XADD", "stream", f"{number}-1", "f", value] for number, value in pairs]
+            pipeline(connection, commands)
+            connection.call("XREADGROUP", "GROUP", "busy", "a", "STREAMS", "stream", ">")
+        connection.call("SADD", "sample", *map(element, range(0, COUNT, 40)))
+        connection.call("SADD", "tiny", element(5), element(7000))
+
+
+def reset_peak(member: Member) -> None:
+    def is_within_limit() -> bool:
+        Path(f"/proc/{member.process.pid}/clear_refs").write_text("5")
+        return usage.peak_bytes(member.process.pid) <= LIMIT
+
+    wait_until("the member's memory is below its limit", is_within_limit, 30, interval=0.05)
+
+
+def measure(member: Member, line: str, faults: list[str]) -> object:
+    """Runs a command, and adds to `faults` if it takes too much memory or blocks."""
+    reset_peak(member)
+    before = statistic(member, "value_blocking_loads")
+    with member.connect(TIMEOUT) as connection:
+        connection.send(*expand(line))
+        reply = connection.receive()
+        # A write that takes seconds is answered before it has ended.
+        is_late = str(reply).startswith("INDOUBT")
+        expect(is_late or not isinstance(reply, Exception), f"{line}: {reply}")
+
+        def has_ended() -> bool:
+            connection.send("DBSIZE")
+            return isinstance(connection.receive(), int)
+
+        wait_until(f"the end of {line}", has_ended, TIMEOUT)
+    peak = usage.peak_bytes(member.process.pid)
+    blocking = statistic(member, "value_blocking_loads") - before
+    say(f"{line:<54}{peak / MIB:>4.0f} MiB{blocking:>6} blocking")
+    if blocking or peak > PEAK_FACTOR * LIMIT:
+        faults.append(line)
+    return reply
+
+
+def check_long_replies(member: Member) -> None:
+    with member.connect(TIMEOUT) as connection:
+        for line in TOO_LONG.split(","):
+            expect_error(connection, line.split(), "TOOLARGE ")
+        expect_error(connection, ["SORT", "list", "ALPHA", "LIMIT", 0, 1], "TOOLARGE ")
+        # Behind a write, a read may go through the log.
+        connection.send_bytes(b"SET key value\r\nLRANGE list 0 -1\r\n")
+        replies = [str(connection.receive())[:8] for _ in range(2)]
+        expect_equal(replies, ["OK", "TOOLARGE"], "the replies to a write and a long read")
+        # This reply exceeds the limit for a moment. No write follows that could free memory.
+        values = connection.call("LRANGE", "list", 0, 49_999)
+        expect(values == list(map(element, range(50_000))), "a reply of 50 MB is wrong")
+        expect_error(connection, ["DUMP", "list"], "TOOLARGE ")
+        reset_peak(member)
+
+
+def body(_: argparse.Namespace) -> None:
+    tiering.ignore_inherited_limits()
+    faults: list[str] = []
+    with Cluster(2) as cluster:
+        limited, unlimited = cluster.members
+        tiering.configure(limited, 2048 * MIB)
+        tiering.configure(unlimited, 0)
+        fill(cluster.start().leader())
+        tiering.take_snapshot(limited, TIMEOUT)
+        limited.kill()
+        tiering.configure(limited, LIMIT)
+        cluster.start(TIMEOUT).wait_caught_up(TIMEOUT)
+        with unlimited.connect(TIMEOUT) as connection:
+            for line in map(str.strip, READS.split(",")):
+                reply = measure(limited, line, faults)
+                expect(reply == connection.call(*expand(line)), f"the replies to {line} differ")
+        check_long_replies(limited)
+        for line in map(str.strip, OTHERS.split(",")):
+            measure(limited, line, faults)
+        cluster.wait_equal(TIMEOUT)
+    expect(not faults, f"these commands blocked or took too much memory: {faults}")
+
+
+if __name__ == "__main__":
+    run(__doc__, body, limit=1200)

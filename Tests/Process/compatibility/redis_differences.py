@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sends the same commands to Redis 8.8, Valkey 9.1 and a kvd follower, and compares the replies.
+
+A reply must equal that of Redis, in RESP2 and RESP3. If only Valkey has the command, the reply must
+equal that of Valkey. The commands are the lines of redis_edge_cases.txt, and random ones from
+command_templates.py. Replies whose order Redis does not define are sorted first.
+
+With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read from disk.
+"""
+
+import contextlib
+import os
+import shlex
+import subprocess
+import tempfile
+from pathlib import Path
+
+import _harness  # noqa: F401
+import conda_tools
+import wire
+from cluster import VALUE_CACHE, Cluster, Member, clean_environment, expect, free_ports, wait_until
+from command_templates import COMMON, REDIS_ONLY, VALKEY_ONLY, Generator
+from reply_comparison import Wire3, is_same, normal
+from script import run, say
+
+
+class Comparison:
+    """Connections to the three servers, and the differences that were found."""
+
+    def __init__(self, ports, left_out):
+        self.redis, self.valkey, self.tested = (Wire3(port, timeout=30) for port in ports)
+        self.count = 0
+        self.differing = set()
+        self._left_out = left_out
+
+    def is_wanted(self, words):
+        return self._left_out.isdisjoint(words)
+
+    def reset(self, protocol):
+        for connection in (self.redis, self.valkey, self.tested):
+            connection.call("HELLO", protocol)
+            connection.call("FLUSHALL")
+
+    def first_difference(self, cases, uses_valkey):
+        """Sends (template, command) pairs in one pipeline. Returns whether a reply differs."""
+        servers = [self.redis, self.tested] + ([self.valkey] if uses_valkey else [])
+        for server in servers:
+            commands = [for_redis(it) if server is self.redis else it for _, it in cases]
+            server.send_bytes(b"".join(wire.encode(*command) for command in commands))
+        replies = [[normal(command, it.receive()) for it in servers] for _, command in cases]
+        for (template, command), (redis, tested, *valkey) in zip(cases, replies, strict=True):
+            name, expected = ("Valkey", *valkey) if template in VALKEY_ONLY else ("Redis", redis)
+            self.count += 1
+            if not is_same(expected, tested):
+                self.differing.add(template)
+                say(f"  {shlex.join(command)}"[:300])
+                say(f"    {name}: {expected!r}"[:400] + f"\n    got: {tested!r}"[:400])
+                return True
+        return False
+
+
+def for_redis(command):
+    """A command that changes the data of Redis as this one changes the data of Valkey."""
+    return ["DELEX", command[1], "IFEQ", command[2]] if command[0] == "DELIFEQ" else command
+
+
+def with_consumers(cases):
+    """Creates the consumer before a blocking XREADGROUP. kvd may not, if the command times out."""
+    for template, command in cases:
+        if command[0] == "XREADGROUP" and "BLOCK" in command:
+            streams = command[command.index("STREAMS") + 1 :]
+            for key in streams[: len(streams) // 2]:
+                yield template, ["XGROUP", "CREATECONSUMER", key, *command[2:4]]
+        yield template, command
+
+
+def run_edge_cases(comparison):
+    lines = Path(__file__).with_name("redis_edge_cases.txt").read_text().splitlines()
+    for protocol in (2, 3):
+        comparison.reset(protocol)
+        for line in lines:
+            command = [] if line.startswith("#") else shlex.split(line)
+            if command and comparison.is_wanted(command):
+                comparison.first_difference([(line, command)], uses_valkey=False)
+
+
+def run_round(comparison, seed, count):
+    """Starts without keys, and starts again without a template whose reply differs."""
+    protocol, uses_valkey = 2 + seed % 2, seed % 4 >= 2
+    generator = Generator(seed)
+    templates = COMMON + (VALKEY_ONLY * 3 if uses_valkey else REDIS_ONLY)
+    templates = [it for it in templates if comparison.is_wanted(it.split(" "))]
+    comparison.reset(protocol)
+    while count > 0:
+        drawn = generator.random.choices(templates, k=generator.random.randrange(1, 60))
+        cases = [(it, generator.command(it)) for it in drawn if it not in comparison.differing]
+        count -= len(drawn)
+        if comparison.first_difference(list(with_consumers(cases)), uses_valkey):
+            say(f"    in the round with seed {seed}")
+            comparison.reset(protocol)
+
+
+@contextlib.contextmanager
+def reference(program):
+    """Runs Redis or Valkey, and yields its port."""
+    port = free_ports(1)[0]
+
+    def answers():
+        with contextlib.suppress(wire.Disconnected), wire.Wire(port) as connection:
+            return connection.call("PING")
+        return None
+
+    with tempfile.TemporaryDirectory() as folder:
+        arguments = ["--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", folder]
+        server = subprocess.Popen(
+            [conda_tools.tool(program), *arguments],
+            stdout=subprocess.DEVNULL,
+            env=clean_environment(),
+        )
+        try:
+            wait_until(f"{program} answers", answers, 10)
+            yield port
+        finally:
+            server.kill()
+            server.wait()
+
+
+def expect_cold_values(member: Member, replies: int) -> None:
+    """Many commands find no key or need no value, but a tenth of them must have loaded one."""
+    fields = member.info("memory")
+    loads, blocking = int(fields["value_loads"]), int(fields["value_blocking_loads"])
+    say(f"{loads:,} values were loaded in the background, and {blocking:,} by blocking reads")
+    expect(loads >= replies / 10, f"only {loads:,} values were loaded for {replies:,} commands")
+
+
+def body(options):
+    with contextlib.ExitStack() as stack:
+        ports = [stack.enter_context(reference(it)) for it in ("redis-server", "valkey-server")]
+        if options.test == "kvd":
+            cluster = stack.enter_context(Cluster())
+            cluster.start()
+            follower = cluster.followers()[0]
+            ports.append(follower.client_port)
+        else:
+            ports.append(stack.enter_context(reference(f"{options.test}-server")))
+        comparison = Comparison(ports, {word.upper() for word in options.without})
+        run_edge_cases(comparison)
+        for seed in range(options.seed, options.seed + options.rounds):
+            run_round(comparison, seed, options.commands)
+        expect(not comparison.differing, f"{len(comparison.differing)} kinds of commands differ")
+        if options.test == "kvd" and os.environ.get(VALUE_CACHE) == "0":
+            expect_cold_values(follower, comparison.count)
+            cluster.wait_equal()
+        say(f"{comparison.count:,} replies equal those of Redis and Valkey")
+
+
+def add_options(parser):
+    parser.add_argument("--rounds", type=int, default=20, help="each round starts without keys")
+    parser.add_argument("--commands", type=int, default=3000, help="in each round")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument(
+        "--without",
+        nargs="+",
+        default=[],
+        metavar="WORD",
+        help="leave out the commands that have one of these names or options",
+    )
+    parser.add_argument(
+        "--test",
+        choices=["kvd", "redis", "valkey"],
+        default="kvd",
+        help="the server to test; redis or valkey checks the templates themselves",
+    )
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_options, limit=300)

@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Cuts the power of some members of a cluster."""
+
+import os
+import signal
+
+from cluster import wait_until
+
+
+def is_stopped(pid):
+    """True once the stop has begun: then no thread of the process returns from the kernel."""
+    for task in os.listdir(f"/proc/{pid}/task"):
+        with open(f"/proc/{pid}/task/{task}/stat") as file:
+            if file.read().rsplit(")", 1)[1].split()[0] == "T":
+                return True
+    return False
+
+
+def stop_all(cluster):
+    for member in cluster.members:
+        os.kill(member.process.pid, signal.SIGSTOP)
+    for member in cluster.members:
+        wait_until(
+            f"member {member.id} stopped", lambda: is_stopped(member.process.pid), 5, interval=0)
+
+
+def cut(cluster, disks, chosen):
+    """The cut itself. Nothing here syncs: what is in memory only is meant to be lost."""
+    stop_all(cluster)
+    for index in chosen:
+        disks[index].copy()
+    for member in cluster.members:
+        member.kill()
+    for index in chosen:
+        disks[index].use_copy()
+        disks[index].check_cut()

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds kvd of earlier releases from the repository's history."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+import environment
+
+from cluster import expect
+from script import Skipped
+
+#: Releases 0.2.0 and 0.1.0, and the first commit with today's peer protocol and file formats, which has no hashes yet.
+COMMITS = ("762ec3ee", "ff76d86", "022ab0df3cff")
+
+
+def older_program(commit):
+    """kvd as it was at a commit, kept where the scripts' Python is."""
+    program = environment.CACHE / f"kvd-{commit}"
+    if program.exists():
+        return program
+    with tempfile.TemporaryDirectory(prefix="kvd-older-") as folder:
+        source = Path(folder) / "source"
+        source.mkdir()
+        archive = subprocess.run(
+            ["git", "archive", commit], cwd=environment.REPOSITORY, capture_output=True)
+        if archive.returncode != 0:
+            raise Skipped(f"the repository's history does not reach back to {commit}")
+        subprocess.run(["tar", "-x"], cwd=source, input=archive.stdout, check=True)
+        built = subprocess.run(
+            ["swift", "build", "-c", "release", "--product", "kvd", "--scratch-path", f"{folder}/build"],
+            cwd=source, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        expect(built.returncode == 0, f"kvd of {commit} can't be built: {built.stdout[-2000:]}")
+        partial = program.with_suffix(f".{os.getpid()}")
+        shutil.copy(Path(folder) / "build/release/kvd", partial)
+        partial.rename(program)
+    return program
