@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What run and full share. Sourced; then the working directory is the repository's top.
+# What run, nightly and full share. Sourced; then the working directory is the repository's top.
 #
 # CI_SCRATCH names another folder than .build for what is built.
 
@@ -25,12 +25,14 @@ step() {
 current=
 began_step=0
 cleanup=()
+background=
 at_exit() {
     local status=$?
     if ((status)) && [[ -n $current ]]; then
         printf '=== FAILED: %s (%d s, exit code %d)\n' \
             "$current" $((SECONDS - began_step)) "$status"
     fi
+    if [[ -n $background && -n $(jobs -pr) ]]; then kill "$background" || true; fi
     rm -f "${cleanup[@]}"
 }
 trap at_exit EXIT

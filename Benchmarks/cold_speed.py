@@ -6,6 +6,14 @@ servers of a comparison take turns, and a ratio is the median over the pairs of 
 cache is not limited, so only the part `device` makes reads go to the disk.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries", "micromamba"]
+# seconds = 600
+# timeout = 3600
+# timed = true
+
 import argparse
 import itertools
 import os

@@ -4,6 +4,13 @@
 Both are measured in turns, test by test: what counts is the ratio within each turn, and of those the median.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "release"
+# needs = ["binaries"]
+# seconds = 300
+# timed = true
+
 import re
 import statistics
 import subprocess

@@ -6,6 +6,14 @@ whose speed drifts affects all of them alike. The script prints Markdown tables 
 targets, and with --update-docs it rewrites the figures and the plot of docs/benchmarks.md.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries", "micromamba"]
+# seconds = 300
+# timeout = 3600
+# timed = true
+
 import argparse
 import os
 import random

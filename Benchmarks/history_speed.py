@@ -4,6 +4,13 @@
 One history is strictly serializable. In the other, some read-only transactions see an old state.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries"]
+# seconds = 60
+# timed = true
+
 import argparse
 import json
 import os

@@ -5,6 +5,12 @@ One connection sends a batch of commands to the leader and waits for the replies
 hardly depends on timing. With --baseline, another kvd binary is measured too and compared.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries"]
+# seconds = 200
+
 import argparse
 import re
 import subprocess

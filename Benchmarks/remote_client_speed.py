@@ -7,6 +7,13 @@ write 3 bytes to one key, which is kvd's cheapest write. The two are measured in
 alternating order, and the median ratio counts. 800 tasks with single calls are measured too.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries"]
+# seconds = 60
+# timed = true
+
 import contextlib
 import os
 import re

@@ -6,6 +6,14 @@ or if a join takes more than one snapshot. All other figures are targets. With f
 buffers dominate the memory, and the script can fail for that reason alone.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "release"
+# needs = ["binaries", "micromamba"]
+# seconds = 600
+# timeout = 3600
+# timed = true
+
 import argparse
 import random
 import subprocess

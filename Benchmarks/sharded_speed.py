@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the costs of sharding. Each figure is paired with a reference from the same run."""
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries"]
+# seconds = 200
+# timed = true
+
 import argparse
 import itertools
 import statistics

@@ -2,6 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """How fast the simulator is: events a second of one core's time, and how much faster than real time."""
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries"]
+# seconds = 300
+# timed = true
+
 import _harness  # noqa: F401
 from raftsim import Run
 

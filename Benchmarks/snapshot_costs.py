@@ -5,6 +5,13 @@ Three members with a million keys: how long one takes to be ready after kill -9,
 AOF; and what clients and the loop of the leader feel of snapshots, at half of the peak.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "release"
+# needs = ["binaries"]
+# seconds = 200
+# timed = true
+
 import collections
 import multiprocessing
 import os

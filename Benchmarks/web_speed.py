@@ -6,6 +6,13 @@ dashboard open in a browser and every member scraped once a second are at least 
 measured in pairs, each side first by turns: what counts is the median of the ratios.
 """
 
+# [test]
+# topic = "benchmarks"
+# tier = "manual"
+# needs = ["binaries"]
+# seconds = 200
+# timed = true
+
 import re
 import shutil
 import statistics

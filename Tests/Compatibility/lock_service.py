@@ -7,6 +7,13 @@ for code that users have. This script builds it against the checkout, runs its t
 simulator, and lets three of its processes compete for one lock.
 """
 
+# [test]
+# topic = "library"
+# tier = "release"
+# needs = ["fixed-ports", "build-folder"]
+# seconds = 200
+# cores = 2
+
 import itertools
 import os
 import re

@@ -11,6 +11,12 @@ The releases are commits 79f2fa9 and ff76d86 (both 0.1.0) and 762ec3ee (0.2.0).
 After a release, record its declarations with `--record api/NAME.txt`.
 """
 
+# [test]
+# topic = "library"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 20
+
 import argparse
 import json
 import os

@@ -6,6 +6,14 @@ The search of slot_move.pml must be exhaustive and find no error. Then each flaw
 defines must break the property that it names.
 """
 
+# [test]
+# topic = "models"
+# tier = "change"
+# needs = []
+# seconds = 30
+# arguments.change = "--quick"
+# arguments.nightly = "--quick"
+
 import os
 import re
 import subprocess

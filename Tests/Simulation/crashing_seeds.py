@@ -2,18 +2,29 @@
 # SPDX-License-Identifier: Apache-2.0
 """A thousand seeds pass with commands that crash all members or some of them."""
 
+# [test]
+# topic = "simulation"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# timeout = 3600
+# cores = 2
+# arguments.nightly = "--first {seed} --seeds 40"
+# arguments.release = "--first {seed}"
+
 import argparse
 
 import _harness  # noqa: F401
-from raftsim import Run
+from raftsim import Run, seed_range
 from script import run, say
 
 
 def body(options: argparse.Namespace) -> None:
-    say(Run("--profile", "crashing", "--seeds", f"1..{options.seeds}").must_pass().text.rstrip())
+    say(Run("--profile", "crashing", "--seeds", seed_range(options)).must_pass().text.rstrip())
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--first", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=1000)
 
 

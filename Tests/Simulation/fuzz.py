@@ -2,6 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the coverage-guided fuzzers and runs them. See docs/internals/fuzzing.md."""
 
+# [test]
+# topic = "fuzzing"
+# tier = "release"
+# needs = ["build-folder"]
+# seconds = 900
+# timeout = 7200
+# cores = 2
+
 import argparse
 import os
 import re

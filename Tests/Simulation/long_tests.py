@@ -2,6 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs `swift test` at full size: all seeds of the randomized tests, and longer fuzzing."""
 
+# [test]
+# topic = "simulation"
+# tier = "release"
+# needs = ["build-folder"]
+# seconds = 1200
+# timeout = 5400
+# cores = 2
+
 import os
 import re
 import subprocess

@@ -2,6 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every bug that is put in on purpose is noticed, in few seeds: the score of Tests/Mutants."""
 
+# [test]
+# topic = "mutation"
+# tier = "release"
+# needs = ["build-folder"]
+# seconds = 2400
+# timeout = 3600
+# cores = 2
+
 import re
 import subprocess
 import sys

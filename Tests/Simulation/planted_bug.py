@@ -5,6 +5,14 @@
 Looks at the page in a headless browser: it must draw, say what failed, and report no error.
 """
 
+# [test]
+# topic = "simulation"
+# tier = "release"
+# needs = ["binaries", "build-folder"]
+# seconds = 400
+# timeout = 3000
+# cores = 2
+
 import json
 import os
 import re

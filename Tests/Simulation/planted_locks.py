@@ -5,6 +5,12 @@
 Puts one after the other into copies of Examples/LockService, which are compiled with the library of the release build.
 """
 
+# [test]
+# topic = "simulation"
+# tier = "release"
+# needs = ["binaries"]
+# seconds = 200
+
 import re
 import subprocess
 import tempfile

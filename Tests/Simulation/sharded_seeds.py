@@ -2,11 +2,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Thousands of simulated sharded clusters pass, and one grows to 48 nodes and 128 groups."""
 
+# [test]
+# topic = "simulation"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# timeout = 3600
+# cores = 2
+# arguments.nightly = "--first {seed} --seeds 60"
+# arguments.release = "--first {seed}"
+
 import argparse
 import subprocess
 
 import _harness  # noqa: F401
-from raftsim import Failure, binary
+from raftsim import Failure, binary, seed_range
 from script import run, say
 
 #: The least that the average seed has to do.
@@ -30,7 +40,7 @@ def simulate(*arguments: str) -> str:
 
 def body(options: argparse.Namespace) -> None:
     say(simulate("scale"))
-    summary = simulate("run", "--seeds", f"1..{options.seeds}")
+    summary = simulate("run", "--seeds", seed_range(options))
     counts = dict(field.split("=") for field in summary.split())
     for name, least in PER_SEED.items():
         if int(counts[name]) < least * options.seeds:
@@ -39,6 +49,7 @@ def body(options: argparse.Namespace) -> None:
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--first", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=2000)
 
 

@@ -2,10 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Thousands of seeds pass in time and within bounds, and twice the same, whatever the hash seeds are."""
 
+# [test]
+# topic = "simulation"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 120
+# timeout = 3600
+# cores = 2
+# arguments.nightly = "--first {seed} --seeds 100"
+# arguments.release = "--first {seed}"
+
 import statistics
 
 import _harness  # noqa: F401
-from raftsim import Failure, Run
+from raftsim import Failure, Run, seed_range
 
 from script import run, say, target
 
@@ -15,7 +25,7 @@ SECONDS, ACKNOWLEDGED, FAULTS = 60, 1000, 10
 
 
 def body(options):
-    seeds = f"1..{options.seeds}"
+    seeds = seed_range(options)
     first = Run("--seeds", seeds).must_pass()
     say(first.text.rstrip())
     say(f"took {first.took:.0f} s, {first.cpu:.0f} s of CPU, {first.megabytes:.0f} MB at most")
@@ -39,6 +49,7 @@ def body(options):
 
 
 def options(parser):
+    parser.add_argument("--first", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=2000)
 
 

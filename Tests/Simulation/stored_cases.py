@@ -5,6 +5,14 @@
 If the stored seed no longer reaches the bug, the script searches for one that does. --update stores the result.
 """
 
+# [test]
+# topic = "mutation"
+# tier = "release"
+# needs = ["build-folder"]
+# seconds = 500
+# timeout = 3600
+# cores = 2
+
 import json
 import re
 import subprocess

@@ -4,7 +4,7 @@ info:
   version: "1"
   description: >-
     Keys, change events, cluster management, backups and monitoring. Every member serves every
-    route. Tests/Process/web/openapi.py checks this file against a running cluster.
+    route. Tests/Process/http/openapi.py checks this file against a running cluster.
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
   - url: http://localhost:8080

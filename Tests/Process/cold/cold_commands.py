@@ -4,6 +4,13 @@
 A second member has no limit, and must give the same replies and state hash.
 """
 
+# [test]
+# topic = "cold"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 90
+# settings = ["io-threads"]
+
 import argparse
 import random
 from pathlib import Path

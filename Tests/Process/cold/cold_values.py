@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Values on disk behave like values in memory: through damage, restarts, full disks and moves."""
 
+# [test]
+# topic = "cold"
+# tier = "nightly"
+# needs = ["binaries", "root", "loop-devices"]
+# seconds = 120
+# settings = ["io-threads"]
+
 import argparse
 import itertools
 from collections.abc import Iterator
@@ -167,7 +174,7 @@ def has_loop_devices() -> bool:
         power.enter_namespace()
         power.require_loop_device()
     except Skipped as reason:
-        say(f"  not checked: {reason}")
+        say(f"skipped: one check, because {reason}")
         return False
     return True
 

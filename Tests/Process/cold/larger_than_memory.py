@@ -6,6 +6,17 @@ peak above 1.1 times the limit. The full size is --limit-mib 512 --data-mb 5000,
 50 GB of disk space.
 """
 
+# [test]
+# topic = "cold"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 120
+# timeout = 3600
+# cores = 2
+# settings = ["io-threads"]
+# arguments.nightly = "--seed {seed}"
+# arguments.release = "--seed {seed}"
+
 import argparse
 import filecmp
 import json

@@ -5,6 +5,13 @@ Queues of tasks, caches, sessions, locks, limits and messages, in Python, Ruby a
 `applications`. None is told that this is not Redis.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 240
+# settings = ["io-threads", "cold"]
+
 import re
 import time
 

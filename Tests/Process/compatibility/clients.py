@@ -1,6 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """A leader within 2 s of the last start; Redis' own clients work against any of the three."""
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# timed = true
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--starts 3 --requests 2000"
+
 import re
 import subprocess
 import time

@@ -6,6 +6,13 @@ positions, ACL categories, tips and key specifications. Then it compares GETKEYS
 GETKEYSANDFLAGS on random argument lists.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 10
+# settings = ["io-threads"]
+
 import random
 
 import _harness  # noqa: F401

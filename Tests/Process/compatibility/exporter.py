@@ -4,6 +4,14 @@
 The script also checks the slow log, SAVE, and WAIT on every member while one member is down.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 5
+# cores = 0.5
+# settings = ["cold"]
+
 import subprocess
 import urllib.request
 

@@ -8,6 +8,15 @@ command_templates.py. Replies whose order Redis does not define are sorted first
 With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read from disk.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--seed {seed} --rounds 8"
+# arguments.release = "--seed {seed}"
+
 import contextlib
 import os
 import shlex

@@ -6,6 +6,14 @@ leaves out. redis_py_suite.failures must give a reason for each test that fails.
 to fixed ports, so it runs in a network namespace. That needs root.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries", "root", "micromamba"]
+# seconds = 200
+# timeout = 3600
+# settings = ["io-threads", "cold"]
+
 import ctypes
 import fnmatch
 import hashlib

@@ -6,6 +6,14 @@ replication commands, DEBUG or a server of their own don't count. What kvd lacks
 failed; it is listed with its reasons in redis_suite.skip, and not run.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 200
+# timeout = 3600
+# settings = ["io-threads", "cold"]
+
 import hashlib
 import os
 import re

@@ -5,6 +5,14 @@ The suite is not in a package registry. Clone https://github.com/tair-opensource
 and name the folder with --suite or KVD_RESP_COMPATIBILITY.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import os
 import re
 import subprocess

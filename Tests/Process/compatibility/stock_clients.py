@@ -9,6 +9,15 @@ The script also checks what other clients rely on: Sentinel's events (Jedis, Let
 agreement of ROLE and INFO with the Sentinel replies (ioredis), and TCP keepalive.
 """
 
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--kills 3"
+
 import select
 import socket
 import subprocess

@@ -6,6 +6,13 @@ somebody else's takes all that is left, on all members and on one alone; and a m
 room for it to start. Nothing acknowledged is lost, and every refusal says that nothing was executed.
 """
 
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries", "root", "loop-devices"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+
 import time
 
 import _harness  # noqa: F401

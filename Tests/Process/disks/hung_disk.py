@@ -7,6 +7,15 @@ leader, and to all members: who leads changes if that helps, and only then. A me
 completely sends its clients elsewhere once it cannot follow the log, and takes them back afterwards.
 """
 
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 70
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--seconds 20"
+
 import statistics
 import subprocess
 import time

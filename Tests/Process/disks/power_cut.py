@@ -7,10 +7,19 @@ systems have left them; then all are killed and start again, two from the copies
 own directory. Every third round cuts all three.
 """
 
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries", "root", "loop-devices"]
+# seconds = 20
+# settings = ["io-threads", "cold", "sharded"]
+# arguments.nightly = "--rounds 3"
+
 import _harness  # noqa: F401
 import load
 import power
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import any_cluster
 from script import run, say
 from power_outage import cut
 
@@ -40,7 +49,7 @@ def body(options):
     power.enter_namespace()
     power.require_loop_device()
     ledger = load.Ledger()
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         disks = []
         try:
             for member in cluster.members:

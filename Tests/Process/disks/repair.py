@@ -4,6 +4,14 @@
 strace sends the kill at a random system call on the files concerned, so each one is known to have hit what it was aimed at.
 """
 
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# settings = ["io-threads"]
+# arguments.nightly = "--rounds 4"
+
 import random
 import signal
 

@@ -6,6 +6,15 @@ back catches up while the others go on; and members that are killed at any momen
 purge, an installation or a start, lose nothing and come back equal. A snapshot is finished whatever changes meanwhile.
 """
 
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 90
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--writes 4000000 --keys 300000 --rounds 6"
+
 import os
 import random
 import subprocess

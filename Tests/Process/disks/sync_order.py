@@ -7,6 +7,13 @@ connection. A first pass shows things as they are; in a second every fdatasync i
 that a reply that does not wait for it would be early by as much.
 """
 
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# settings = ["io-threads", "cold"]
+
 import re
 import statistics
 import threading

@@ -6,6 +6,15 @@ a key. The same client must then write again after the leader is killed. The Pyt
 does so with `exactly_once` of docs/concepts/retries.md.
 """
 
+# [test]
+# topic = "documentation"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 15
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+# arguments.change = "python"
+
 import re
 import subprocess
 import sys

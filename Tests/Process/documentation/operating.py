@@ -5,6 +5,14 @@ The members found a cluster that is encrypted, lose their leader, take one in an
 restarted, and recovered from one member. Then the values are there, the members have read their settings again, and all of them end when told to.
 """
 
+# [test]
+# topic = "documentation"
+# tier = "change"
+# needs = ["binaries", "fixed-ports"]
+# seconds = 20
+# cores = 0.5
+# settings = ["io-threads"]
+
 import os
 import re
 import shutil

@@ -7,6 +7,13 @@ folder; only the package's path is added to `swift`. Afterwards: Ctrl-C ends all
 the parent ends them too, and a member that cannot start is reported.
 """
 
+# [test]
+# topic = "documentation"
+# tier = "nightly"
+# needs = ["binaries", "fixed-ports", "build-folder"]
+# seconds = 240
+# cores = 2
+
 import os
 import re
 import shutil

@@ -1,12 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """All three members killed at once under load and restarted: every acknowledged write is there."""
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 10
+# settings = ["io-threads", "cold", "sharded"]
+# arguments.nightly = "--rounds 3"
+
 import os
 import signal
 
 import _harness  # noqa: F401
 import load
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from proxied import any_cluster
 from script import plural, run, say
 
 
@@ -21,7 +30,7 @@ def kill_all(cluster):
 
 def body(options):
     ledger = load.Ledger()
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         for number in range(options.rounds):
             cluster.start()
             before = ledger.acknowledged_count

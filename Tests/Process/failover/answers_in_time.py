@@ -7,6 +7,15 @@ or killed, the leader is, a follower is: through the members that run, clients g
 time. When all are back, every answer is held against what the keys hold.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# timed = true
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--seconds 5"
+
 import threading
 import time
 

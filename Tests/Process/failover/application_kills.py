@@ -6,6 +6,14 @@ follow the leader as those of Redis Sentinel do. Every four seconds a follower h
 is killed: whoever confirms before others have it loses it so. The dead one comes back after a second.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--seconds 45"
+
 import random
 import threading
 import time

@@ -6,6 +6,14 @@ So after such a read, no cached counter may be lower than its last acknowledged 
 follower and a leader are cut off from the other members, and must make their clients flush.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries", "root"]
+# seconds = 20
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--kills 3"
+
 import random
 import threading
 import time

@@ -5,6 +5,13 @@ KVClient (a session), kvcli (a token each) and raw RESP (a token each) increment
 different members. Every increment is acknowledged, and the counter ends at exactly their number.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 45
+# settings = ["io-threads", "cold"]
+
 import random
 import subprocess
 import threading

@@ -6,6 +6,15 @@ a real Redis and, through kvcli, to a cluster. Meanwhile connections are cut and
 killed. Data and replies must be equal, and a load that stops must say where.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--first {seed} --seeds 1"
+# arguments.release = "--first {seed}"
+
 import contextlib
 import random
 import re
@@ -276,7 +285,7 @@ def body(options):
     with Cluster() as cluster, Redis(cluster.folder, "no") as redis:
         cluster.start(60)
         cutters = [Cutter(member.client_port, n) for n, member in enumerate(cluster.members)]
-        for seed in range(options.seeds):
+        for seed in range(options.first, options.first + options.seeds):
             for mode in ("lines", "RESP", "stdin"):
                 compare(cluster, redis, cutters, seed, 1000, mode, "cuts")
                 compare(cluster, redis, cutters, seed, 1000, mode, None)
@@ -288,6 +297,7 @@ def body(options):
 
 
 def options(parser):
+    parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--seeds", type=int, default=3, help="how many scripts of each kind")
     parser.add_argument("--length", type=int, default=20_000, help="commands in a run with kills")
 

@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Commands that crash members are contained. It needs a debug build, which can crash on request."""
 
+# [test]
+# topic = "failover"
+# tier = "change"
+# needs = ["debug-binaries", "build-folder"]
+# seconds = 90
+# cores = 0.5
+# settings = ["io-threads"]
+
 import argparse
 import json
 import shutil
@@ -310,7 +318,7 @@ def internal_step():
 
 def body(options: argparse.Namespace) -> None:
     if b"SWIFT_RAFT_CRASH" not in Path(binary("kvd")).read_bytes():
-        raise Skipped("a release build cannot crash on request; .ci/run runs this test")
+        raise Skipped("a release build cannot crash on request; set KVD_BIN to a debug build")
     checks = [automatic, operator, survivor, bad_upgrade, kills, second_chances, users]
     checks += [groups, internal_step]
     run_checks(select_checks(checks, options.names))

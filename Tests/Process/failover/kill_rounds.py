@@ -5,6 +5,16 @@ Nothing acknowledged is lost, nothing is counted twice, all members end with one
 that talks to a survivor sees no gap between two acknowledgements beyond 1.5 s after a leader kill.
 """
 
+# [test]
+# topic = "failover"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 15
+# timed = true
+# settings = ["io-threads", "cold"]
+# arguments.change = "--rounds 2"
+# arguments.nightly = "--rounds 6"
+
 import statistics
 import threading
 import time

@@ -7,6 +7,14 @@ round kills the leader while they count, waits for its successor, and starts it 
 one client has for itself must return one more than the last: nothing was lost, repeated or overtaken.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# settings = ["io-threads", "cold", "sharded"]
+# arguments.nightly = "--rounds 6"
+
 import random
 import subprocess
 import threading
@@ -16,8 +24,9 @@ import _harness  # noqa: F401
 import environment
 import redis
 
-from cluster import Cluster, Failure, expect
+from cluster import Failure, expect
 from counting import Counting, wait_counting
+from proxied import any_cluster
 from script import plural, run, say, spread
 
 environment.require_tools("redis-benchmark")
@@ -104,7 +113,7 @@ def body(options):
         for number in range(options.clients) for pipelined in (False, True)
     ]
     benchmark = Benchmark()
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         longest = []
         for number in range(options.rounds):

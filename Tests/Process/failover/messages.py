@@ -7,6 +7,14 @@ the same messages in the same order, every one that was answered to its publishe
 killed member, the beginning of the same. Now and then a subscriber reads on its own member what it was told of.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+# settings = ["io-threads", "cold", "sharded"]
+# arguments.nightly = "--rounds 4"
+
 import random
 import threading
 import time
@@ -14,7 +22,8 @@ import time
 import _harness  # noqa: F401
 import redis
 
-from cluster import Cluster, expect, wait_until
+from cluster import expect, wait_until
+from proxied import any_cluster
 from script import plural, run, say, spread
 
 CHANNEL = "news"
@@ -166,7 +175,7 @@ def difference(one, other):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         rounds = [kill_round(number, cluster) for number in range(options.rounds)]
         cluster.wait_equal()

@@ -9,6 +9,14 @@ the value they replace: each must have found its predecessor, or something earli
 between was not executed.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--rounds 10"
+
 import random
 import threading
 import time

@@ -6,6 +6,14 @@ Every round kills the leader in the middle of it. Every element must come to one
 the end may be no more than what the killed member was handing out: one element for each of its consumers.
 """
 
+# [test]
+# topic = "failover"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--rounds 4"
+
 import random
 import threading
 import time

@@ -5,6 +5,15 @@ Before each kill, the next member in turn becomes the leader. So every three kil
 member that each of the client's connections uses.
 """
 
+# [test]
+# topic = "failover"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 30
+# settings = ["io-threads", "cold"]
+# arguments.change = "--kills 3 --hangs 0"
+# arguments.nightly = "--kills 5 --hangs 1"
+
 import _harness  # noqa: F401
 from cluster import Cluster
 from script import run, say

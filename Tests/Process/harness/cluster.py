@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real kvd processes on loopback: start, kill, pause, ask, and end whatever happens."""
 
+import fcntl
 import os
 import random
 import shutil
@@ -102,6 +103,23 @@ def clean_environment(**more):
 
 
 _given_out = set()
+# A script locks one byte of this file for each of its ports, until it exits.
+_reservations = open(environment.CACHE / "ports.lock", "w")
+
+
+def reserve_port(port):
+    """False if the port is in use, or if any script has it, perhaps for a member that is down."""
+    if port in _given_out:
+        return False
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            fcntl.lockf(_reservations, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    _given_out.add(port)
+    return True
 
 
 def free_ports(count):
@@ -111,17 +129,9 @@ def free_ports(count):
     """
     ports = []
     while len(ports) < count:
-        port = random.randrange(15000, 32000)
-        if port in _given_out:
-            continue
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _given_out.add(port)
-        ports.append(port)
+        port = random.SystemRandom().randrange(15000, 32000)
+        if reserve_port(port):
+            ports.append(port)
     return ports
 
 
@@ -145,7 +155,10 @@ class Member:
         self.folder = folder
         self.data = Path(data)
         self.client_port = client_port
+        #: The port of --client-address, if `client_port` is the proxy port.
+        self.direct_port = None
         self.peer_port = peer_port
+        self.http_host = "127.0.0.1"
         # Any free one, unless it is to have the same after a restart.
         self.http_port = 0
         self.initial_cluster = ""
@@ -164,8 +177,8 @@ class Member:
                 else ["--id", str(self.id), "--initial-cluster", self.initial_cluster])
         return role + [
             "--data-dir", str(self.data),
-            "--client-address", f"{self.host}:{self.client_port}",
-            "--http-address", f"127.0.0.1:{self.http_port}",
+            "--client-address", f"{self.host}:{self.direct_port or self.client_port}",
+            "--http-address", f"{self.http_host}:{self.http_port}",
         ]
 
     @property

@@ -24,6 +24,7 @@ _PACKAGES = {
 }
 
 
+@environment.locked("conda")
 def tool(name):
     """The path of a program. Installing it needs micromamba and the network."""
     if not shutil.which("micromamba"):

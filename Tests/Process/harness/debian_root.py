@@ -137,6 +137,7 @@ class Process:
         expect(code == 0, f"{self.log.name}: exit code {code} after SIGTERM")
 
 
+@environment.locked("bookworm")
 def _pristine():
     folder = environment.CACHE / "bookworm"
     if not folder.exists():

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the scripts need on a machine, installed when it is missing.
 
-Import this first: it moves the script into a virtual environment that has redis-py in the version
+Importing this moves the script into a virtual environment that has redis-py in the version
 of requirements.txt. The environment lives in the user's cache folder and is made once.
 """
 
@@ -11,6 +11,7 @@ import os
 import shutil
 import subprocess
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -48,9 +49,20 @@ _PACKAGES = {
 }
 
 
+@contextmanager
+def locked(name):
+    """Keeps scripts that run side by side from installing the same thing at once."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / f"{name}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
 def require_tools(*commands):
     """Installs the packages of the commands that are not there."""
-    missing = [name for name in commands if _find(name) is None]
+    # A package is visible before another script has finished installing it.
+    with locked("apt"):
+        missing = [name for name in commands if _find(name) is None]
     if not missing:
         return
     unknown = [name for name in missing if name not in _PACKAGES]
@@ -64,12 +76,15 @@ def require_tools(*commands):
 
 def require_packages(packages):
     """Installs those packages of Debian that are not there."""
-    if subprocess.run(["dpkg", "--status", *packages], capture_output=True).returncode:
+    with locked("apt"):
+        status = subprocess.run(["dpkg", "--status", *packages], capture_output=True)
+    if status.returncode:
         if os.geteuid() != 0:
             raise SystemExit(f"please install: {' '.join(packages)}")
         install_packages(packages)
 
 
+@locked("apt")
 def install_packages(packages):
     """apt-get install, quietly, without starting any service that a package brings."""
     policy = Path("/usr/sbin/policy-rc.d")
@@ -120,10 +135,8 @@ def python(packages):
     version = f"{sys.version_info.major}.{sys.version_info.minor}"
     requirements = "\n".join(packages)
     key = hashlib.sha256(f"{version} {sys.base_prefix} {requirements}".encode())
-    CACHE.mkdir(parents=True, exist_ok=True)
     folder = CACHE / f"venv-{version}-{key.hexdigest()[:12]}"
-    with open(CACHE / "lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with locked(folder.name):
         if not (folder / "bin/python3").exists():
             _make(folder, packages)
     return str(folder / "bin/python3")

@@ -105,7 +105,11 @@ class Ledger:
         keys = sorted(self.acknowledged | self.unknown | self.not_executed)
         for start in range(0, len(keys), 500):
             part = keys[start:start + 500]
-            for key, value in zip(part, connection.mget(part)):
+            # A sharded cluster refuses MGET of keys in different slots.
+            reads = connection.pipeline(transaction=False)
+            for key in part:
+                reads.get(key)
+            for key, value in zip(part, reads.execute()):
                 count = int(value or 0)
                 if count > 1:
                     doubled.add(key)

@@ -30,6 +30,10 @@ def binary():
     return path
 
 
+def seed_range(options):
+    return f"{options.first}..{options.first + options.seeds - 1}"
+
+
 class Run:
     """What `raftsim run` printed, and what it used."""
 

@@ -16,6 +16,7 @@ from script import Skipped
 COMMITS = ("762ec3ee", "ff76d86", "022ab0df3cff")
 
 
+@environment.locked("releases")
 def older_program(commit):
     """kvd as it was at a commit, kept where the scripts' Python is."""
     program = environment.CACHE / f"kvd-{commit}"

@@ -9,7 +9,7 @@ import re
 import subprocess
 import threading
 
-from cluster import Failure, expect, free_ports, require_free, wait_until
+from cluster import expect, free_ports, reserve_port, wait_until
 
 #: The difference between a member's client port and its peer port.
 PORT_OFFSET = 100
@@ -100,14 +100,11 @@ class Deployment:
         cleanup.callback(self.webhook.shutdown)
 
     def new_member(self):
-        taken = {port for member in self.members for port in member.ports}
         while True:
             member = Member(self.folder, free_ports(1)[0])
-            with contextlib.suppress(Failure):
-                require_free(member.ports)
-                if taken.isdisjoint(member.ports):
-                    self.members.append(member)
-                    return member
+            if reserve_port(member.ports[1]):
+                self.members.append(member)
+                return member
 
     def command(self, name, **options):
         return [self.program, name, *(f"--{key}={value}" for key, value in options.items())]

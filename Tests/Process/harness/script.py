@@ -3,6 +3,7 @@
 
 import argparse
 import os
+import random
 import signal
 import statistics
 import sys
@@ -28,6 +29,7 @@ def run(description, body, options=None, limit=600):
     if options:
         options(parser)
     arguments = parser.parse_args()
+    random.seed(os.environ.get("KVD_TESTS_SEED"))
     name = Path(sys.argv[0]).stem
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(1))

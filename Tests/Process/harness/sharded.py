@@ -213,7 +213,7 @@ class Sharded(Cluster):
         for group in self.groups():
             what = f"one applied index in group {group.id}"
             wait_until(what, lambda group=group: is_equal(group), TIMEOUT, interval=0.05)
-        self.wait_equal(TIMEOUT)
+        super().wait_equal(TIMEOUT)
 
 
 Check = Callable[..., None]

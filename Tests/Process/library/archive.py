@@ -4,6 +4,12 @@
 Documents are written, the member is ended and started again, and reads all of them. Its peak memory is a fraction of what they have.
 """
 
+# [test]
+# topic = "library"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+
 import os
 import subprocess
 import tempfile

@@ -1,6 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Examples/Scheduler loses and repeats nothing through a join, a leader kill and a restore."""
 
+# [test]
+# topic = "library"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 30
+
 import re
 import tempfile
 from pathlib import Path

@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """kvcli import --replace deletes nothing if the load would fail; kvcli export warns of lengths."""
 
+# [test]
+# topic = "migration"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 20
+# settings = ["io-threads"]
+
 import subprocess
 from contextlib import contextmanager
 

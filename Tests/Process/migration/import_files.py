@@ -4,6 +4,14 @@
 A damaged file writes nothing and says where it is damaged.
 """
 
+# [test]
+# topic = "migration"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--short"
+
 import gzip
 import random
 import re

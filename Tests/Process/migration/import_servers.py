@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """kvcli import copies from clusters of Redis and Valkey, and from servers that forbid replication."""
 
+# [test]
+# topic = "migration"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+
 import itertools
 import signal
 from contextlib import ExitStack

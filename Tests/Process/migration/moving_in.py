@@ -4,6 +4,14 @@
 Every write command runs on the source during the import. Failures are reported, and a killed import can be finished.
 """
 
+# [test]
+# topic = "migration"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--short"
+
 import signal
 import threading
 import time

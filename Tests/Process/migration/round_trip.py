@@ -2,6 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Moves data of every type between Redis, kvd and Valkey, as RDB files and as DUMP payloads."""
 
+# [test]
+# topic = "migration"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+
 import tempfile
 import threading
 from pathlib import Path

@@ -5,6 +5,14 @@ Expressions and thresholds are those of the file; only how long a reason has to 
 shortened. Each alert is silent before its reason, and again when that is gone. Needs root, for a disk that shrinks.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries", "root"]
+# seconds = 150
+# cores = 0.5
+# settings = ["io-threads"]
+
 import re
 import select
 import struct

@@ -5,6 +5,14 @@ What was acknowledged before a backup was begun is in it. A backup with another 
 old cluster can't take part in the new one, whatever they are told.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# settings = ["io-threads"]
+# arguments.nightly = "--keys 200000"
+
 import json
 import subprocess
 import threading

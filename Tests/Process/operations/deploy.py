@@ -5,6 +5,14 @@ A member whose disk is wiped takes its place again. When two of three are gone, 
 or the dashboard asks for exists, every option that a file sets is one of kvd's, and systemd understands the unit.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# cores = 0.5
+# settings = ["io-threads"]
+
 import json
 import os
 import re

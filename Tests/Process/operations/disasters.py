@@ -4,6 +4,13 @@
 strace kills `kvd recover` and the migration at each of their renames and syncs.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries", "fixed-ports"]
+# seconds = 60
+# settings = ["io-threads"]
+
 import itertools
 import json
 import re

@@ -7,6 +7,15 @@ join by one command, leave by one, and one loses its disk and takes its place ag
 and every member restarted in turn. An INCR of a key that one client has for itself must return one more than the last.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# timed = true
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--moves 15"
+
 import statistics
 import threading
 

@@ -4,6 +4,14 @@
 Exit codes: 1 failure (a port that is taken), 2 bad configuration, 3 data directory unusable.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+# timed = true
+# settings = ["io-threads"]
+
 import contextlib
 import select
 import shutil

@@ -6,6 +6,15 @@ redis-py with its default options is connected to members that go on running. Ea
 ends go on at the next one; an INCR that was not answered then may or may not have counted, and no other.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# timed = true
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--rounds 2 --moves 8"
+
 import random
 import subprocess
 

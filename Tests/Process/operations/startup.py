@@ -5,6 +5,13 @@ Secret and password files work however an editor saved them. A member logs its p
 loads. Without a majority it logs whom it waits for, answers INFO and gives a stale backup.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# settings = ["io-threads"]
+
 import json
 import subprocess
 

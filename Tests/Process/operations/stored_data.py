@@ -7,6 +7,14 @@ what the release itself answered about its data. To add those of a release:
     python3 Tests/Process/operations/stored_data.py --write COMMIT --binaries FOLDER
 """
 
+# [test]
+# topic = "operations"
+# tier = "change"
+# needs = ["binaries", "fixed-ports"]
+# seconds = 30
+# cores = 0.5
+# settings = ["io-threads"]
+
 import json
 import shutil
 import subprocess

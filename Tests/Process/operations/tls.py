@@ -8,6 +8,15 @@ count without a restart; a plain cluster is changed over while clients write. At
 with and without TLS to clients: at least 0.7 times as many.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries", "root"]
+# seconds = 60
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--repeats 1"
+
 import os
 import re
 import shutil

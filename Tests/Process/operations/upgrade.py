@@ -6,6 +6,27 @@ newcomers with it; one member goes back in between. What only the newer program 
 has it, and then works by itself.
 """
 
+# [test]
+# topic = "operations"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# timeout = 3600
+# cores = 2
+# settings = ["io-threads"]
+# arguments.nightly = "--commit 762ec3ee"
+# arguments.release = "--commit 762ec3ee"
+#
+# [variant.ff76d86]
+# tier = "release"
+# seconds = 300
+# arguments.release = "--commit ff76d86"
+#
+# [variant.022ab0df]
+# tier = "release"
+# seconds = 300
+# arguments.release = "--commit 022ab0df3cff"
+
 import subprocess
 
 import _harness  # noqa: F401

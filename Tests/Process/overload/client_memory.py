@@ -6,6 +6,15 @@ budget for clients and 64 MiB; every reply that is read is right; small commands
 at the median.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--seconds 12"
+
 import multiprocessing
 import os
 import selectors

@@ -6,6 +6,14 @@ client's longest wait is checked. Then ZUNIONSTORE replaces a large sorted set a
 memory stays level, a snapshot is written meanwhile, and a restart needs no more memory.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# timed = true
+# settings = ["io-threads"]
+
 import re
 import time
 from pathlib import Path

@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster at its memory limit evicts cache keys through a leader kill, and keeps its queue."""
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 10
+# settings = ["io-threads", "cold"]
+
 import _harness  # noqa: F401
 import wire
 from cluster import Cluster, expect

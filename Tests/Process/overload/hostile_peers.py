@@ -8,6 +8,15 @@ numbers that nobody reaches in everybody's name. No member ends, none is harmed 
 taken again at once, and every acknowledged one is there.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--seconds 18"
+
 import random
 import socket
 import time

@@ -8,6 +8,14 @@ answered when the followers go on. With larger values it is bytes that bound: th
 on their way, and are counted so against `client-memory`. The process' memory stays bounded.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# timed = true
+# settings = ["io-threads"]
+
 import threading
 import time
 

@@ -6,6 +6,15 @@ MGET of half a million and a FLUSHALL go to the leader, while another client sen
 longest of these is looked at. No command may cost the leader its office, and all members end up equal.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--rounds 3 --keys 1000000"
+
 import statistics
 import time
 

@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Members with different --max-memory agree on the smallest, until its member raises it or leaves."""
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 3
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import _harness  # noqa: F401
 import wire
 from cluster import Cluster, expect, wait_until

@@ -6,6 +6,15 @@ client sends hundreds of them and goes away. What others write gets through with
 killed with all of this in their logs.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# timed = true
+# settings = ["io-threads"]
+# arguments.nightly = "--rounds 1"
+
 import time
 
 import _harness  # noqa: F401

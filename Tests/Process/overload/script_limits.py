@@ -5,6 +5,13 @@ For each shape of script, the test finds the largest size that Redis compiles. W
 checks that a data directory opens after a script has made that older kvd crash at every start.
 """
 
+# [test]
+# topic = "overload"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 60
+# arguments.release = "--build-old"
+
 from contextlib import suppress
 
 import _harness  # noqa: F401
@@ -12,6 +19,7 @@ import wire
 from cluster import Cluster, binary, expect
 from conda_tools import tool
 from redis_server import Redis
+from releases import older_program
 from script import run, say
 
 #: `t` is its own field, method and result. `c` is a variable that a closure changes.
@@ -149,12 +157,15 @@ def body(options):
             kvd.call("KV.SNAPSHOT")
         member.kill()
         cluster.start(120)
+    if options.build_old:
+        options.old = str(older_program("762ec3ee"))
     for command in CRASHES if options.old else []:
         check_recovery(options.old, command)
 
 
 def options(parser):
     parser.add_argument("--old", help="the path of kvd 0.2.0")
+    parser.add_argument("--build-old", action="store_true", help="build it from the history")
 
 
 if __name__ == "__main__":

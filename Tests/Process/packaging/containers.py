@@ -5,6 +5,13 @@ No container engine runs. Compose parses its file, the members run in namespaces
 describes, and a forwarder stands in for the published ports.
 """
 
+# [test]
+# topic = "packaging"
+# tier = "release"
+# needs = ["binaries", "root", "micromamba", "build-folder"]
+# seconds = 200
+# cores = 2
+
 import json
 import shutil
 import signal

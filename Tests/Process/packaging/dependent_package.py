@@ -4,6 +4,13 @@
 SwiftPM is stricter with a versioned dependency than with a path, for example about unsafe flags.
 """
 
+# [test]
+# topic = "packaging"
+# tier = "release"
+# needs = ["fixed-ports"]
+# seconds = 120
+# cores = 2
+
 import re
 import shutil
 import tempfile

@@ -5,6 +5,13 @@ The namespaces enforce the `restricted` pod security level, and a warning is an 
 controllers create the pods. kubelet.py runs them from the image that the Dockerfile describes.
 """
 
+# [test]
+# topic = "packaging"
+# tier = "release"
+# needs = ["binaries", "root", "micromamba", "build-folder"]
+# seconds = 400
+# cores = 2
+
 import base64
 import http.client
 import json

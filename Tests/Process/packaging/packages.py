@@ -5,6 +5,13 @@ Each runs three members with TLS and host names, from the shipped config file an
 commands and the user of the shipped unit. systemd itself does not run.
 """
 
+# [test]
+# topic = "packaging"
+# tier = "release"
+# needs = ["binaries", "root", "micromamba", "build-folder"]
+# seconds = 600
+# cores = 2
+
 import gzip
 import re
 import shlex

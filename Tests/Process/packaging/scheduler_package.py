@@ -5,6 +5,13 @@ Module names are global to a build, so these would collide with internal modules
 The program then goes through the checks of scheduler.py.
 """
 
+# [test]
+# topic = "packaging"
+# tier = "release"
+# needs = []
+# seconds = 120
+# cores = 2
+
 import shutil
 import tempfile
 from pathlib import Path

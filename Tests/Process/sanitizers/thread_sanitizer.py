@@ -5,6 +5,14 @@ Every kind of client runs against every member, with and without TLS. Meanwhile 
 the members take snapshots and reload their settings, and each one is stopped and started again.
 """
 
+# [test]
+# topic = "sanitizers"
+# tier = "release"
+# needs = []
+# seconds = 500
+# timeout = 3600
+# cores = 2
+
 import argparse
 import os
 import signal

@@ -5,6 +5,13 @@ Celery has no cluster client. With Redis Cluster it has to connect to the node t
 and the slot must stay there. With kvd it can also use the proxy port, where the slot may move.
 """
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+
 import argparse
 from collections.abc import Callable
 from pathlib import Path

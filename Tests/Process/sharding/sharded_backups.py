@@ -4,6 +4,13 @@
 One set of data goes from Redis through four clusters, and is compared with Redis after each step.
 """
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+
 import json
 import shutil
 import signal

@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stock clients use a cluster of three nodes and four groups, on the client and proxy ports."""
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import argparse
 import hashlib
 import subprocess

@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The dashboard shows the groups, slots and moves of a sharded cluster, in Chromium."""
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# settings = ["io-threads", "cold"]
+
 import re
 import shutil
 

@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shards, grows and shrinks a cluster with kvcli, while KVClient and a bulk load use it."""
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+
 import json
 import subprocess
 import threading

@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What clients rely on still holds after a slot has moved to another group."""
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# settings = ["io-threads", "cold"]
+
 import argparse
 import itertools
 import re

@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sharded clusters lose majorities, restart, use zones and TLS, and grow from one group."""
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries", "fixed-ports"]
+# seconds = 90
+# cores = 0.5
+# settings = ["io-threads"]
+
 import argparse
 import json
 import subprocess

@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A short test of sharding: one group grows to three, a slot moves, and a node is killed."""
 
+# [test]
+# topic = "sharding"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 10
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import argparse
 
 import _harness  # noqa: F401

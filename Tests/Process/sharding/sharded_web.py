@@ -4,6 +4,14 @@
 Four nodes hold four groups of three replicas, so every node has to forward some requests.
 """
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import http.client
 import json
 import re

@@ -10,6 +10,14 @@ Then all members are stopped for a while and started, one of them with a clock t
 go on counting as if nothing had been, by the median of the clocks.
 """
 
+# [test]
+# topic = "time"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 70
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import time
 
 import _harness  # noqa: F401

@@ -7,6 +7,14 @@ are gone, for reads and for writes, on every member; none was gone early, none c
 live as long as they had been given, and no longer.
 """
 
+# [test]
+# topic = "time"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 90
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import time
 
 import _harness  # noqa: F401

@@ -7,6 +7,14 @@ write: they go in pieces of 1,024 an entry, no write waits for all of them, and 
 stands still again.
 """
 
+# [test]
+# topic = "time"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# timed = true
+# settings = ["io-threads"]
+
 import threading
 import time
 

@@ -5,6 +5,14 @@ The members run with shifted wall clocks (libfaketime). One wrong clock does not
 clocks that all differ do, and so does an explicit --clock-jump-limit.
 """
 
+# [test]
+# topic = "time"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 30
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import subprocess
 import time
 

@@ -5,6 +5,13 @@ The page talks to a follower. A Redis client on the leader prepares the data, ma
 changes, and checks what the page has written.
 """
 
+# [test]
+# topic = "http"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# settings = ["io-threads"]
+
 import re
 import shutil
 from pathlib import Path

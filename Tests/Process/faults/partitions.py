@@ -6,6 +6,14 @@ writes go on, and all members agree when the network has healed. In the end one 
 written, and no count is lost or doubled: with leases and without.
 """
 
+# [test]
+# topic = "faults"
+# tier = "nightly"
+# needs = ["binaries", "root"]
+# seconds = 70
+# timed = true
+# settings = ["io-threads", "cold"]
+
 import itertools
 import math
 import random

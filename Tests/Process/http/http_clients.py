@@ -1,6 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """curl and Python's http.client use the less common parts of HTTP/1.1 and HTTP/1.0."""
 
+# [test]
+# topic = "http"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 3
+# cores = 0.5
+# settings = ["io-threads", "cold"]
+
 import json
 import subprocess
 import time

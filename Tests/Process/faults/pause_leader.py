@@ -6,6 +6,14 @@ their GETs wait in its sockets while it sleeps, and more follow right after it w
 only what was written last before it was sent, or something newer.
 """
 
+# [test]
+# topic = "faults"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--seconds 4 --rounds 3"
+
 import threading
 import time
 

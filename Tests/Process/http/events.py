@@ -6,6 +6,14 @@ and goes on at the next one from the last revision that it was told. In the end 
 order, and the last ones are what the store says.
 """
 
+# [test]
+# topic = "http"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 20
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--rounds 4 --changes 20000"
+
 import http.client
 import json
 import threading

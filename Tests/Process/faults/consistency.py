@@ -4,12 +4,21 @@
 That it finds a stale read is what KVCLICheckTests show, against a server that gives some.
 """
 
+# [test]
+# topic = "faults"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+# settings = ["io-threads", "cold", "sharded"]
+# arguments.nightly = "--seconds 10"
+
 import re
 import subprocess
 import time
 
 import _harness  # noqa: F401
-from cluster import Cluster, binary, clean_environment, expect
+from cluster import binary, clean_environment, expect
+from proxied import any_cluster
 from script import plural, run, say
 
 
@@ -62,7 +71,7 @@ def kill_leaders(cluster, seconds):
 
 
 def body(options):
-    with Cluster() as cluster:
+    with any_cluster() as cluster:
         cluster.start()
         output, kills = check(cluster, options)
         expect(kills > 1, f"{plural(kills, 'leader')} died")

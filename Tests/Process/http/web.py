@@ -7,6 +7,14 @@ removed with the page. Then that is looked at while the leader is killed, the on
 others, and says within a second who leads.
 """
 
+# [test]
+# topic = "http"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# timed = true
+# settings = ["io-threads", "cold"]
+
 import json
 import re
 import shutil
@@ -21,20 +29,11 @@ import environment
 
 import wire
 from cluster import Cluster, binary, expect, free_ports, wait_until
+from curl import curl
 from script import run, say, spread
 
 from playwright.sync_api import expect as playwright_expect, sync_playwright
 from prometheus_client.parser import text_string_to_metric_families
-
-
-def curl(member, path, *options, data=None):
-    """The status and the body of a response."""
-    done = subprocess.run(
-        ["curl", "-s", "--max-time", "20", "-w", "\n%{http_code}", *options,
-         f"http://127.0.0.1:{member.http_port}{path}"],
-        input=data, capture_output=True, check=True)
-    body, _, status = done.stdout.rpartition(b"\n")
-    return int(status), body
 
 
 def check_keys(cluster):

@@ -4,6 +4,28 @@
 See docs/internals/fault-testing.md. Needs root, for network namespaces.
 """
 
+# [test]
+# topic = "faults"
+# tier = "nightly"
+# needs = ["binaries", "root"]
+# seconds = 80
+# timeout = 3900
+# settings = ["io-threads"]
+# arguments.nightly = "--seed {seed} --minutes 1 --report {output}"
+# arguments.release = "--seed {seed} --minutes 3 --report {output}"
+#
+# [variant.cold]
+# arguments.nightly = "--cold --leases on --seed {seed} --minutes 1 --report {output}"
+# arguments.release = "--cold --leases on --seed {seed} --minutes 3 --report {output}"
+#
+# [variant.sharded]
+# arguments.nightly = "--groups 4 --seed {seed} --minutes 1 --report {output}"
+# arguments.release = "--groups 4 --seed {seed} --minutes 3 --report {output}"
+#
+# [variant.sharded_cold]
+# arguments.nightly = "--groups 4 --cold --seed {seed} --minutes 1 --report {output}"
+# arguments.release = "--groups 4 --cold --seed {seed} --minutes 3 --report {output}"
+
 import argparse
 import json
 import random
@@ -25,9 +47,14 @@ from script import plural, run, say
 def complete(options: argparse.Namespace) -> None:
     """Fills in the defaults that depend on the system, and refuses what does not apply to it."""
     is_redis = options.system == "redis"
+    is_sharded = options.groups > 1
+    expect(options.groups >= 1, f"--groups {options.groups} must be at least 1")
+    expect(not is_redis or not (is_sharded or options.cold), "--groups and --cold need kvd")
+    expect(is_sharded or "move" not in (options.faults or []), "--faults move needs --groups")
+    kvd_faults = [name for name in FAULTS if is_sharded or name != "move"]
     applicable = {
         "workloads": [name for name in WORKLOADS if not (is_redis and name == "watchers")],
-        "faults": REDIS_FAULTS if is_redis else list(FAULTS),
+        "faults": REDIS_FAULTS if is_redis else kvd_faults,
     }
     for option, names in applicable.items():
         if getattr(options, option) is None:
@@ -101,9 +128,11 @@ def positive(text: str) -> float:
 def add_options(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--system", choices=["kvd", "redis"], default="kvd", help="redis runs with Sentinel")
-    add("--minutes", type=positive, default=2.0, help="length of the run (default: 2)")
+    add("--minutes", type=positive, default=2.0, help="least length of the run (default: 2)")
     add("--seed", type=int, default=random.randrange(1_000_000), help="default: a random one")
     add("--leases", choices=["on", "off"], default="off", help="leader leases (default: off)")
+    add("--groups", type=int, default=1, help="shard the keys over this many groups (default: 1)")
+    add("--cold", action="store_true", help="keep nearly every value on disk")
     add("--rate", type=positive, default=40.0, help="client steps per second (default: 40)")
     for option, known in (("--workloads", WORKLOADS), ("--faults", FAULTS)):
         text = f"comma-separated, from: {', '.join(known)} (default: all)"

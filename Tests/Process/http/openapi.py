@@ -6,6 +6,14 @@ type, headers and JSON schema, with no undocumented field. Conversely, every ope
 and status in the file must be exercised here.
 """
 
+# [test]
+# topic = "http"
+# tier = "change"
+# needs = ["binaries"]
+# seconds = 15
+# cores = 0.5
+# settings = ["io-threads"]
+
 import http.client
 import json
 import re

@@ -5,6 +5,13 @@ They send heads drop by drop, ask without taking an answer, take all connections
 member's memory stays bounded, /livez is answered all the while, and no key is written.
 """
 
+# [test]
+# topic = "http"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# settings = ["io-threads"]
+
 import base64
 import json
 import re

@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the tests of a tier. See docs/internals/test-tiers.md."""
+
+import argparse
+import os
+import random
+import re
+import signal
+import subprocess
+import sys
+import time
+from dataclasses import replace
+from pathlib import Path
+
+import plan
+import report
+from declarations import TIERS, UsageError, discover
+from plan import Job
+from results import Result, Store
+from scheduler import Scheduler
+from subject import Subject
+
+
+def parse_part(text: str) -> tuple[int, int]:
+    found = re.fullmatch(r"(\d+)/(\d+)", text)
+    if not found or not 1 <= int(found[1]) <= int(found[2]):
+        raise argparse.ArgumentTypeError(f"'{text}' is not a part such as 2/4")
+    return int(found[1]), int(found[2])
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog=".ci/runner", description=__doc__)
+    add = parser.add_argument
+    add("tier", choices=TIERS[:-1], help="given by .ci/run, .ci/nightly and .ci/full")
+    add("names", nargs="*", metavar="NAME", help="tests or topics (default: the whole tier)")
+    add("--without", action="append", default=[], metavar="NAME", help="leave out a test or topic")
+    add("--part", type=parse_part, default=(1, 1), metavar="K/N", help="run one of N parts")
+    add("--resume", action="store_true", help="run only what has not passed on this commit")
+    add("--status", action="store_true", help="show the saved results, and run nothing")
+    add("--list", action="store_true", help="list the tests, and run nothing")
+    add("--seed", type=int, default=random.randrange(1, 10**9), help="default: a fresh one")
+    cores = len(os.sched_getaffinity(0))
+    add("--cores", type=float, default=cores, help="cores to fill; 0 runs one test at a time")
+    add("--strict", action="store_true", help="exit with 1 if a test is skipped")
+    add("--verbose", action="store_true", help="print the output of every test")
+    return parser.parse_intermixed_args()
+
+
+def unfinished(jobs: list[Job], store: Store) -> list[Job]:
+    """The jobs that have not passed. One that has failed keeps its seed."""
+    standing = ((job, store.standing(job)) for job in jobs)
+    return [
+        replace(job, seed=result.seed) if result else job
+        for job, result in standing
+        if not (result and result.outcome.is_accepted)
+    ]
+
+
+def run(
+    jobs: list[Job], subject: Subject, store: Store, options: argparse.Namespace
+) -> dict[str, Result]:
+    results: dict[str, Result] = {}
+    is_saving = True
+
+    def finished(job: Job, result: Result) -> None:
+        nonlocal is_saving
+        if is_saving and subject.has_changed():
+            is_saving = False
+            report.say("The sources or binaries have changed, so no more results are saved.")
+        if is_saving:
+            store.save(job, result)
+        results[job.name] = result
+        report.row(job, result, f"{len(results)}/{len(jobs)}")
+        if options.verbose or job.test.topic == "benchmarks":
+            report.log(job, store)
+        elif result.outcome.is_failure:
+            report.log(job, store, last_lines=30)
+
+    report.say(f"{len(jobs)} to run, with seed {options.seed}")
+    started = time.monotonic()
+    try:
+        subject.build(job.test for job in jobs)
+        built = time.monotonic()
+        Scheduler(subject, store, options.cores).run(jobs, finished)
+        report.say(f"build: {built - started:.0f} s, tests: {time.monotonic() - built:.0f} s")
+    except KeyboardInterrupt:
+        report.say("Interrupted. Continue with --resume.")
+    return results
+
+
+def main(options: argparse.Namespace) -> int:
+    root = Path.cwd()
+    tests = plan.select(discover(root), options.tier, options.names, options.without)
+    jobs = plan.part(plan.jobs(tests, options.tier, options.seed, os.environ), *options.part)
+    if not jobs:
+        raise UsageError("no test is selected")
+    if options.list:
+        report.listing(jobs)
+        return 0
+    subject = Subject(root, options.tier)
+    store = Store(root / (os.getenv("CI_RESULTS") or ".test-results") / subject.name / options.tier)
+    report.say(f"{options.tier} tier on {subject.name}")
+    pending = [] if options.status else unfinished(jobs, store) if options.resume else jobs
+    fresh = run(pending, subject, store, options) if pending else {}
+    results = []
+    for job in jobs:
+        saved = store.standing(job) if options.status or options.resume else None
+        has_failed = saved and saved.outcome.is_failure
+        results.append((job, saved if has_failed else fresh.get(job.name, saved)))
+    report.summary(results, store)
+
+    outcomes = [result.outcome for _, result in results if result]
+    if any(outcome.is_failure for outcome in outcomes):
+        verdict, code = "FAILED", 1
+    elif len(outcomes) < len(jobs):
+        verdict, code = "INCOMPLETE", 1
+    elif not all(outcome.is_accepted for outcome in outcomes):
+        verdict, code = "INCOMPLETE", int(options.strict or options.status)
+    else:
+        verdict, code = "PASSED", 0
+    is_whole = not (options.names or options.without) and options.part == (1, 1)
+    report.say(
+        f"{verdict}: {'the whole' if is_whole else 'a selection of the'} {options.tier} tier"
+    )
+    return code
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main(parse_options()))
+    except (UsageError, subprocess.CalledProcessError) as error:
+        print(f"error: {error}", file=sys.stderr)
+        sys.exit(2 if isinstance(error, UsageError) else 1)

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How a job ended, and the saved results. Each job has its own files, so parts can be merged."""
+
+import json
+import re
+from dataclasses import asdict, dataclass
+from enum import StrEnum
+from pathlib import Path
+
+from declarations import Test
+from plan import Job
+from supervisor import TIMED_OUT
+
+
+class Outcome(StrEnum):
+    PASS = "PASS"
+    #: The test passed, but missed a speed target.
+    MISS = "MISS"
+    XFAIL = "XFAIL"
+    SKIP = "SKIP"
+    FAIL = "FAIL"
+    XPASS = "XPASS"
+
+    @property
+    def is_failure(self) -> bool:
+        return self in (Outcome.FAIL, Outcome.XPASS)
+
+    @property
+    def is_accepted(self) -> bool:
+        return self in (Outcome.PASS, Outcome.MISS, Outcome.XFAIL)
+
+
+@dataclass(frozen=True)
+class Result:
+    outcome: Outcome
+    detail: str
+    seed: int
+    seconds: float = 0
+    cpu_seconds: float = 0
+
+
+def classify(test: Test, code: int, output: str) -> tuple[Outcome, str]:
+    """The outcome of a test that has exited, and the reason for it."""
+
+    def line_after(prefix: str) -> str:
+        found = re.search(f"^{prefix}: (.+)", output, re.MULTILINE)
+        return found[1] if found else ""
+
+    known = test.expected_failure
+    if code == TIMED_OUT:
+        return Outcome.FAIL, f"not finished within {test.timeout} s"
+    if code:
+        if known and re.search(known["output"], output, re.MULTILINE):
+            return Outcome.XFAIL, known["reason"]
+        return Outcome.FAIL, line_after("failed") or f"exit code {code}"
+    if reason := line_after("skipped"):
+        return Outcome.SKIP, reason
+    if known:
+        return Outcome.XPASS, f"passed, so remove its expected_failure: {known['reason']}"
+    if target := line_after("target missed"):
+        return Outcome.MISS, target
+    return Outcome.PASS, ""
+
+
+class Store:
+    """The results of one tier for one subject."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+
+    def log(self, job: Job) -> Path:
+        return self._path(job, f".{job.seed}.log")
+
+    def output(self, job: Job) -> Path:
+        """A folder for the reports that the test writes."""
+        return self._path(job, f".{job.seed}")
+
+    def attempts(self, job: Job) -> list[Result]:
+        path = self._path(job, ".json")
+        rows = json.loads(path.read_text()) if path.exists() else []
+        return [Result(**row | {"outcome": Outcome(row["outcome"])}) for row in rows]
+
+    def standing(self, job: Job) -> Result | None:
+        """The result that counts. A failure stands until the job passes with the same seed."""
+        attempts = self.attempts(job)
+        by_seed = {result.seed: result for result in attempts if result.outcome != Outcome.SKIP}
+        ran = list(by_seed.values())
+        candidates = [result for result in ran if result.outcome.is_failure] or ran or attempts
+        return candidates[-1] if candidates else None
+
+    def save(self, job: Job, result: Result) -> None:
+        partial = self._path(job, ".partial")
+        partial.write_text(json.dumps([asdict(row) for row in [*self.attempts(job), result]]))
+        partial.replace(self._path(job, ".json"))
+
+    def _path(self, job: Job, suffix: str) -> Path:
+        # GitHub's artifacts cannot have a colon in a file name.
+        return self.folder / (job.name.replace(":", "-") + suffix)

@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the runner on small repositories."""
+
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+RUNNER = [sys.executable, str(Path(__file__).resolve().parent), "nightly"]
+#: Starts a process that leaves the test's session, as kvd members do.
+START_SERVER = "server = subprocess.Popen(['sleep', '600'], start_new_session=True)\n"
+
+
+class RunTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.outside = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.root = self.outside / "repository"
+        self.scripts = self.root / "Tests/Process/disks"
+        self.scripts.mkdir(parents=True)
+        self.variables = {
+            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "PYTHONDONTWRITEBYTECODE": "1",
+        }
+        (self.root / ".gitignore").write_text(".test-results\n")
+        self.git("init", "-q", "-b", "main")
+
+    def git(self, *words: str) -> None:
+        command = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *words]
+        subprocess.run(command, cwd=self.root, env=self.variables, check=True)
+
+    def add(self, name: str, code: str = "", **fields: object) -> None:
+        fields = {"topic": "'disks'", "tier": "'nightly'", "needs": [], "seconds": 1} | fields
+        header = "".join(f"# {key} = {value}\n" for key, value in fields.items())
+        text = f"# [test]\n{header}import os, signal, subprocess, sys\n{code}\n"
+        (self.scripts / f"{name}.py").write_text(text)
+        self.git("add", ".")
+        self.git("commit", "-qm", name)
+
+    def expect(self, arguments: str, code: int, text: str = "", **variables: str) -> str:
+        done = subprocess.run(
+            RUNNER + arguments.split(),
+            cwd=self.root,
+            env=self.variables | variables,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+        self.assertEqual(done.returncode, code, done.stdout)
+        self.assertIn(text, done.stdout)
+        return done.stdout
+
+    def test_a_missing_or_wrong_declaration_is_an_error(self) -> None:
+        for key, value, message in (
+            ("tier", "'weekly'", "unknown tier 'weekly'"),
+            ("needs", "['gpu']", "unknown need 'gpu'"),
+            ("timd", "true", "unknown key 'timd'"),
+            ("timed", "'no'", "wrong type"),
+            ("expected_failure.reason", "'a bug'", "needs a reason and an output"),
+        ):
+            self.add("a", "", **{key: value})
+            self.expect("", 2, message)
+        (self.scripts / "a.py").write_text("print()")
+        self.expect("", 2, "disks/a.py: no '# [test]' declaration")
+
+    def test_parts_and_resumed_runs_add_up_for_one_commit(self) -> None:
+        for name in "ab":
+            self.add(name, f"open('../ran', 'a').write('{name}')")
+        self.expect("--part 1/2", 0, "PASSED: a selection")
+        self.expect("--status", 1, "not run: b")
+        self.expect("--resume", 0, "PASSED: the whole")
+        self.expect("--status", 0, "2 PASS")
+        self.assertEqual((self.outside / "ran").read_text(), "ab")
+        self.add("c")
+        self.expect("--status", 1, "not run: a b c")
+
+    def test_a_dirty_tree_does_not_count_for_the_commit(self) -> None:
+        self.add("a")
+        for name in (".gitignore", "untracked"):
+            (self.root / name).write_text(".test-results\none\n")
+            self.expect("", 0, "-dirty-")
+            (self.root / name).write_text(".test-results\ntwo\n")
+            self.expect("--status", 1, "not run: a")
+            self.git("stash", "-qu")
+            self.expect("--status", 1, "not run: a")
+
+    def test_other_binaries_do_not_count_for_the_commit(self) -> None:
+        self.add("a", needs=["binaries"])
+        (self.outside / "kvd").touch(0o755)
+        self.expect("", 0, KVD_BIN="..")
+        self.expect("--status", 0, KVD_BIN="..")
+        self.expect("--status", 1, "not run: a")
+        (self.outside / "kvd").write_text("another")
+        self.expect("--status", 1, "not run: a", KVD_BIN="..")
+
+    def test_nothing_is_saved_after_the_tree_changes(self) -> None:
+        self.add("a", "open('new', 'w')")
+        self.expect("", 0, "no more results are saved")
+        (self.root / "new").unlink()
+        self.expect("--status", 1, "not run: a")
+
+    def test_a_failure_stands_until_its_seed_passes(self) -> None:
+        self.add("a", "sys.exit(os.environ['KVD_TESTS_SEED'] == '7' and not os.getenv('FIXED'))")
+        self.expect("--seed 7", 1, "reproduce: .ci/nightly a --seed 7")
+        self.expect("--seed 8", 0)
+        self.expect("--status", 1, "--seed 7")
+        self.expect("--resume", 1, "--seed 7")
+        self.expect("--resume", 0, "earlier attempts that failed: 2", FIXED="1")
+
+    def test_a_skip_is_not_a_pass(self) -> None:
+        self.add("a", "print('skipped: ' + 'a long reason ' * 10)")
+        output = self.expect("", 0, "INCOMPLETE")
+        self.assertLessEqual(max(map(len, output.splitlines())), 80)
+        self.expect("--status", 1, "1 SKIP")
+        self.expect("--resume --strict", 1, "1 to run")
+
+    def test_an_unexpected_pass_fails(self) -> None:
+        known = "{reason = 'a bug', output = 'stale'}"
+        self.add("a", "sys.exit(os.getenv('FAULT'))", expected_failure=known)
+        self.expect("", 0, "1 XFAIL", FAULT="stale")
+        self.expect("", 1, "1 XPASS")
+
+    def test_settings_are_not_inherited(self) -> None:
+        self.add("a", "sys.exit('KVD_VALUE_CACHE' in os.environ)")
+        self.expect("", 0, KVD_VALUE_CACHE="0")
+        self.expect("", 1, "FAIL  a+cold", CI_COLD="a")
+
+    def test_independent_tests_run_side_by_side(self) -> None:
+        os.mkfifo(self.outside / "pipe")
+        for mode in "rw":
+            self.add(mode, f"open('../pipe', '{mode}')", timeout=60)
+        self.expect("--cores 2", 0, "2 PASS")
+
+    def test_a_timeout_fails_the_test_and_spares_other_processes(self) -> None:
+        bystander = self.enterContext(subprocess.Popen(["sleep", "600"]))
+        self.addCleanup(bystander.kill)
+        self.add("a", START_SERVER + "signal.pause()", timeout=1)
+        self.expect("", 1, "not finished within 1 s")
+        self.assertIsNone(bystander.poll())
+
+    def test_an_interrupted_run_ends_its_servers_and_saves_no_result(self) -> None:
+        os.mkfifo(self.outside / "pipe")
+        self.add("a", START_SERVER + "open('../pipe', 'w').write(str(server.pid))\nsignal.pause()")
+        quiet = subprocess.DEVNULL
+        with subprocess.Popen(RUNNER, cwd=self.root, env=self.variables, stdout=quiet) as runner:
+            server = (self.outside / "pipe").read_text()
+            runner.terminate()
+        self.assertEqual(runner.returncode, 1)
+        self.assertFalse(Path("/proc", server).exists())
+        self.expect("--status", 1, "not run: a")
