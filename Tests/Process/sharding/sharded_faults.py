@@ -6,6 +6,15 @@ cluster client and the proxy port, and their histories must pass its checkers. B
 KVClient also count with protected writes. Needs root, for network namespaces.
 """
 
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries", "root"]
+# seconds = 100
+# settings = ["io-threads", "cold"]
+# arguments.nightly = "--seed {seed} --shuffles 4"
+# arguments.release = "--seed {seed}"
+
 import argparse
 import random
 import threading
@@ -21,7 +30,7 @@ from cluster import Failure, Member, binary, expect, wait_until
 from fault_testing import checkers, history, report
 from fault_testing.runner import Load
 from fault_testing.sharded_system import ShardedKvd
-from fault_testing.workloads import WORKLOADS
+from fault_testing.workloads import BUSY_KEYS, WORKLOADS
 from namespaces import Network
 from partition_shapes import between
 from script import run, say
@@ -31,8 +40,6 @@ from swift_counter import SwiftCounter
 NODES, GROUPS = 6, 8
 #: Data that is written once, so that the moves have something to copy.
 BALLAST = {f"ballast:{number}": b"%01000d" % number for number in range(4000)}
-#: A key in the slot of each workload and counter. These slots move more often than the others.
-BUSY_KEYS = ["transactions", "queues", "stream", "lock", "watched", "counters"]
 
 
 class Counters:

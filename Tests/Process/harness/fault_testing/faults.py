@@ -18,10 +18,13 @@ from namespaces import Network
 from partition_shapes import FAULTS as PARTITIONS
 from partition_shapes import between
 from script import say
+from sharded import SLOTS, slot_of
 from strace import Tracer
 
+from . import ballast
 from .history import FaultPeriod
 from .system import SIZE
+from .workloads import BUSY_KEYS
 
 #: The part of the run after which all members should have the current version.
 UPGRADE_PHASE = 0.3
@@ -125,7 +128,13 @@ def damage(round: Round) -> Iterator[str]:
     """Flips a bit in a file of one stopped member, which must then repair itself."""
     for node in round.claim(1):
         node.terminate()
-        path, offsets = round.random.choice(_repairable_parts(node.member.data))
+        # A node of a sharded cluster has one more data directory for each of its replicas.
+        top = node.member.data
+        data = round.random.choice(sorted(top.glob("**/identity"))).parent
+        parts = _repairable_parts(data)
+        if (values := ballast.stored_parts(data)) and round.random.random() < 0.5:
+            parts = values
+        path, offsets = round.random.choice(parts)
         offset = round.random.choice(offsets)
         with path.open("r+b") as file:
             file.seek(offset)
@@ -133,7 +142,7 @@ def damage(round: Round) -> Iterator[str]:
             file.seek(offset)
             file.write(bytes([byte ^ 1 << round.random.randrange(8)]))
         node.start()
-        yield f"a flipped bit at byte {offset} of {path.name} on {node.host}"
+        yield f"a flipped bit at byte {offset} of {path.relative_to(top)} on {node.host}"
 
 
 def _repairable_parts(data: Path) -> list[tuple[Path, range]]:
@@ -204,6 +213,13 @@ def upgrade(round: Round) -> Iterator[str]:
         yield f"{'upgrade' if upgraded else 'restart'} of {hosts(nodes)}"
 
 
+def with_due_upgrade(round: Round, kinds: list[str]) -> list[str]:
+    """Starts a round with an upgrade if one is due. A short run may not draw one in time."""
+    upgraded = sum(node.is_upgraded for node in round.system.nodes)
+    is_due = upgraded + 1 <= SIZE * round.progress / UPGRADE_PHASE
+    return list(dict.fromkeys(["upgrade", *kinds])) if is_due else kinds
+
+
 def _listens(node: Any) -> bool:
     try:
         node.member.connect().close()
@@ -212,20 +228,36 @@ def _listens(node: Any) -> bool:
     return True
 
 
+def move(round: Round) -> Iterator[str]:
+    """Moves the slots of three workloads. The directory refuses while it has no majority."""
+    accepted = []
+    for slot in map(slot_of, round.random.sample(BUSY_KEYS, 3)):
+        first, last = max(0, slot - 500), min(slot + 500, SLOTS - 1)
+        group = round.random.choice(round.system.group_ids)
+        if round.system.administer("KV.GROUP", "MOVE", first, last, group):
+            accepted.append(f"{first}-{last} to group {group}")
+    round.system.moves += len(accepted)
+    if accepted:
+        yield f"slots {', '.join(accepted)}"
+
+
 FAULTS: dict[str, Callable[[Round], Iterator[str]]] = {
     fault.__name__: fault
-    for fault in (partition, kill, pause, clock, stall, damage, membership, upgrade)
+    for fault in (partition, kill, pause, clock, stall, damage, membership, upgrade, move)
 }
 REDIS_FAULTS = ["partition", "kill", "pause", "stall"]
 
 
-def schedule(kinds: list[str], seed: int) -> Iterator[list[str]]:
+def schedule(kinds: list[str], seed: int, is_sharded: bool) -> Iterator[list[str]]:
     """One to three kinds for each round. Every kind occurs before any kind occurs again."""
     chance = random.Random(seed)
     while True:
         deck = chance.sample(kinds, len(kinds))
         while deck:
             count = chance.randint(1, 3)
+            # Together, these could destroy two of a group's three replicas.
+            while is_sharded and {"damage", "membership"} <= set(deck[:count]):
+                count -= 1
             yield deck[:count]
             deck = deck[count:]
 

@@ -1,16 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
 """Five kvd members in network namespaces."""
 
+import argparse
 import random
 import shutil
-from pathlib import Path
+import time
 from typing import Any
 
 import wire
-from cluster import Cluster, Member, binary, expect, wait_until
+from cluster import (
+    RESIDENT_MEMORY,
+    VALUE_CACHE,
+    Cluster,
+    Member,
+    binary,
+    expect,
+)
 from namespaces import Network
 from wall_clock import WallClock
 
+from . import ballast
 from .history import ABORTED, UNKNOWN
 from .system import SIZE
 
@@ -58,23 +67,30 @@ class KvdNode:
 
 
 class Kvd:
-    def __init__(self, network: Network, folder: Path, leases: bool, older: str | None) -> None:
-        """If `older` names a program, all members start with it."""
-        self._cluster = Cluster(SIZE, folder)
-        network.take_in(self._cluster)
-        self.nodes = [KvdNode(member) for member in self._cluster.members]
+    def __init__(self, network: Network, cluster: Cluster, options: argparse.Namespace) -> None:
+        self._cluster = cluster
+        self._is_cold = options.cold
+        network.take_in(cluster)
+        self.nodes = [KvdNode(member) for member in cluster.members]
+        settings = {"KVD_LEASES": str(options.leases == "on").lower(), "KVD_SNAPSHOT_LOG": "1mi"}
+        if options.cold:
+            settings |= {RESIDENT_MEMORY: "256mi", VALUE_CACHE: "0"}
         for node in self.nodes:
-            settings = {"KVD_LEASES": str(leases).lower(), "KVD_SNAPSHOT_LOG": "1mi"}
             node.member.environment |= settings
-            node.install(older or binary("kvd"))
+            node.install(options.upgrade_from or binary("kvd"))
 
     def start(self) -> None:
         self._cluster.start(RECOVERY_SECONDS)
+        with self._open(self._cluster.members[0], 15) as connection:
+            ballast.write(connection)
         self.wait_healthy()
 
     def connect(self, chance: random.Random, timeout: float) -> tuple[str, wire.Wire]:
         node = chance.choice(self.nodes)
-        return node.host, node.member.connect(timeout)
+        return node.host, self._open(node.member, timeout)
+
+    def _open(self, member: Member, timeout: float) -> wire.Wire:
+        return member.connect(timeout)
 
     def outcome_of(self, error: str) -> str | None:
         if error.endswith("; not executed") or error.startswith("EXECABORT"):
@@ -112,29 +128,41 @@ class Kvd:
         node.start()
 
     def wait_healthy(self) -> None:
-        what = "all members are voters and serve reads"
-        wait_until(what, self._is_healthy, RECOVERY_SECONDS, interval=0.2)
+        deadline = time.monotonic() + RECOVERY_SECONDS
+        while True:
+            try:
+                problem = self._problem()
+            except (wire.Disconnected, wire.ReplyError) as error:
+                problem = f"a read fails: {error}"
+            if not problem:
+                return
+            expect(time.monotonic() < deadline, f"no recovery in {RECOVERY_SECONDS} s: {problem}")
+            time.sleep(0.2)
 
-    def _is_healthy(self) -> bool:
+    def _problem(self) -> str | None:
+        """None if all members are voters and serve reads."""
         for member in self._cluster.members:
             expect(member.is_alive, f"{member.host} exited by itself: {member.tail(3)}")
         statuses = [member.status() for member in self._cluster.members]
         ids = {status.get("raft_id") for status in statuses}
-        if any(set(status.get("raft_voters", "").split(",")) != ids for status in statuses):
-            return False
-        try:
-            for member in self._cluster.members:
-                with member.connect() as connection:
-                    connection.call("GET", "health")
-        except (wire.Disconnected, wire.ReplyError):
-            return False
-        return True
+        voters = [status.get("raft_voters", "") for status in statuses]
+        if any(set(listed.split(",")) != ids for listed in voters):
+            return f"members {ids} have the voters {voters}"
+        for member in self._cluster.members:
+            with self._open(member, 5) as connection:
+                ballast.check(connection)
+        return None
 
     def verify(self) -> str:
         self.wait_healthy()
         index, _ = self._cluster.wait_equal(RECOVERY_SECONDS)
         version = self.nodes[0].member.info()["raft_machine_version"]
-        return f"All members have the same state at index {index:,}, machine version {version}."
+        state = f"All members have the same state at index {index:,}, machine version {version}."
+        if self._is_cold:
+            loads = sum(int(node.member.info("memory", 10)["value_loads"]) for node in self.nodes)
+            expect(loads, "no member has loaded a value from disk")
+            state += f" They have loaded {loads:,} values from disk since they last started."
+        return state
 
     def stop(self) -> None:
         self._cluster.end()

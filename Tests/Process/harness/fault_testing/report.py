@@ -110,6 +110,10 @@ def write(folder: Path, run: dict[str, Any], verdicts: dict[str, Verdict]) -> Pa
     problems = [("The run did not finish", run["failure"])] if run["failure"] else []
     problems += [(name, text) for name, verdict in verdicts.items() for text in verdict.violations]
     system = "Redis with Sentinel" if run["system"] == "redis" else f"kvd, leases {run['leases']}"
+    if run.get("groups", 1) > 1:
+        system += f", {run['groups']} groups"
+    if run.get("cold"):
+        system += ", cold values"
     result = "invalid" if problems else "valid"
     page = [
         '<!doctype html><html lang="en"><meta charset="utf-8">',

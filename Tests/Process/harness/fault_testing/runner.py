@@ -14,7 +14,7 @@ import traceback
 from dataclasses import asdict
 from pathlib import Path
 
-from cluster import Failure, expect
+from cluster import Cluster, Failure, expect
 from namespaces import Network
 
 from . import faults, history
@@ -22,6 +22,7 @@ from .client import Client
 from .history import FaultPeriod, Record
 from .kvd_system import Kvd
 from .redis_system import RedisWithSentinel
+from .sharded_nodes import ShardedNodes
 from .system import SIZE, System
 from .workloads import WORKLOADS, Role
 
@@ -92,8 +93,10 @@ def record_run(options: argparse.Namespace, report: Path) -> None:
         system: System
         if options.system == "redis":
             system = RedisWithSentinel(network, folder)
+        elif options.groups > 1:
+            system = ShardedNodes(network, folder, options)
         else:
-            system = Kvd(network, folder, options.leases == "on", options.upgrade_from)
+            system = Kvd(network, Cluster(SIZE, folder), options)
         load = Load(system, options)
         periods: list[FaultPeriod] = []
         failure = final_state = None
@@ -103,14 +106,21 @@ def record_run(options: argparse.Namespace, report: Path) -> None:
             start = time.monotonic_ns()
             load.start()
             time.sleep(2)
-            rounds = faults.schedule(options.faults, options.seed) if options.faults else None
+            rounds = faults.schedule(options.faults, options.seed, options.groups > 1)
+            # The kinds of faults that have not had a round with the current version on all members.
+            untried = set(options.faults)
             for number in itertools.count():
                 progress = (time.monotonic_ns() - start) / (options.minutes * 60 * history.SECOND)
-                if progress >= 1:
+                if progress >= 1 and not untried:
                     break
                 chance = random.Random(f"{options.seed}:round:{number}")
                 current = faults.Round(system, network, folder, chance, progress)
-                faults.run_round(current, next(rounds) if rounds else [], periods)
+                kinds = next(rounds) if options.faults else []
+                if not options.upgrade_from or all(node.is_upgraded for node in system.nodes):
+                    untried -= {"upgrade", *kinds}
+                else:
+                    kinds = faults.with_due_upgrade(current, kinds)
+                faults.run_round(current, kinds, periods)
                 load.check_clients()
             load.stop()
             load.check_clients()
@@ -129,7 +139,7 @@ def record_run(options: argparse.Namespace, report: Path) -> None:
         (report / "logs").mkdir(exist_ok=True)
         for log in folder.glob("*.err"):
             shutil.copy(log, report / "logs" / f"{log.stem}.log")
-    settings = ("system", "seed", "minutes", "rate", "leases", "workloads")
+    settings = ("system", "seed", "minutes", "rate", "leases", "groups", "cold", "workloads")
     run = {name: getattr(options, name) for name in settings} | {
         "start": start,
         "end": time.monotonic_ns(),

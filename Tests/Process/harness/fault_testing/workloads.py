@@ -21,6 +21,8 @@ LOCK_TTL_MS = 1000
 WATCHED = "{watched}:"
 WATCHED_COUNTER = f"{WATCHED}count"
 LOCK, LOCK_TOKEN = "{lock}", "{lock}:token"
+#: A key in the slot of each workload and counter. These slots move more often than the others.
+BUSY_KEYS = ["transactions", "queues", "stream", "lock", "watched", "counters"]
 
 
 @dataclass
