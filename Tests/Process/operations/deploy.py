@@ -87,6 +87,8 @@ def check_files(places, folder):
     expect(done.returncode == 0 and not complaints, f"promtool check metrics: {complaints}")
 
     known = set(re.findall(r"^# TYPE (\S+)", metrics, re.MULTILINE)) | {"up"}
+    # Only a halted member has this one. alerts.py makes the alert on it fire.
+    known.add("raft_halt_info")
     # sharded_web.py checks that a sharded cluster has these.
     sharding = (environment.REPOSITORY / "docs/reference/metrics.md").read_text().partition("\n## Sharding")[2]
     known |= set(re.findall(r"^\| `(\w+)", sharding, re.MULTILINE))
