@@ -13,6 +13,7 @@ to fixed ports, so it runs in a network namespace. That needs root.
 # seconds = 200
 # timeout = 3600
 # settings = ["io-threads", "cold"]
+# arguments.nightly = "--protocol 3"
 
 import ctypes
 import fnmatch

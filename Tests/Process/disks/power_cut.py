@@ -14,6 +14,7 @@ own directory. Every third round cuts all three.
 # seconds = 20
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 3"
+# replaces = ["all_killed"]
 
 import _harness  # noqa: F401
 import load

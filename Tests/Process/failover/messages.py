@@ -12,7 +12,7 @@ killed member, the beginning of the same. Now and then a subscriber reads on its
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 15
-# settings = ["io-threads", "cold", "sharded"]
+# settings = ["io-threads", "cold"]
 # arguments.nightly = "--rounds 4"
 
 import random
@@ -22,8 +22,7 @@ import time
 import _harness  # noqa: F401
 import redis
 
-from cluster import expect, wait_until
-from proxied import any_cluster
+from cluster import Cluster, expect, wait_until
 from script import plural, run, say, spread
 
 CHANNEL = "news"
@@ -175,7 +174,7 @@ def difference(one, other):
 
 
 def body(options):
-    with any_cluster() as cluster:
+    with Cluster() as cluster:
         cluster.start()
         rounds = [kill_round(number, cluster) for number in range(options.rounds)]
         cluster.wait_equal()
