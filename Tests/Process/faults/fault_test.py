@@ -13,6 +13,7 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # settings = ["io-threads"]
 # arguments.nightly = "--seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--seed {seed} --minutes 3 --report {output}"
+# cores = 0.5
 #
 # [variant.cold]
 # arguments.nightly = "--cold --leases on --seed {seed} --minutes 1 --report {output}"

@@ -29,6 +29,8 @@ class WallClock:
             "LD_PRELOAD": library(), "FAKETIME_TIMESTAMP_FILE": str(self.file),
             "FAKETIME_NO_CACHE": "1", "DONT_FAKE_MONOTONIC": "1",
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            # This workaround makes timed waits on the monotonic clock return at once, so threads spin.
+            "FAKETIME_FORCE_MONOTONIC_FIX": "0",
         }
 
     def set(self, seconds):
