@@ -17,13 +17,23 @@ from .system import SIZE
 REPLICAS = 3
 
 
+def _current_id(member: Member) -> int:
+    """A node that has rejoined no longer has its first id."""
+    return int(member.info(timeout=10)["raft_id"])
+
+
+class _Cluster(Sharded):
+    def node(self, identifier: int | None) -> Member:
+        return next(member for member in self.members if _current_id(member) == identifier)
+
+
 class ShardedNodes(Kvd):
     """Clients use the proxy ports. Membership changes go to the directory."""
 
     _cluster: Sharded
 
     def __init__(self, network: Network, folder: Path, options: argparse.Namespace) -> None:
-        cluster = Sharded(SIZE, options.groups, folder, replicas=REPLICAS, election_timeout=500)
+        cluster = _Cluster(SIZE, options.groups, folder, replicas=REPLICAS, election_timeout=500)
         super().__init__(network, cluster, options)
         self.group_ids = range(1, options.groups + 1)
         #: The slot moves that the directory has accepted.
@@ -51,14 +61,12 @@ class ShardedNodes(Kvd):
         if problem := super()._problem():
             return problem
         members = self._cluster.members
-        for member in members:
-            # A node that rejoins gets a new id.
-            member.id = int(member.info()["raft_id"])
+        ids = set(map(_current_id, members))
         progress = self._cluster.progress()
         if not progress["settled"] or progress["steps"]:
             return f"the plan is not complete: {progress}"
         for group in self._cluster.groups():
-            if sum(member.id in group.members for member in members) != REPLICAS:
+            if len(ids.intersection(group.members)) != REPLICAS:
                 return f"a group does not have {REPLICAS} replicas: {group}"
         return next(filter(None, map(_why_not_ready, members)), None)
 
