@@ -102,17 +102,18 @@ def main(options: argparse.Namespace) -> int:
     report.say(f"{options.tier} tier on {subject.name}")
     pending = [] if options.status else unfinished(jobs, store) if options.resume else jobs
     fresh = run(pending, subject, store, options) if pending else {}
+    due = {job.name for job in pending}
     results = []
     for job in jobs:
-        saved = store.standing(job) if options.status or options.resume else None
-        has_failed = saved and saved.outcome.is_failure
-        results.append((job, saved if has_failed else fresh.get(job.name, saved)))
+        saved = store.standing(job)
+        stands = job.name not in due or (saved and saved.outcome.is_failure)
+        results.append((job, saved if stands else fresh.get(job.name)))
     report.summary(results, store)
 
     outcomes = [result.outcome for _, result in results if result]
     if any(outcome.is_failure for outcome in outcomes):
         verdict, code = "FAILED", 1
-    elif len(outcomes) < len(jobs):
+    elif len(outcomes) < len(jobs) or subject.has_changed():
         verdict, code = "INCOMPLETE", 1
     elif not all(outcome.is_accepted for outcome in outcomes):
         verdict, code = "INCOMPLETE", int(options.strict or options.status)

@@ -22,6 +22,7 @@ class Subject:
         self._folders = dict(self._given)
         self._sources = self._read_sources()
         self._stamps = self._read_stamps()
+        self._has_changed = False
         #: Names the saved results. It is the bare commit only for a clean tree that is built here.
         self.name = self._sources
         if self._given:
@@ -44,7 +45,10 @@ class Subject:
         return self._folders.get(self._kind(test))
 
     def has_changed(self) -> bool:
-        return self._read_sources() != self._sources or self._read_stamps() != self._stamps
+        """Once true, it stays true, even if the change is undone."""
+        current = self._read_sources(), self._read_stamps()
+        self._has_changed |= current != (self._sources, self._stamps)
+        return self._has_changed
 
     def _kind(self, test: Test) -> str:
         kind = next((need for need in _VARIABLES if need in test.needs), "")

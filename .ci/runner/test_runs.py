@@ -97,14 +97,14 @@ class RunTests(unittest.TestCase):
 
     def test_nothing_is_saved_after_the_tree_changes(self) -> None:
         self.add("a", "open('new', 'w')")
-        self.expect("", 0, "no more results are saved")
+        self.assertIn("INCOMPLETE", self.expect("", 1, "no more results are saved"))
         (self.root / "new").unlink()
         self.expect("--status", 1, "not run: a")
 
     def test_a_failure_stands_until_its_seed_passes(self) -> None:
         self.add("a", "sys.exit(os.environ['KVD_TESTS_SEED'] == '7' and not os.getenv('FIXED'))")
         self.expect("--seed 7", 1, "reproduce: .ci/nightly a --seed 7")
-        self.expect("--seed 8", 0)
+        self.expect("--seed 8", 1, "--seed 7")
         self.expect("--status", 1, "--seed 7")
         self.expect("--resume", 1, "--seed 7")
         self.expect("--resume", 0, "earlier attempts that failed: 2", FIXED="1")
