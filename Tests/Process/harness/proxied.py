@@ -2,10 +2,11 @@
 """Lets a test that knows nothing of slots run on a sharded cluster."""
 
 import os
+from typing import Self
 
-from cluster import Cluster, Member
+from cluster import Cluster, Member, free_ports, wait_until
 from script import say
-from sharded import TIMEOUT, Sharded
+from sharded import TIMEOUT, Sharded, why_not_ready
 
 
 class Proxied(Sharded):
@@ -15,6 +16,17 @@ class Proxied(Sharded):
         super().configure(member)
         if member.direct_port is None:
             member.direct_port, member.client_port = member.client_port, self.proxy_port(member)
+            member.http_port = free_ports(1)[0]
+
+    def start(self, timeout: float = TIMEOUT) -> Self:
+        super().start(timeout)
+        self.wait_caught_up(timeout)
+        return self
+
+    def wait_caught_up(self, timeout: float = TIMEOUT) -> None:
+        """Until its replicas serve, a node forwards writes, and a kill leaves those in doubt."""
+        super().wait_caught_up(timeout)
+        wait_until("all replicas serve", lambda: not any(map(why_not_ready, self.alive)), timeout)
 
     def wait_equal(self, timeout: float = TIMEOUT) -> tuple[int, str]:
         self.wait_replicas_equal()

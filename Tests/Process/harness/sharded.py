@@ -2,11 +2,13 @@
 """What the tests of sharding share: nodes with proxy ports, KV.GROUP, and checks of replies."""
 
 import binascii
+import http.client
 import itertools
 import re
 import signal
 import time
 from collections.abc import Callable, Iterable
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
@@ -250,3 +252,13 @@ def with_http(cluster):
     for member, port in zip(cluster.members, free_ports(len(cluster.members)), strict=True):
         member.http_port = port
     return cluster
+
+
+def why_not_ready(member: Member) -> str | None:
+    try:
+        with closing(http.client.HTTPConnection(member.host, member.http_port, 5)) as connection:
+            connection.request("GET", "/readyz")
+            response = connection.getresponse()
+            return None if response.status == 200 else f"{member.host}: {response.read()!r}"
+    except (OSError, http.client.HTTPException) as error:
+        return f"/readyz of {member.host}: {error}"

@@ -2,14 +2,12 @@
 """Five kvd nodes in network namespaces that hold several groups of three replicas."""
 
 import argparse
-import http.client
-from contextlib import closing
 from pathlib import Path
 
 import wire
 from cluster import Member, expect, free_ports
 from namespaces import Network
-from sharded import Sharded
+from sharded import Sharded, why_not_ready
 
 from .kvd_system import Kvd, KvdNode
 from .system import SIZE
@@ -68,14 +66,4 @@ class ShardedNodes(Kvd):
         for group in self._cluster.groups():
             if len(ids.intersection(group.members)) != REPLICAS:
                 return f"a group does not have {REPLICAS} replicas: {group}"
-        return next(filter(None, map(_why_not_ready, members)), None)
-
-
-def _why_not_ready(member: Member) -> str | None:
-    try:
-        with closing(http.client.HTTPConnection(member.host, member.http_port, 5)) as connection:
-            connection.request("GET", "/readyz")
-            response = connection.getresponse()
-            return None if response.status == 200 else f"{member.host}: {response.read()!r}"
-    except (OSError, http.client.HTTPException) as error:
-        return f"/readyz of {member.host}: {error}"
+        return next(filter(None, map(why_not_ready, members)), None)
