@@ -8,7 +8,7 @@ A second member has no limit, and must give the same replies and state hash.
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 90
+# seconds = 70
 # settings = ["io-threads"]
 
 import argparse

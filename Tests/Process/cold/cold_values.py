@@ -5,7 +5,7 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 120
+# seconds = 130
 # settings = ["io-threads"]
 
 import argparse

@@ -9,7 +9,8 @@ Queues of tasks, caches, sessions, locks, limits and messages, in Python, Ruby a
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 240
+# seconds = 300
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 
 import re

@@ -5,7 +5,7 @@
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 35
 # timed = true
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--starts 3 --requests 2000"

@@ -10,7 +10,7 @@ GETKEYSANDFLAGS on random argument lists.
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 10
+# seconds = 5
 # settings = ["io-threads"]
 
 import random

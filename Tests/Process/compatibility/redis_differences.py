@@ -12,7 +12,7 @@ With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read fro
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 40
+# seconds = 15
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--seed {seed} --rounds 8"
 # arguments.release = "--seed {seed}"

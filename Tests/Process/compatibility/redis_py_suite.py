@@ -10,8 +10,9 @@ to fixed ports, so it runs in a network namespace. That needs root.
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries", "root", "micromamba"]
-# seconds = 200
+# seconds = 600
 # timeout = 3600
+# cores = 0.5
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--protocol 3"
 

@@ -10,7 +10,7 @@ failed; it is listed with its reasons in redis_suite.skip, and not run.
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 200
+# seconds = 300
 # timeout = 3600
 # settings = ["io-threads", "cold"]
 

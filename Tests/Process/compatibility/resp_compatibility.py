@@ -9,7 +9,7 @@ and name the folder with --suite or KVD_RESP_COMPATIBILITY.
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 

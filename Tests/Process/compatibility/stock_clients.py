@@ -13,7 +13,7 @@ agreement of ROLE and INFO with the Sentinel replies (ioredis), and TCP keepaliv
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 20
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--kills 3"

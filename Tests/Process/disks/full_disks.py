@@ -10,7 +10,7 @@ room for it to start. Nothing acknowledged is lost, and every refusal says that 
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 60
+# seconds = 55
 # settings = ["io-threads", "cold"]
 
 import time

@@ -11,7 +11,7 @@ completely sends its clients elsewhere once it cannot follow the log, and takes 
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 70
+# seconds = 50
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--seconds 20"

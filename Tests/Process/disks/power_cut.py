@@ -11,7 +11,7 @@ own directory. Every third round cuts all three.
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries", "root", "loop-devices"]
-# seconds = 20
+# seconds = 10
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 3"
 # replaces = ["all_killed"]

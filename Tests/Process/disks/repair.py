@@ -8,7 +8,7 @@ strace sends the kill at a random system call on the files concerned, so each on
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 15
 # settings = ["io-threads"]
 # arguments.nightly = "--rounds 4"
 

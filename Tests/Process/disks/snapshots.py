@@ -10,7 +10,7 @@ purge, an installation or a start, lose nothing and come back equal. A snapshot 
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 90
+# seconds = 60
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--writes 4000000 --keys 300000 --rounds 6"

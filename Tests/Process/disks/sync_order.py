@@ -11,7 +11,7 @@ that a reply that does not wait for it would be early by as much.
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 5
 # settings = ["io-threads", "cold"]
 
 import re

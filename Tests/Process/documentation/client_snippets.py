@@ -10,7 +10,7 @@ does so with `exactly_once` of docs/concepts/retries.md.
 # topic = "documentation"
 # tier = "change"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 # arguments.change = "python"

@@ -11,7 +11,7 @@ time. When all are back, every answer is held against what the keys hold.
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 90
 # timed = true
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--seconds 5"

@@ -10,7 +10,7 @@ is killed: whoever confirms before others have it loses it so. The dead one come
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 90
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--seconds 45"
 

@@ -10,7 +10,7 @@ follower and a leader are cut off from the other members, and must make their cl
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 20
+# seconds = 15
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--kills 3"
 

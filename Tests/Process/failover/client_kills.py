@@ -9,7 +9,7 @@ different members. Every increment is acknowledged, and the counter ends at exac
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 45
+# seconds = 50
 # settings = ["io-threads", "cold"]
 
 import random

@@ -10,7 +10,7 @@ killed. Data and replies must be equal, and a load that stops must say where.
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 60
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--first {seed} --seeds 1"
 # arguments.release = "--first {seed}"

@@ -5,7 +5,7 @@
 # topic = "failover"
 # tier = "change"
 # needs = ["debug-binaries", "build-folder"]
-# seconds = 90
+# seconds = 60
 # cores = 0.5
 # settings = ["io-threads"]
 

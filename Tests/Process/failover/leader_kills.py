@@ -11,7 +11,8 @@ one client has for itself must return one more than the last: nothing was lost, 
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 30
+# timed = true
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 6 --requests 4800"
 

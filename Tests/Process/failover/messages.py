@@ -11,7 +11,7 @@ killed member, the beginning of the same. Now and then a subscriber reads on its
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 25
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--rounds 4"
 

@@ -13,7 +13,7 @@ between was not executed.
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 5
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--rounds 10"
 

@@ -10,7 +10,7 @@ the end may be no more than what the killed member was handing out: one element 
 # topic = "failover"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 20
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--rounds 4"
 

@@ -9,7 +9,7 @@ member that each of the client's connections uses.
 # topic = "failover"
 # tier = "change"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 15
 # settings = ["io-threads", "cold"]
 # arguments.change = "--kills 3 --hangs 0"
 # arguments.nightly = "--kills 5 --hangs 1"

@@ -8,12 +8,12 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # topic = "faults"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 80
+# seconds = 110
 # timeout = 3900
+# cores = 0.5
 # settings = ["io-threads"]
 # arguments.nightly = "--seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--seed {seed} --minutes 3 --report {output}"
-# cores = 0.5
 #
 # [variant.cold]
 # arguments.nightly = "--cold --leases on --seed {seed} --minutes 1 --report {output}"

@@ -9,7 +9,7 @@ changes, and checks what the page has written.
 # topic = "http"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 30
 # settings = ["io-threads"]
 
 import re

@@ -10,7 +10,7 @@ order, and the last ones are what the store says.
 # topic = "http"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 5
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--rounds 4 --changes 20000"
 

@@ -9,7 +9,7 @@ member's memory stays bounded, /livez is answered all the while, and no key is w
 # topic = "http"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 20
 # settings = ["io-threads"]
 
 import base64

@@ -10,7 +10,7 @@ and status in the file must be exercised here.
 # topic = "http"
 # tier = "change"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 10
 # cores = 0.5
 # settings = ["io-threads"]
 

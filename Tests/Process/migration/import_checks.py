@@ -5,7 +5,7 @@
 # topic = "migration"
 # tier = "change"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 10
 # settings = ["io-threads"]
 
 import subprocess

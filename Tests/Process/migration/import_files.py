@@ -8,7 +8,7 @@ A damaged file writes nothing and says where it is damaged.
 # topic = "migration"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 40
+# seconds = 20
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--short"
 

@@ -5,7 +5,7 @@
 # topic = "migration"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 40
+# seconds = 20
 # settings = ["io-threads", "cold"]
 
 import itertools

@@ -8,7 +8,7 @@ Every write command runs on the source during the import. Failures are reported,
 # topic = "migration"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 60
+# seconds = 30
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--short"
 

@@ -6,7 +6,7 @@
 # topic = "migration"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 40
+# seconds = 15
 # settings = ["io-threads", "cold"]
 
 import tempfile

@@ -9,7 +9,7 @@ shortened. Each alert is silent before its reason, and again when that is gone. 
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 150
+# seconds = 200
 # cores = 0.5
 # settings = ["io-threads"]
 

@@ -8,7 +8,7 @@ strace kills `kvd recover` and the migration at each of their renames and syncs.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 60
+# seconds = 20
 # settings = ["io-threads"]
 
 import itertools

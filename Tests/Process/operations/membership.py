@@ -11,7 +11,7 @@ and every member restarted in turn. An INCR of a key that one client has for its
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 55
 # timed = true
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--moves 15"

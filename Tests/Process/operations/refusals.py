@@ -8,7 +8,7 @@ Exit codes: 1 failure (a port that is taken), 2 bad configuration, 3 data direct
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 10
 # timed = true
 # settings = ["io-threads"]
 

@@ -9,7 +9,7 @@ loads. Without a majority it logs whom it waits for, answers INFO and gives a st
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 10
 # settings = ["io-threads"]
 
 import json

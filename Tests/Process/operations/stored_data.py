@@ -11,7 +11,7 @@ what the release itself answered about its data. To add those of a release:
 # topic = "operations"
 # tier = "change"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 30
+# seconds = 20
 # cores = 0.5
 # settings = ["io-threads"]
 

@@ -12,7 +12,7 @@ with and without TLS to clients: at least 0.7 times as many.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 60
+# seconds = 45
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--repeats 1"

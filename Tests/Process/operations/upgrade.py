@@ -10,7 +10,7 @@ has it, and then works by itself.
 # topic = "operations"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 10
 # timeout = 3600
 # cores = 2
 # settings = ["io-threads"]

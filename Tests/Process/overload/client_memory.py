@@ -10,7 +10,7 @@ at the median.
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 15
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--seconds 12"

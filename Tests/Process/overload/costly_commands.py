@@ -10,7 +10,7 @@ memory stays level, a snapshot is written meanwhile, and a restart needs no more
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 45
 # timed = true
 # settings = ["io-threads"]
 

@@ -5,7 +5,7 @@
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 10
+# seconds = 5
 # settings = ["io-threads", "cold"]
 
 import _harness  # noqa: F401

@@ -12,7 +12,7 @@ taken again at once, and every acknowledged one is there.
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 20
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--seconds 18"

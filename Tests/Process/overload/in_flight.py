@@ -12,7 +12,7 @@ on their way, and are counted so against `client-memory`. The process' memory st
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 15
 # timed = true
 # settings = ["io-threads"]
 

@@ -10,7 +10,7 @@ longest of these is looked at. No command may cost the leader its office, and al
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 60
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--rounds 3 --keys 1000000"

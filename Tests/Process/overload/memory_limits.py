@@ -5,7 +5,7 @@
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 3
+# seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 

@@ -10,7 +10,7 @@ killed with all of this in their logs.
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 40
 # timed = true
 # settings = ["io-threads"]
 # arguments.nightly = "--rounds 1"

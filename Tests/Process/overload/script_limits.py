@@ -9,7 +9,7 @@ checks that a data directory opens after a script has made that older kvd crash 
 # topic = "overload"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 60
+# seconds = 5
 # arguments.release = "--build-old"
 
 from contextlib import suppress

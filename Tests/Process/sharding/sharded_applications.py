@@ -9,7 +9,7 @@ and the slot must stay there. With kvd it can also use the proxy port, where the
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 60
+# seconds = 40
 # settings = ["io-threads", "cold"]
 
 import argparse

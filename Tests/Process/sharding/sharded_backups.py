@@ -8,7 +8,7 @@ One set of data goes from Redis through four clusters, and is compared with Redi
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 60
+# seconds = 15
 # settings = ["io-threads", "cold"]
 
 import json

@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 

@@ -10,7 +10,7 @@ KVClient also count with protected writes. Needs root, for network namespaces.
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries", "root"]
-# seconds = 100
+# seconds = 50
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--seed {seed} --shuffles 4"
 # arguments.release = "--seed {seed}"

@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 90
+# seconds = 55
 # cores = 0.5
 # settings = ["io-threads"]
 

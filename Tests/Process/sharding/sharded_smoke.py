@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "change"
 # needs = ["binaries"]
-# seconds = 10
+# seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 

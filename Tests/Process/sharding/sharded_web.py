@@ -8,7 +8,7 @@ Four nodes hold four groups of three replicas, so every node has to forward some
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 15
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 

@@ -11,7 +11,7 @@ live as long as they had been given, and no longer.
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 90
+# seconds = 80
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 

@@ -11,7 +11,7 @@ stands still again.
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 20
+# seconds = 35
 # timed = true
 # settings = ["io-threads"]
 

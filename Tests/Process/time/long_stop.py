@@ -9,7 +9,7 @@ clocks that all differ do, and so does an explicit --clock-jump-limit.
 # topic = "time"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 30
+# seconds = 5
 # cores = 0.5
 # settings = ["io-threads", "cold"]
 
