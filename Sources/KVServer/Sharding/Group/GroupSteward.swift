@@ -96,7 +96,9 @@ struct GroupSteward {
             !wanted.contains { $0.node == node }
                 && !others.contains { status.node(of: $0) == node && isLeaving($0) }
         }) {
-            if beginStep() { add(node) }
+            let lost: MemberID? = record.replicas.first { $0.node == node && $0.state == .lost }?
+                .member
+            if beginStep() { add(node, replacing: lost) }
             return true
         }
         let areVoters: Bool = wanted.allSatisfy { configuration.voters.contains($0.member) }
@@ -120,8 +122,13 @@ struct GroupSteward {
     }
 
     /// A member at the same address is replaced, unless it is running.
-    private func add(_ node: MemberID) {
-        member.node.changeMembers([.add(address: "\(node)")]) { [group, changes] result in
+    /// - Parameter lost: A lost replica on that node. It may run again if its directory has come back, and then goes first.
+    private func add(_ node: MemberID, replacing lost: MemberID?) {
+        member.node.changeMembers([.add(address: "\(node)")]) {
+            [group, changes, weak member] result in
+            if case .failure(.addressInUse(_, by: let running)) = result, running == lost {
+                member?.node.changeMembers([.remove(running)]) { _ in }
+            }
             guard let outcome = try? result.get(), let invitation = outcome.invitations.first else {
                 return
             }
