@@ -21,14 +21,10 @@ struct ShardedRecovery {
                 "\(dataDirectory) is one replica of a sharded cluster; name the node's data directory, which holds groups/"
             )
         }
-        let directories: ReplicaDirectories = ReplicaDirectories(in: dataDirectory)
+        let directories: ReplicaDirectories<GroupsFolder> = ReplicaDirectories(in: dataDirectory)
         self.dataDirectory = dataDirectory
         self.budget = budget
-        do throws(SystemError) {
-            replicas = try directories.list().sorted().map { ($0.group, directories.path(of: $0)) }
-        } catch {
-            throw RaftError(.directoryUnusable, "\(error)")
-        }
+        replicas = try directories.list().sorted().map { ($0.group, directories.path(of: $0)) }
     }
 
     /// What the operator has to know before confirming; nil if the node has no replicas.

@@ -12,7 +12,7 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
     let storedReplicas: [ReplicaName]
     private let options: ServerOptions
     private let budget: MemoryBudget?
-    private let directories: ReplicaDirectories
+    private let directories: ReplicaDirectories<GroupsFolder>
     private let restored: RestoredSnapshots
     private let loop: EventLoop
     private let logger: Log
@@ -42,9 +42,7 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
         host = try RaftHost(
             transport: transport,
             threads: options.sharding.threadCount ?? min(max(2, UsableCores.ofProcess()), 16))
-        do throws(SystemError) { storedReplicas = try directories.list() } catch {
-            throw RaftError(.directoryUnusable, "\(error)")
-        }
+        storedReplicas = try directories.list()
         // A new directory group would give out the same group numbers and member ids again.
         if !storedReplicas.isEmpty,
             try StoredMember.read(from: POSIXFileSystem(directory: options.dataDirectory)) == nil

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftPlatform
+package import SwiftRaftPlatform
 
 /// The transport of one hosted node, which tunnels its frames through the host's transport.
 ///
 /// The members of a group have no connections of their own. A node is told that a member is
 /// connected when its host connects or when its first message arrives, and that it is disconnected
 /// when its host disconnects or when it stops. Thread-safe.
-final class GroupTransport: Transport, TurnTaker {
+package final class GroupTransport: Transport, TurnTaker {
     /// Something that concerns the group, from or about another host.
     enum Input {
         case record(HostEnvelope.Record)
@@ -33,7 +33,7 @@ final class GroupTransport: Transport, TurnTaker {
     private let outbox: HostOutbox
     private let state = Locked(State())
 
-    init(group: GroupID, outbox: HostOutbox) {
+    package init(group: GroupID, outbox: HostOutbox) {
         self.group = group
         self.outbox = outbox
     }
@@ -41,7 +41,7 @@ final class GroupTransport: Transport, TurnTaker {
     /// The host's transport.
     var base: any Transport { outbox.base }
 
-    func start(
+    package func start(
         as introduction: Introduction, peers: [Peer],
         deliver: @escaping @Sendable ([TransportEvent]) -> Void
     ) {
@@ -49,7 +49,7 @@ final class GroupTransport: Transport, TurnTaker {
         connect(to: peers)
     }
 
-    func connect(to peers: [Peer]) {
+    package func connect(to peers: [Peer]) {
         report { state, own in
             state.routes.list(peers.filter { $0.id != own.member }).flatMap {
                 Self.refusal(of: $0.id, GroupRoutes.invalidAddress(of: $0), &state)
@@ -57,11 +57,11 @@ final class GroupTransport: Transport, TurnTaker {
         }
     }
 
-    func introduce(as introduction: Introduction) {
+    package func introduce(as introduction: Introduction) {
         state.withLock { $0.node?.own = introduction }
     }
 
-    func send(_ frames: [Frame]) {
+    package func send(_ frames: [Frame]) {
         let (own, routes) = state.withLock { ($0.node?.own, $0.routes) }
         guard let own else { return }
         let routed = frames.compactMap { frame in routes.host(of: frame.peer).map { (frame, $0) } }
@@ -69,7 +69,7 @@ final class GroupTransport: Transport, TurnTaker {
     }
 
     /// Only reports the frame, because closing the connection would disturb all other groups.
-    func refuse(_ frame: Frame, because reason: String) {
+    package func refuse(_ frame: Frame, because reason: String) {
         report { state, _ in
             Self.refusal(
                 of: frame.peer, "member \(frame.peer) sent an invalid message: \(reason)", &state)
@@ -77,7 +77,7 @@ final class GroupTransport: Transport, TurnTaker {
     }
 
     /// Tells the other members that this one has stopped, so that they replace a leader quickly.
-    func stop() {
+    package func stop() {
         let (node, routes) = state.withLock { ($0.node.take(), $0.routes.routes) }
         guard let node else { return }
         outbox.send(
@@ -88,8 +88,10 @@ final class GroupTransport: Transport, TurnTaker {
     }
 
     /// Notes that the node is about to take all delivered frames.
-    func turn(now: UInt64) -> Turn {
-        state.withLock { $0.queuedBytes = 0 }
+    package func beginIteration() { state.withLock { $0.queuedBytes = 0 } }
+
+    package func turn(now: UInt64) -> Turn {
+        beginIteration()
         return .idle
     }
 

@@ -6,7 +6,7 @@ internal import SwiftRaftPlatform
 ///
 /// A control frame waits only for the event loops that are already runnable, which may add to its
 /// envelope. With no such loop it leaves immediately. Thread-safe.
-final class HostOutbox: Sendable {
+package final class HostOutbox: Sendable {
     private struct State {
         /// The unsent control envelope for each host.
         var envelopes: [(host: MemberID, writer: ByteWriter)] = []
@@ -17,12 +17,12 @@ final class HostOutbox: Sendable {
     private static let envelopeBytes = 32 << 10
 
     let base: any Transport
-    private let loops: ThreadPool
+    private let loops: any TaskQueue
     private let state = Locked(State())
     /// Held during a flush, so that envelopes reach the transport in order.
     private let flushing = Lock()
 
-    init(base: any Transport, loops: ThreadPool) {
+    package init(base: any Transport, loops: any TaskQueue) {
         self.base = base
         self.loops = loops
     }

@@ -3,19 +3,22 @@
 internal import SwiftRaftPlatform
 
 /// Distributes the events of a host's transport to its groups and its packet handler. Thread-safe.
-final class HostRouter: Sendable {
+package final class HostRouter: Sendable {
     private struct State {
         var groups: [GroupID: GroupTransport] = [:]
         /// The pool that runs the groups; nil until there is one.
-        var loops: ThreadPool?
+        var loops: (any TaskQueue)?
         var packetHandler: RaftHost.PacketHandler?
     }
 
     private let state = Locked(State())
 
+    package init() {}
+
     /// Routes a group's records to its transport from now on.
     /// - Throws: `.invalidConfiguration` if the group already has one.
-    func add(_ transport: GroupTransport, runningOn loops: ThreadPool) throws(RaftError) {
+    package func add(_ transport: GroupTransport, runningOn loops: any TaskQueue) throws(RaftError)
+    {
         try state.withLock { state throws(RaftError) in
             guard state.groups[transport.group] == nil else {
                 throw RaftError(
@@ -28,15 +31,17 @@ final class HostRouter: Sendable {
         }
     }
 
-    func remove(_ group: GroupID) { _ = state.withLock { $0.groups.removeValue(forKey: group) } }
+    package func remove(_ group: GroupID) {
+        _ = state.withLock { $0.groups.removeValue(forKey: group) }
+    }
 
-    func setPacketHandler(_ handler: RaftHost.PacketHandler?) {
+    package func setPacketHandler(_ handler: RaftHost.PacketHandler?) {
         state.withLock { $0.packetHandler = handler }
     }
 
     /// Handles a batch of events on the transport's delivery thread.
     /// - Returns: The events for the primary node, which are all but the envelopes.
-    func route(_ events: [TransportEvent], from base: any Transport) -> [TransportEvent] {
+    package func route(_ events: [TransportEvent], from base: any Transport) -> [TransportEvent] {
         let concernsHost = events.contains { event in
             if case .received(let frame) = event { HostEnvelope.isEnvelope(frame) } else { true }
         }
@@ -46,8 +51,10 @@ final class HostRouter: Sendable {
         var primary: [TransportEvent] = []
         var inputs: [(group: GroupTransport, host: MemberID, input: GroupTransport.Input)] = []
         func tellGroups(_ input: GroupTransport.Input, about host: MemberID) {
-            // unordered: the groups are independent
-            for group in state.groups.values { inputs.append((group, host, input)) }
+            // The order is fixed so that a simulated run can be replayed.
+            for (_, group) in state.groups.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
+                inputs.append((group, host, input))
+            }
         }
         for event in events {
             switch event {

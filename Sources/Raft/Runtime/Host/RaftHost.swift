@@ -152,6 +152,10 @@ public final class RaftHost: Sendable {
     /// - Returns: `false` if the packet is too large and was not sent.
     @discardableResult
     public func send(packet: [UInt8], to host: MemberID) -> Bool {
+        Self.send(packet: packet, to: host, over: base)
+    }
+
+    package static func send(packet: [UInt8], to host: MemberID, over base: any Transport) -> Bool {
         guard packet.count <= Self.maximumPacketBytes else { return false }
         base.send([Frame(peer: host, channel: .bulk, bytes: HostEnvelope.encode(packet: packet))])
         return true
@@ -163,7 +167,7 @@ public final class RaftHost: Sendable {
     public func setPacketHandler(_ handler: PacketHandler?) { router.setPacketHandler(handler) }
 
     /// Validates a configuration and returns it with the settings of a hosted node.
-    private static func adapt(
+    package static func adapt(
         _ configuration: NodeConfiguration, to group: GroupID
     ) throws(RaftError) -> NodeConfiguration {
         let invalid = configuration.initialMembers.first { GroupRoutes.host(at: $0.address) == nil }
