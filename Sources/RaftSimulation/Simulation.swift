@@ -130,7 +130,14 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
         if let limits { cluster.record(limits) }
         run(on: cluster)
         var report = cluster.report
-        report.recording = cluster.recording
+        guard limits != nil else { return report }
+        let hosted: [SimulatedCluster<Machine>] = cluster.hostedGroups
+        let failed: SimulatedCluster<Machine>? = hosted.first { $0.group.docket.failure != nil }
+        report.failedGroup = failed?.group.profile.options.group.rawValue ?? 0
+        report.recording = (failed ?? cluster).recording
+        report.groupRecordings =
+            [(0, cluster.recording)]
+            + hosted.map { ($0.group.profile.options.group.rawValue, $0.recording) }
         return report
     }
 
@@ -143,6 +150,11 @@ public struct Simulation<Machine: StateMachine & ~Copyable>: Sendable {
 
     /// Runs the simulation on a newly created cluster.
     public func run(on cluster: SimulatedCluster<Machine>) {
+        if let script = workload.script {
+            let result: ScriptResult = script(cluster, schedule)
+            cluster.world.tally.script = result
+            return
+        }
         cluster.start()
         cluster.plan(schedule)
         cluster.startClients()

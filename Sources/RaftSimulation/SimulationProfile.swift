@@ -122,6 +122,14 @@ public struct SimulationProfile: Sendable {
     public var members = 3
     /// The number of additional members that can be added during a run.
     public var spares = 0
+    /// The number of further groups, from 0 to 64, that run in the members' processes as they do in a `RaftHost`.
+    ///
+    /// Each has up to three members, its own clients, and the same state machine, workload and checks. The groups on a
+    /// host share its transport, clocks and faults. Scheduled damage then hits only these groups, and with
+    /// ``FaultBudget/minority`` only on one host. See ``SimulatedCluster/hostedGroups``.
+    public var hostedGroups: Int = 0
+    /// The name of the script that drives the run, if any, and then its optional parts that are turned on.
+    package var features: [String] = []
     /// The options that every member runs with.
     public var options = ReplicaOptions()
     /// The network's behavior.

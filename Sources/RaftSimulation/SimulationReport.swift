@@ -33,7 +33,15 @@ public struct SimulationReport: Sendable, CustomStringConvertible {
     package var valueMarks: [Int] = []
     /// The same for each ``CrashMark``; empty in a run without crashing commands.
     package var crashMarks: [Int] = []
+    /// nil unless the workload is a script.
+    package var script: ScriptResult?
+    /// The group that ``recording`` shows.
+    var failedGroup: UInt64 = 0
+    /// The timeline of each group, with 0 for the primary group.
+    var groupRecordings: [(group: UInt64, recording: SimulationRecording?)] = []
     /// The data for a timeline of the run, if recording was requested.
+    ///
+    /// It shows the hosted group in which a property was violated, or else the primary group.
     public internal(set) var recording: SimulationRecording?
 
     /// The seed and statistics and, after a failure, its cause and the last lines of the trace.

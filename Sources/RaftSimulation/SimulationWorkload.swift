@@ -25,6 +25,9 @@ public struct SimulationWorkload<Machine: StateMachine & ~Copyable>: Sendable {
     var next: Next?
     var makeMind: (@Sendable (_ client: Int) -> Mind)?
     var audits: [MakeAudit] = []
+    var script: Script?
+    /// The names that ``SimulationProfile/features`` may have. The first names the script itself.
+    var features: [String] = []
     var answerCheck: AnswerCheck<Machine>?
     var makeFront: (@Sendable (SplitMix64) -> SimulatedFront<Machine>)?
     /// The workload of session clients, if the profile has any.

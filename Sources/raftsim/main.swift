@@ -21,7 +21,7 @@ if arguments.first == "sharded" {
 if ["--help", "-h", "help"].contains(arguments.first) {
     let code: Int32 = RaftSim.run(arguments) { _ in }
     Console.write(
-        "\nraftsim sharded run|replay|scale\n    Simulate a cluster with several groups.\n",
+        "\nraftsim sharded COMMAND|scale\n    Simulate whole nodes with several groups. See raftsim sharded --help.\n",
         to: .standardOutput)
     Process.exit(code)
 }

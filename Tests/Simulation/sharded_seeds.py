@@ -41,7 +41,7 @@ def simulate(*arguments: str) -> str:
 def body(options: argparse.Namespace) -> None:
     say(simulate("scale"))
     summary = simulate("run", "--seeds", seed_range(options))
-    counts = dict(field.split("=") for field in summary.split())
+    counts = dict(field.split("=") for field in summary.splitlines()[-1].split())
     for name, least in PER_SEED.items():
         if int(counts[name]) < least * options.seeds:
             raise Failure(f"expected at least {least} {name} per seed: {summary}")

@@ -138,7 +138,8 @@ struct AdminChecker {
 
     private static func isMemberList(_ reply: Value) -> Bool {
         guard let rows = reply.elements?.map({ $0.elements?.compactMap(\.text) ?? [] }),
-            rows.allSatisfy({ $0.count == 10 && $0[7].hasPrefix("member-") })
+            // In a hosted group, an address is the id of a host.
+            rows.allSatisfy({ $0.count == 10 && ($0[7].hasPrefix("member-") || Int($0[7]) != nil) })
         else { return false }
         // An address names a machine. The cluster assigns ids independently of that.
         return Set(rows.map { $0[1] }).count == rows.count && rows.count { $0[5] == "1" } <= 1

@@ -5,8 +5,26 @@ import KVStateMachine
 import Raft
 import RaftSimulation
 
+/// A state machine that is a store, or contains one.
+protocol StoreMachine: StateMachine, ~Copyable where Output == KVReply {
+    borrowing func withStore<Value>(_ body: (borrowing KVStore) -> Value) -> Value
+}
+
+extension KVStore: StoreMachine {
+    borrowing func withStore<Value>(_ body: (borrowing KVStore) -> Value) -> Value { body(self) }
+}
+
+extension VersionedStore: StoreMachine {
+    borrowing func withStore<Value>(_ body: (borrowing KVStore) -> Value) -> Value { body(store) }
+}
+
+extension MemberID {
+    /// The host at which clients are told to find the member.
+    var clientHost: String { "member-\(self)" }
+}
+
 /// Adapts a simulated member to the interface that the gateway's back end calls.
-final class SimulatedGroupNode: GroupNode {
+final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
     /// Set at the start of each iteration.
     var clusterTime = ClusterTime.zero
     var refusesGrowth = false
@@ -14,14 +32,11 @@ final class SimulatedGroupNode: GroupNode {
     var willCallBack: () -> Void = {}
     /// The client addresses of the members in the latest status.
     private(set) var addresses: [MemberPlace] = []
-    private let node: SimulatedNode<VersionedStore>
+    private let node: SimulatedNode<Machine>
 
-    init(_ node: SimulatedNode<VersionedStore>) { self.node = node }
+    init(_ node: SimulatedNode<Machine>) { self.node = node }
 
-    /// The host at which clients are told to find a member.
-    static func host(of member: MemberID) -> String { "member-\(member)" }
-
-    func withStore(_ body: (borrowing KVStore) -> Void) { node.glance { body($0.store) } }
+    func withStore(_ body: (borrowing KVStore) -> Void) { node.glance { $0.withStore(body) } }
 
     func submit(
         _ batch: ProposalBatch, completion: @escaping ([ProposalResult<KVReply>]) -> Void
@@ -44,7 +59,7 @@ final class SimulatedGroupNode: GroupNode {
             read.consistency, timeout: read.timeout, atOnce: read.mayRunInline,
             body: { [willCallBack] machine, index in
                 willCallBack()
-                return body(machine.store, index)
+                return machine.withStore { body($0, index) }
             }, failure: announcing(failure))
     }
 
@@ -52,7 +67,7 @@ final class SimulatedGroupNode: GroupNode {
         node.status(
             announcing { [weak self] status in
                 self?.addresses = (status.configuration?.members ?? []).map {
-                    MemberPlace(id: $0.id, host: Self.host(of: $0.id), port: 6379)
+                    MemberPlace(id: $0.id, host: $0.id.clientHost, port: 6379)
                 }
                 body(status)
             })

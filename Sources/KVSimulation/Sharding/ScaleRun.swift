@@ -34,30 +34,31 @@ package final class ScaleRun {
     package init() {
         var settings: ClusterSettings = ClusterSettings()
         (settings.groupCount, settings.zoneCount) = (8, 3)
-        cluster = ShardedCluster(settings, random: SplitMix64(seed: 1))
-        cluster.startAll()
+        var profile: SimulationProfile = SimulationProfile()
+        (profile.spares, profile.eventLimit) = (45, .max)
+        cluster = ShardedCluster(settings, profile)
+        cluster.directory.start()
         cluster.callUntilServed((0..<1000).map { ["SET", "stable:\($0)", "x"] })
     }
 
     /// The first property that was violated; empty if none was.
-    package var failureText: String { cluster.scheduler.violations.first?.description ?? "" }
+    package var failureText: String { cluster.directory.failure?.description ?? "" }
 
     /// Joins nodes, adds 8 groups for every 3 of them, rebalances, and measures.
     /// - Returns: nil if a property was violated.
     package func grow(to nodeCount: Int) -> Row? {
         let (scheduler, checker) = (cluster.scheduler, SettlementChecker(cluster: cluster))
-        for number in cluster.nodes.count..<nodeCount {
-            let reply: Value? = cluster.callUntilServed([
-                ["KV.MEMBER", "ADD", "joined-\(number):7000"]
-            ]).first
-            if case .bulk(let invitation)? = reply?[position: 2] { cluster.join(invitation) }
+        for number in cluster.nodeIDs.count..<nodeCount {
+            cluster.callUntilServed([["KV.MEMBER", "ADD", "joined-\(number):7000"]])
             scheduler.run(for: .seconds(10)) { cluster.groups.map?.nodes.count == number + 1 }
         }
         let start: MonotonicTime = scheduler.now
         let added: Int = nodeCount * 8 / 3 - (cluster.groups.map?.groups.count ?? 0)
         if added > 0 { cluster.callUntilServed([["KV.GROUP", "ADD", "\(added)"]]) }
         cluster.callUntilServed([["KV.GROUP", "REBALANCE"]])
-        guard checker.settle(within: 120), let map = cluster.groups.map else { return nil }
+        guard checker.settle(within: .seconds(120)), let map = cluster.groups.map else {
+            return nil
+        }
         let duration: Interval = scheduler.now - start
         checkBalance(map)
         let idle: [Int] = messages { scheduler.run(for: .seconds(1)) }
@@ -68,7 +69,7 @@ package final class ScaleRun {
             direct: write(map, kind: .client), proxied: write(map, kind: .proxy))
         let kept: Int = cluster.callUntilServed([["KEYS", "stable:*"]]).first?.texts.count ?? 0
         if kept != 1000 {
-            scheduler.violations.report(
+            cluster.violations.report(
                 "a rebalance keeps all keys", found: "\(kept)", expected: "1000")
         }
         return failureText.isEmpty ? row : nil
@@ -83,7 +84,7 @@ package final class ScaleRun {
             "leaders per node": map.nodes.map { node in map.groups.count { $0.leader == node.id } },
         ]
         for (name, counts) in shares where (counts.max() ?? 0) - (counts.min() ?? 0) > 1 {
-            cluster.scheduler.violations.report(
+            cluster.violations.report(
                 "a rebalance spreads evenly", found: "\(name): \(counts)",
                 expected: "a difference of at most 1")
         }
@@ -94,9 +95,9 @@ package final class ScaleRun {
         var runningCount: Int = map.groups.count
         func write(_ key: String, times: Int, on connection: ClientConnection) {
             guard times > 0 else { return runningCount -= 1 }
-            connection.call([["INCR", key]]) { [scheduler = cluster.scheduler] result in
+            connection.call([["INCR", key]]) { [unowned cluster] result in
                 if result.replies.first?.integer == nil {
-                    scheduler.violations.report(
+                    cluster.violations.report(
                         "a settled cluster serves", found: "\(result.replies)", expected: "a number"
                     )
                 }
@@ -116,7 +117,7 @@ package final class ScaleRun {
             cluster.scheduler.run(for: .seconds(10)) { runningCount == 0 }
         }
         if runningCount > 0 {
-            cluster.scheduler.violations.report(
+            cluster.violations.report(
                 "a settled cluster serves", found: "\(runningCount) clients wait", expected: "none")
         }
         return Load(
@@ -126,10 +127,8 @@ package final class ScaleRun {
 
     /// The messages that each node sends while `body` runs.
     private func messages(during body: () -> Void) -> [Int] {
-        let before: [MemberID: Int] = cluster.network.sentCounts
+        let before: [Int] = cluster.directory.hosts.map(\.sentFrames)
         body()
-        return cluster.nodeIDs.map {
-            cluster.network.sentCounts[$0, default: 0] - before[$0, default: 0]
-        }
+        return zip(cluster.directory.hosts, before).map { $0.sentFrames - $1 }
     }
 }

@@ -5,69 +5,146 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// One randomized run of a sharded cluster: clients, an operator and faults, then healing and the final checks.
-package enum ShardedRun {
-    /// The time for which faults are injected and the plan changes.
-    private static var duration: Interval { .seconds(10) }
+/// One randomized run of whole kvd nodes: clients, an operator and faults, then healing and the final checks.
+package final class ShardedRun {
+    static let command: String = "raftsim sharded"
+    static let workload: SimulationWorkload<KVStore> = SimulationWorkload(
+        features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue)
+            + KnownFault.allCases.map(\.rawValue),
+        script: {
+            ShardedRun(on: $0, $1).run()
+        })
 
     /// Runs `raftsim sharded`.
     /// - Returns: The exit code.
     package static func main(_ arguments: [String]) -> Int32 {
-        SeedCommand(name: "raftsim sharded") { run(seed: $0, trace: $1) }.run(arguments)
+        SimulationCommand(
+            name: command, environment: (), workload: workload,
+            profiles: NamedProfile.ofNodes
+        ).run(arguments)
     }
 
-    /// - Parameter trace: Receives a line for every fault, call, step of a move and event of a member.
-    static func run(seed: UInt64, trace: ((String) -> Void)? = nil) -> SeedOutcome {
-        var random: SplitMix64 = SplitMix64(seed: seed).split("sharded")
-        let cluster: ShardedCluster = ShardedCluster(
-            .draw(&random), random: random.split("cluster"))
-        let scheduler: Scheduler = cluster.scheduler
-        scheduler.trace = trace
-        scheduler.log("\(cluster.settings)")
-        let isCalm: Bool = random.isOne(in: 10)
-        let workloads: ShardedWorkloads = ShardedWorkloads(
-            cluster, isCalm: isCalm, random: random.split("clients"))
-        let faults: ClusterFaults = ClusterFaults(
-            cluster, isCalm: isCalm, random: random.split("faults"))
-        let admin: ClusterOperator = ClusterOperator(
-            cluster, faults, random: random.split("operator"))
-        let lateSteps: LateSteps = LateSteps(cluster, random: random.split("steps"))
-        lateSteps.isActive = random.isOne(in: 2)
-        cluster.groups.onChange = {
-            [unowned workloads, unowned faults, unowned lateSteps] old, new in
+    private let cluster: ShardedCluster
+    private let profile: SimulationProfile
+    private let schedule: [DatedFault]
+    private let workloads: ShardedWorkloads
+    private let admin: ClusterOperator
+    private let aimedFaults: AimedFaults
+    private let lateSteps: LateSteps
+    private let volumes: VolumeMistakes
+    private var random: SplitMix64
+    private lazy var clients: [FeatureClient] = Feature.allCases.filter(profile.has).compactMap(
+        makeClient)
+
+    private init(on hosts: SimulatedCluster<KVStore>, _ schedule: [DatedFault]) {
+        self.schedule = schedule
+        profile = hosts.profile
+        random = SplitMix64(seed: hosts.seed).split("sharded")
+        cluster = ShardedCluster(on: hosts, .draw(random.split("settings"), profile))
+        let isCalm: Bool =
+            schedule.isEmpty && profile.network == NetworkProfile()
+            && ![Hazard.aimedFaults, .carelessOperator, .unmountedVolumes].contains(
+                where: profile.has)
+        workloads = ShardedWorkloads(cluster, isCalm: isCalm, random: random.split("clients"))
+        admin = ClusterOperator(cluster, random: random.split("operator"))
+        aimedFaults = AimedFaults(cluster, random: random.split("faults"))
+        volumes = VolumeMistakes(cluster, random: random.split("volumes"))
+        lateSteps = LateSteps(cluster, random: random.split("steps"))
+        lateSteps.isActive = profile.has(.lateSteps)
+    }
+
+    private func makeClient(of feature: Feature) -> FeatureClient? {
+        let random: SplitMix64 = random.split(feature.rawValue)
+        switch feature {
+        case .sharding, .coldValues, .fieldTTLs: return nil
+        case .scripts: return FunctionWorkload(cluster, longestPause: 400, random: random)
+        case .users: return PermissionWorkload(cluster, longestPause: 400, random: random)
+        case .tracking: return TrackingWorkload(cluster, longestPause: 200, random: random)
+        case .backups: return BackupWorkload(cluster, longestPause: 1500, random: random)
+        case .eviction:
+            let cache: CacheWorkload = CacheWorkload(cluster, longestPause: 80, random: random)
+            cluster.onCommit = { cache.observe($1, of: $0) }
+            return cache
+        }
+    }
+
+    private func run() -> ScriptResult {
+        start()
+        for _ in 0..<10 {
+            cluster.scheduler.run(for: Interval(nanoseconds: profile.duration.nanoseconds / 10))
+            if random.isOne(in: 2) { workloads.interruptWatcher() }
+        }
+        if !cluster.scheduler.isOver { heal() }
+        if SettlementChecker(cluster: cluster).settle(
+            within: profile.settlingTime)
+        {
+            if profile.has(.eviction) { liftMemoryLimit() }
+            for client in clients { client.finish() }
+            workloads.finish()
+            if profile.has(.smallDisks) { FullDiskDrill(cluster: cluster).run() }
+        }
+        return result
+    }
+
+    private func start() {
+        cluster.findings.beforeEnding = { [unowned workloads] in workloads.checkHistories() }
+        cluster.scheduler.log("\(cluster.settings)")
+        cluster.directory.start()
+        cluster.directory.withCalmNetwork(workloads.start)
+        cluster.groups.onChange = { [unowned self] old, new in
             lateSteps.observe(old, new)
             if let move = new.outgoing, move != old?.outgoing { workloads.prefer(move.slots) }
             if new.outgoing != old?.outgoing || new.incoming?.stage != old?.incoming?.stage {
-                faults.aim(at: new.group)
+                aimedFaults.aim(at: new.group)
             }
         }
-
-        cluster.startAll()
-        workloads.start()
-        faults.start()
+        cluster.directory.startClients()
+        cluster.directory.plan(schedule)
+        for client in clients { client.start() }
         admin.start()
-        for _ in 0..<10 {
-            scheduler.run(for: Interval(nanoseconds: duration.nanoseconds / 10))
-            if random.isOne(in: 2) { workloads.interruptWatcher() }
-        }
-        scheduler.log("all faults end")
-        (admin.isActive, lateSteps.isActive) = (false, false)
-        faults.heal()
+        if profile.has(.unmountedVolumes) { volumes.start() }
+    }
+
+    private func heal() {
+        cluster.scheduler.log("all faults end")
+        (admin.isActive, lateSteps.isActive, aimedFaults.isActive) = (false, false, false)
+        for client in clients { client.isActive = false }
+        volumes.end()
+        cluster.directory.endFaults()
         workloads.stop()
         // Commands that were in doubt, and timeouts of connections, end within this time.
-        scheduler.run(for: .seconds(4))
-        if SettlementChecker(cluster: cluster).settle() { workloads.finish() }
-        cluster.groups.onChange = nil
-        return withExtendedLifetime((admin, lateSteps)) {
-            SeedOutcome(
-                failure: scheduler.violations.first, traceHash: scheduler.traceHash,
-                counts: [
-                    ("events", scheduler.eventCount),
-                    ("virtual_seconds", Int(scheduler.now.nanoseconds / 1_000_000_000)),
-                    ("calls", workloads.answeredCount), ("faults", faults.count),
-                    ("moves", cluster.groups.releasedCount),
-                    ("aborted_moves", cluster.groups.abortedCount),
-                ])
+        cluster.scheduler.run(for: .seconds(4))
+    }
+
+    /// Keys without a TTL may have filled a group's share of the memory, and the last calls have to succeed.
+    private func liftMemoryLimit() {
+        cluster.settings.dataset.maximumBytes = nil
+        for node in cluster.nodeIDs {
+            cluster.callUntilServed([["CONFIG", "SET", "maxmemory", "0"]], through: node)
         }
+        cluster.scheduler.run(for: .seconds(1))
+    }
+
+    private var result: ScriptResult {
+        let (report, groups): (SimulationReport, GroupChecker) = (
+            cluster.directory.report, cluster.groups
+        )
+        if groups.releasedCount > 0 { cluster.findings.exercise(.sharding) }
+        if report.valueMarks.dropFirst(ValueMark.valuesLoaded.rawValue).first ?? 0 > 0 {
+            cluster.findings.exercise(.coldValues)
+        }
+        var result: ScriptResult = cluster.findings.result
+        result.acknowledged = workloads.answeredCount
+        result.totals = [
+            ("calls", workloads.answeredCount), ("faults", report.faults),
+            ("moves", groups.releasedCount), ("aborted_moves", groups.abortedCount),
+        ]
+        let marks: [SimulationMark] = [
+            .snapshotInstalled, .versionRaised, .stateMissing, .diskFailed,
+        ]
+        result.points +=
+            [("moveAborted", groups.abortedCount)]
+            + marks.map { ("\($0)", report.marks[$0.rawValue]) }
+        return result
     }
 }

@@ -68,9 +68,12 @@ struct CallContext {
 /// Keeps the first violation that a workload's checker finds.
 final class Violations {
     private(set) var first: SimulationFailure?
+    /// Ends the run at the first violation; nil if it is reported at the end.
+    weak var scheduler: Scheduler?
 
     func report(_ property: String, found: String, expected: String) {
         first = first ?? SimulationFailure(property: property, found: found, expected: expected)
+        if let first { scheduler?.fail(first) }
     }
 }
 

@@ -9,7 +9,7 @@ extension NamedProfile {
     static var withWorkloads: [NamedProfile] {
         let unchanged = [calm.name, steady.name]
         return all.map { unchanged.contains($0.name) ? $0 : $0.addingWorkloads }
-            + [transactions, caching, tieredWithWorkloads, crashing.addingWorkloads]
+            + [transactions, caching, tieredWithWorkloads, crashing.addingWorkloads, hosted]
     }
 
     private var addingWorkloads: NamedProfile {

@@ -24,6 +24,13 @@ extension CaseShrinker {
         }
     }
 
+    mutating func dropFeatures() {
+        for feature in smallest.profile.features.dropFirst() {
+            _ = fails { $0.profile.features.removeAll { $0 == feature } }
+        }
+        lower(from: smallest.profile.hostedGroups, to: 0) { $0.profile.hostedGroups = $1 }
+    }
+
     mutating func dropMembers() {
         for count in 1..<max(smallest.profile.members, 1) {
             let remaining = (1...UInt64(count)).compactMap { MemberID($0) }
@@ -78,7 +85,9 @@ extension CaseShrinker {
     /// Gives fields of the profile back the value that they have by default.
     mutating func simplifyProfile() {
         let ordinary = SimulationProfile()
-        let fields = smallest.profile.fieldsOfItsOwn.filter { !$0.isMeasuredApart }
+        let fields = smallest.profile.fieldsOfItsOwn.filter {
+            !$0.isMeasuredApart && $0.name != "features"
+        }
         let before = smallest.profile
         _ = minimalFailingPart(of: fields.map(\.name)) { kept in
             fails { candidate in

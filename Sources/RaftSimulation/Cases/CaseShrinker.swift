@@ -52,6 +52,7 @@ struct CaseShrinker {
             size = measure
             step("time") { $0.endAtFailure() }
             step("faults") { $0.dropFaults() }
+            step("features") { $0.dropFeatures() }
             step("members") { $0.dropMembers() }
             step("clients") { $0.dropClients() }
             step("calls") { $0.dropCalls() }
@@ -120,6 +121,7 @@ extension SimulationCase {
         return "\(schedule.count) faults, \(profile.members) members, "
             + "\(clients.count) clients with \(callsInWords) calls, "
             + "\(profile.duration.shortText), \(fields.count) profile settings"
+            + (profile.features.isEmpty ? "" : ", \(profile.features.count - 1) features")
     }
 }
 

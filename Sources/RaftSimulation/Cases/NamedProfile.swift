@@ -63,6 +63,16 @@ public struct NamedProfile: Sendable {
         return profile
     }
 
+    /// Like ``swarm`` for 15 virtual seconds, with two to four hosted groups beside the primary group.
+    public static let hosted: NamedProfile = NamedProfile(
+        "hosted", summary: "like swarm, with several groups on each host"
+    ) { seed in
+        var profile: SimulationProfile = .swarm(seed: seed)
+        profile.hostedGroups = 2 + Int(seed % 3)
+        profile.duration = .seconds(15)
+        return profile
+    }
+
     /// The built-in profiles.
     public static let all: [NamedProfile] = [.swarm, .calm, .steady, .unrest]
 }

@@ -8,6 +8,8 @@ extension ProfileField {
         [
             ProfileField("members", \.members),
             ProfileField("spares", \.spares),
+            ProfileField("hostedGroups", \.hostedGroups),
+            ProfileField("features", \.features),
             ProfileField("duration", \.duration),
             ProfileField("settlingTime", \.settlingTime),
             ProfileField("eventLimit", \.eventLimit),
@@ -84,6 +86,7 @@ extension ProfileField {
     private static let versions = [
         ProfileField("versions.count", \.versions.count),
         ProfileField("versions.isMixed", \.versions.isMixed),
+        ProfileField("versions.endsAtNewest", \.versions.endsAtNewest),
     ]
 
     private static let valueFiles = [

@@ -69,6 +69,9 @@ extension SimulationProfile: JSONConvertible {
         guard 0...9 ~= spares else {
             throw json.error("expected 0 to 9 spare members, got \(spares)")
         }
+        guard 0...64 ~= hostedGroups else {
+            throw json.error("expected 0 to 64 hosted groups, got \(hostedGroups)")
+        }
         if let problem = options.core.problem { throw json.error(problem) }
     }
 

@@ -3,9 +3,10 @@
 extension SimulatedCluster where Machine: ~Copyable {
     /// Checks that the history that users observed is valid. Call it after all calls have ended.
     public func audit() {
-        guard failure == nil, let verdict = machines.verdict(within: world.timeBounds) else {
-            return
+        for group in world.groups where failure == nil {
+            if let verdict = group.machines.verdict(within: group.checks.timeBounds) {
+                group.docket.note(verdict)
+            }
         }
-        world.docket.note(verdict)
     }
 }

@@ -14,24 +14,28 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Members that lost their data are excluded. If no majority remains, only safety is checked.
     /// - Parameter time: The virtual time allowed for each of these conditions.
     public func settle(within time: Interval) {
+        if group.isHosted, let primary = view(of: world.primary) {
+            return primary.settle(within: time)
+        }
         guard failure == nil else { return }
         world.isSettling = true
-        world.bringLossesToLight()
-        _ = run(within: .seconds(5)) { !world.isLossHidden }
+        world.healer.exposeDamage()
+        _ = run(within: .seconds(5)) { !world.groups.contains(where: \.losses.isLossHidden) }
         var usable = usableMembers
-        guard world.logs.decides(usable.map(\.id)) else {
-            world.heal(usable)
+        guard group.checks.logs.decides(usable.map(\.id)) else {
+            world.healer.heal(usable)
             return run(for: .seconds(5))
         }
         let core = drawCore(of: usable)
-        world.heal(core)
+        world.healer.heal(core)
         demand(of: core, within: time)
         if core.count < usable.count, failure == nil {
-            world.heal(usable)
+            world.healer.heal(usable)
             demand(of: usable, within: time)
         }
         demandFarewells(of: usable, within: time)
         usable = staying(usable)
+        for hosted in hostedGroups { hosted.demandLiveness(on: usable.map(\.id), within: time) }
         demandRepair(of: usable, within: time)
         usable = usable.filter { !$0.isLost }
         demandIdleness(of: usable)
@@ -41,12 +45,20 @@ extension SimulatedCluster where Machine: ~Copyable {
         runDrills(among: usable, within: time)
     }
 
+    /// Requires that a hosted group converges and serves, if the healed hosts have a majority of its members.
+    private func demandLiveness(on hosts: [MemberID], within time: Interval) {
+        let core: [SimulatedMember] = usableMembers.filter { hosts.contains($0.host.id) }
+        guard decides(core) else { return }
+        demand(of: core, within: time)
+        demandIdleness(of: core)
+    }
+
     /// Whoever was removed learns of it, even if it was away, and ends: unless it knows nobody who is still there.
     private func demandFarewells(of members: [SimulatedMember], within time: Interval) {
         let staying = staying(members).map(\.id)
         func unaware() -> [SimulatedMember] {
             members.filter { member in
-                guard !world.isMember(member), case .running = member.state,
+                guard !group.isMember(member), case .running = member.state,
                     let known = member.replica?.core.configuration
                 else { return false }
                 return staying.contains(where: known.contains)
@@ -54,7 +66,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
         guard failure == nil, !run(within: time, until: { unaware().isEmpty }), failure == nil
         else { return }
-        world.fail(
+        group.fail(
             "who was removed learns of it",
             found: "removed members \(unaware().map(\.id)) are still running: \(states)",
             expected: "removed members exit")
@@ -65,23 +77,24 @@ extension SimulatedCluster where Machine: ~Copyable {
     private func demandRepair(of members: [SimulatedMember], within time: Interval) {
         var random = SplitMix64(seed: seed).split("repair")
         guard failure == nil, random.next(below: 2) == 0, let victim = random.pick(members),
-            let leader = world.leader,
-            world.logs.decides(members.filter { $0 !== victim }.map(\.id))
+            let leader = group.leader,
+            group.checks.logs.decides(members.filter { $0 !== victim }.map(\.id))
         else { return }
         func damage(_ member: SimulatedMember, _ place: DiskDamage.Place) -> Bool {
-            world.strike(member, DiskDamage(.rot, place, choice: random.next()))
+            group.troubles.strike(member, DiskDamage(.rot, place, choice: random.next()))
         }
         guard damage(victim, random.next(below: 4) == 0 ? .snapshot : .log) else { return }
-        world.bringLossesToLight()
+        world.healer.exposeDamage()
         // With value files, the leader often has no earlier snapshot to fall back on. The others must then repair it too.
         let mayDamageLeader =
-            !world.profile.valueFiles.isEnabled || leader.ownSnapshots > 1
-            || world.logs.decides(members.filter { $0 !== victim && $0 !== leader }.map(\.id))
+            !group.profile.valueFiles.isEnabled || leader.ownSnapshots > 1
+            || group.checks.logs.decides(
+                members.filter { $0 !== victim && $0 !== leader }.map(\.id))
         if victim !== leader, mayDamageLeader { _ = damage(leader, .snapshot) }
-        _ = run(within: .seconds(5)) { !world.isLossHidden }
+        _ = run(within: .seconds(5)) { !group.losses.isLossHidden }
         let others = members.filter { !$0.isLost }
         demand("a damaged member is mended though nobody writes", of: others, time)
-        world.bringLossesToLight()
+        world.healer.exposeDamage()
         demand("a damaged member is mended though nobody writes", of: others, time)
     }
 
@@ -93,31 +106,31 @@ extension SimulatedCluster where Machine: ~Copyable {
             core.filter { machines.seats[$0.position].server?.isIdle == false }
         }
         if !run(within: .seconds(5), until: { busy().isEmpty }), failure == nil {
-            return world.fail(
+            return group.fail(
                 "a server answers all it was asked",
                 found: "after 5 s idle, \(busy().map(\.id)) still have unanswered requests",
                 expected: "none")
         }
         var random = SplitMix64(seed: seed).split("look")
         let member = core[Int(random.next(below: UInt64(core.count)))]
-        let called = world.now
-        _ = read(.linearizable, on: member.id) { [world] machine in
-            front.look(at: machine, called: called, now: world.now)
+        let called = group.now
+        _ = read(.linearizable, on: member.id) { [scheduler] machine in
+            front.look(at: machine, called: called, now: scheduler.now)
             return ""
         }
         demand("a read of a cluster at rest ends", of: core, .seconds(5))
     }
 
     private var usableMembers: [SimulatedMember] {
-        let lost = world.lost
-        return world.members.filter { member in
+        let lost = group.losses.lost
+        return group.members.filter { member in
             !member.isSpare && !lost.contains { $0 === member }
         }
     }
 
     /// Those of some members that have not been removed.
     private func staying(_ members: [SimulatedMember]) -> [SimulatedMember] {
-        members.filter(world.isMember)
+        members.filter(group.isMember)
     }
 
     /// A random part of the usable members that can decide; all of these as long as the cluster is not founded, for which
@@ -136,8 +149,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Whether some members can decide, by what is committed, and by what may come of changes that are under way.
     private func decides(_ core: [SimulatedMember]) -> Bool {
         let ids = core.map(\.id)
-        return world.logs.decides(ids)
-            && world.members.allSatisfy { member in
+        return group.checks.logs.decides(ids)
+            && group.members.allSatisfy { member in
                 guard let members = member.replica?.core.configuration else { return true }
                 let voters = members.change?.voters ?? members.voters
                 return [members.voters, voters, voters + members.joining].allSatisfy {
@@ -155,15 +168,15 @@ extension SimulatedCluster where Machine: ~Copyable {
     func demand(_ property: String, of core: [SimulatedMember], _ time: Interval) {
         let isAtRest = { self.hasEndedCalls(of: core) && self.isConverged(core) }
         guard failure == nil, !run(within: time, until: isAtRest), failure == nil else { return }
-        world.fail(
+        group.fail(
             property, found: "after \(time.nanoseconds / 1_000_000) ms: \(states)",
             expected:
                 "one leader that \(core.map(\.id)) follow, no pending calls, equal index and state")
     }
 
     private func hasEndedCalls(of core: [SimulatedMember]) -> Bool {
-        world.openUserCalls == 0 && core.allSatisfy { $0.transfers.isEmpty }
-            && core.allSatisfy { world.calls.openCounts[$0.position] == 0 }
+        group.clients.openUserCalls == 0 && core.allSatisfy { $0.transfers.isEmpty }
+            && core.allSatisfy { group.requests.calls.openCounts[$0.position] == 0 }
     }
 
     /// Whether one member leads, all others follow it, and all have applied the whole log.
@@ -173,7 +186,7 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     private func isConverged(_ core: [SimulatedMember]) -> Bool {
         // It may be one whose damage has not come to light.
-        guard let leader = world.leader, let log = leader.replica?.core.log else { return false }
+        guard let leader = group.leader, let log = leader.replica?.core.log else { return false }
         let hash = machines.stateHash(leader.position)
         let core = staying(core)
         return isFollowed(leader, by: core) && !isChanging(leader, among: core)
@@ -210,12 +223,12 @@ extension SimulatedCluster where Machine: ~Copyable {
         // Nobody's calls: the report does not count them.
         let core = staying(core)
         let reads = core.map {
-            CallID(rawValue: world.read(.linearizable, on: $0, for: .probe))
+            CallID(rawValue: group.requests.read(.linearizable, on: $0, for: .probe))
         }
         demand(property, of: core, time)
         for (member, read) in zip(core, reads) where failure == nil {
             if case .answered = outcome(of: read) { continue }
-            world.fail(
+            group.fail(
                 property, found: "a read on \(member.id) is \(outcome(of: read)): \(states)",
                 expected: "a successful read")
         }
@@ -223,39 +236,39 @@ extension SimulatedCluster where Machine: ~Copyable {
 
     /// Without faults nobody campaigns, whatever those outside shout.
     private func demandPeace(of core: [SimulatedMember]) {
-        let patience = world.profile.options.core.electionTimeoutMaximum * 4
+        let patience = group.profile.options.core.electionTimeoutMaximum * 4
         // Whoever had begun to campaign may be heard only now.
         _ = run(within: patience) { self.isTermNewest && !self.isLeaderTransferring }
-        guard failure == nil, let term = world.leader?.standing?.term else { return }
-        let successorsTold = world.logs.successorsTold
+        guard failure == nil, let term = group.leader?.standing?.term else { return }
+        let successorsTold = group.checks.logs.successorsTold
         run(for: patience)
         guard failure == nil else { return }
         // A wish for another leader may have been on its way for long.
-        if world.logs.successorsTold > successorsTold { return demandPeace(of: core) }
+        if group.checks.logs.successorsTold > successorsTold { return demandPeace(of: core) }
         // So may a request to remove a member.
-        if let leader = world.leader, leader.standing?.term == term,
+        if let leader = group.leader, leader.standing?.term == term,
             isFollowed(leader, by: staying(core))
         {
             return
         }
-        world.fail(
+        group.fail(
             "without faults a leader stays", found: "term \(term) is over: \(states)",
             expected: "term \(term)")
     }
 
     /// True while a requested leadership transfer is in progress, which ends the term without any fault.
     private var isLeaderTransferring: Bool {
-        world.leader?.replica?.glance().isHandingOver ?? false
+        group.leader?.replica?.glance().isHandingOver ?? false
     }
 
     private var isTermNewest: Bool {
-        guard let term = world.leader?.standing?.term else { return false }
-        return !world.members.contains { $0.standing?.term ?? term > term }
+        guard let term = group.leader?.standing?.term else { return false }
+        return !group.members.contains { $0.standing?.term ?? term > term }
     }
 
     /// A summary of every member's state.
     public var states: String {
-        let members = world.members.map { member -> String in
+        let members = group.members.map { member -> String in
             let breakage = member.breakage.map { " (\($0))" } ?? ""
             guard let core = member.replica?.core else {
                 return "\(member.id)\(breakage) \(member.state)"
@@ -264,9 +277,10 @@ extension SimulatedCluster where Machine: ~Copyable {
                 + "\(core.leader.map { "\($0)" } ?? "-") log \(core.log.lastIndex) durable "
                 + "\(core.durability.durableIndex) commit \(core.commitIndex) applied "
                 + "\(machines.applied(member.position).index)"
-                + (world.profile.spares > 0 ? " members \(core.configuration)" : "")
+                + (group.profile.spares > 0 ? " members \(core.configuration)" : "")
         }
-        return members.joined(separator: "; ") + "; \(world.calls.openCount) calls pending, "
-            + "\(world.openUserCalls) user calls pending"
+        return members.joined(separator: "; ")
+            + "; \(group.requests.calls.openCount) calls pending, "
+            + "\(group.clients.openUserCalls) user calls pending"
     }
 }

@@ -17,7 +17,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         demandEconomy(of: core)
     }
 
-    private var electionTimeout: Interval { world.profile.options.core.electionTimeoutMaximum }
+    private var electionTimeout: Interval { group.profile.options.core.electionTimeoutMaximum }
 
     /// When a deadline of the state machine passes, an entry brings the time to it, load or no load.
     private func demandTimers(of core: [SimulatedMember]) {
@@ -28,14 +28,14 @@ extension SimulatedCluster where Machine: ~Copyable {
             let deadline = machines.nextDeadline(member.position)
             return "\(member.id) \(deadline.map { "\($0)" } ?? "none")"
         }
-        world.fail(
+        group.fail(
             "a timer of the state machine goes off",
             found: "deadlines after 2 s idle: \(deadlines.joined(separator: ", "))",
             expected: "later than the leader's \(clusterTime.map { "\($0)" } ?? "unknown time")")
     }
 
     private var clusterTime: ClusterTime? {
-        world.leader.flatMap { $0.replica?.clusterTime(at: $0.moment(world.now)) }
+        group.leader.flatMap { $0.replica?.clusterTime(at: $0.moment(group.now)) }
     }
 
     private func isOverdue(_ core: [SimulatedMember]) -> Bool {
@@ -49,15 +49,15 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// it asks the others meanwhile (dissertation §4.2.3) nor by its term when it is back (§9.6).
     private func demandTolerance(of core: [SimulatedMember]) {
         var random = SplitMix64(seed: seed).split("bad link")
-        guard failure == nil, let leader = world.leader, let term = leader.standing?.term,
+        guard failure == nil, let leader = group.leader, let term = leader.standing?.term,
             let victim = random.pick(core.filter { $0 !== leader }),
-            world.logs.decides(core.map(\.id).filter { $0 != victim.id })
+            group.checks.logs.decides(core.map(\.id).filter { $0 != victim.id })
         else { return }
-        world.cut(leader, victim, electionTimeout * 3)
+        world.links.cut(leader, victim, electionTimeout * 3)
         run(for: electionTimeout * 5)
         guard failure == nil else { return }
-        if world.leader === leader, leader.standing?.term == term { return }
-        world.fail(
+        if group.leader === leader, leader.standing?.term == term { return }
+        group.fail(
             "a leader that a majority hears stays",
             found: "leader \(leader.id) of term \(term), cut off from \(victim.id): \(states)",
             expected: "\(leader.id) remains leader in term \(term)")
@@ -66,18 +66,20 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// A leader that hears nobody steps down within an election timeout (dissertation §6.2), and another
     /// one is found within ten.
     private func demandAbdication(of core: [SimulatedMember]) {
-        guard failure == nil, core.count > 1, let leader = world.leader,
-            let term = leader.standing?.term, !world.logs.decides([leader.id])
+        guard failure == nil, core.count > 1, let leader = group.leader,
+            let term = leader.standing?.term, !group.checks.logs.decides([leader.id])
         else { return }
-        let heartbeat = world.profile.options.core.heartbeatInterval
+        let heartbeat = group.profile.options.core.heartbeatInterval
         let patience = Interval(
             nanoseconds: electionTimeout.nanoseconds + 3 * heartbeat.nanoseconds)
         // Whoever runs, those apart that were destroyed without a trace so far: they answer too.
-        for member in world.members where member !== leader { world.cut(member, leader, patience) }
+        for member in group.members where member !== leader {
+            world.links.cut(member, leader, patience)
+        }
         run(for: patience)
         guard failure == nil else { return }
         if leader.standing?.role == .leader, leader.standing?.term == term {
-            return world.fail(
+            return group.fail(
                 "a leader that hears no majority steps down",
                 found: "\(leader.id) leads in term \(term) without contact to any peer for "
                     + "\(patience.nanoseconds / 1_000_000) ms",
@@ -92,23 +94,23 @@ extension SimulatedCluster where Machine: ~Copyable {
         guard failure == nil, core.count > 1 else { return }
         var random = SplitMix64(seed: seed).split("transfer")
         for _ in 0..<10 {
-            guard let leader = world.leader, let term = leader.standing?.term,
+            guard let leader = group.leader, let term = leader.standing?.term,
                 let successor = random.pick(core.filter { $0 !== leader && mayLead($0) }),
                 let asked = random.pick(core)
             else { return }
-            _ = world.transfer(asking: asked, to: .member(successor.id))
+            _ = group.transfers.transfer(asking: asked, to: .member(successor.id))
             _ = run(within: electionTimeout * 3) { asked.transfers.isEmpty }
             demand("a leader is found after a transfer", of: core, electionTimeout * 10)
             guard failure == nil else { return }
-            if world.leader === successor, successor.standing?.term == term.next { return }
+            if group.leader === successor, successor.standing?.term == term.next { return }
         }
-        world.fail(
+        group.fail(
             "leadership goes to whoever is wanted", found: "10 transfer attempts failed: \(states)",
             expected: "the transfer target leads the next term")
     }
 
     private func mayLead(_ member: SimulatedMember) -> Bool {
-        world.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
+        group.checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
     }
 
     /// Where all disks have room, nobody goes on refusing what makes the data grow.
@@ -117,7 +119,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         guard failure == nil, !run(within: .seconds(5), until: { refusing().isEmpty }),
             failure == nil
         else { return }
-        world.fail(
+        group.fail(
             "data may grow where there is room",
             found: "after 5 s idle, \(refusing()) still refuse writes that add data",
             expected: "none of \(core.map(\.id))")
@@ -131,6 +133,6 @@ extension SimulatedCluster where Machine: ~Copyable {
         let resting = zip(core, syncs).filter { $0.disk.count(of: .sync) == $1 }.map(\.0)
         var random = SplitMix64(seed: seed).split("marks")
         guard failure == nil, let member = random.pick(resting) else { return }
-        world.requireMark(of: member, &random)
+        group.losses.requireMark(of: member, &random)
     }
 }

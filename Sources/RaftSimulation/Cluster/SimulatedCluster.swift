@@ -17,11 +17,12 @@ public import Raft
 /// The same seed, profile and calls reproduce a run byte for byte. This class is not thread-safe.
 public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     let world: World
+    let group: SimulatedGroup
     let machines: Machines<Machine>
     /// The seed for all random choices.
     public let seed: UInt64
     /// The ids of all members, in order.
-    public var members: [MemberID] { world.ids }
+    public var members: [MemberID] { group.ids }
 
     /// Creates a cluster of stopped members with empty disks.
     /// - Parameters:
@@ -41,18 +42,31 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
         machines = Machines(
             members: profile.ids, environment: environment, workload: workload,
             profile: profile, random: SplitMix64(seed: seed).split("front"), docket: docket)
+        precondition(
+            0...64 ~= profile.hostedGroups,
+            "expected 0 to 64 hosted groups, got \(profile.hostedGroups)")
         world = World(
             seed: seed, profile: profile, machines: machines, docket: docket,
-            omittedCalls: omittedCalls)
+            isHosting: profile.hostedGroups > 0 || workload.script != nil)
+        group = world.primary
+        group.clients.create(omitting: omittedCalls)
+        if workload.script == nil { FixedGroups.create(in: self, omitting: omittedCalls) }
+    }
+
+    init(_ group: SimulatedGroup, _ machines: Machines<Machine>, seed: UInt64) {
+        world = group.world
+        self.group = group
+        self.machines = machines
+        self.seed = seed
     }
 
     // MARK: Time
 
     /// The elapsed virtual time.
-    public var elapsed: Interval { world.now - world.start }
+    public var elapsed: Interval { group.now - group.scheduler.start }
 
     /// Advances virtual time, stopping early if a property is violated.
-    public func run(for time: Interval) { world.run(for: time) }
+    public func run(for time: Interval) { group.scheduler.run(for: time) }
 
     /// Advances virtual time until a condition is true.
     /// - Parameters:
@@ -60,27 +74,27 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     ///   - condition: Evaluated after every event.
     /// - Returns: Whether the condition became true in time.
     public func run(within time: Interval, until condition: () -> Bool) -> Bool {
-        let end = world.now + time
+        let end = group.now + time
         while !condition() {
-            guard world.step(before: end) else { return condition() }
+            guard group.scheduler.step(before: end) else { return condition() }
         }
         return true
     }
 
     /// The first property violation, if any.
-    public var failure: SimulationFailure? { world.failure }
+    public var failure: SimulationFailure? { group.failure }
 
     // MARK: Members
 
     /// Starts the given stopped members, or all stopped members if you pass `nil`.
     public func start(_ members: [MemberID]? = nil) {
-        for member in world.members where members?.contains(member.id) ?? true {
-            world.start(member)
+        for member in world.primary.members where members?.contains(member.id) ?? true {
+            world.primary.supervisor.start(member)
         }
     }
 
     /// Injects a fault immediately.
-    public func inject(_ fault: Fault) { world.strike(fault) }
+    public func inject(_ fault: Fault) { world.primary.faults.strike(fault, for: group) }
 
     /// Schedules a brief crash of a member between two disk operations.
     /// - Parameters:
@@ -88,25 +102,27 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     ///   - kind: The kind of crash.
     ///   - count: The total number of operations after which the crash happens.
     public func crash(_ id: MemberID, _ kind: CrashKind, afterOperations count: Int) {
-        world.planCrash(of: member(id), kind, afterOperations: count)
+        group.troubles.planCrash(of: member(id), kind, afterOperations: count)
     }
 
     /// Schedules faults at times relative to now.
-    public func plan(_ faults: [DatedFault]) { world.plan(faults) }
+    public func plan(_ faults: [DatedFault]) { world.primary.faults.plan(faults) }
 
     /// Starts all members and ends all partitions, stalls and pauses.
-    public func heal() { world.heal() }
+    public func heal() { world.healer.heal() }
 
     /// Starts the clients' workload.
-    public func startClients() { world.startClients() }
+    public func startClients() {
+        for group in world.groups { group.clients.startClients() }
+    }
 
     /// The member that considers itself leader in the highest term, if any.
-    public var leader: MemberID? { world.leader?.id }
+    public var leader: MemberID? { group.leader?.id }
 
     /// Returns whether a member refuses client commands that grow the data.
     public func refusesGrowth(on id: MemberID) -> Bool {
         let member = member(id)
-        return member.replica?.glanceAtRoom(at: member.moment(world.now)) ?? false
+        return member.replica?.glanceAtRoom(at: member.moment(group.now)) ?? false
     }
 
     /// Returns a member's view of its role, term and leader, or `nil` if it is not serving.
@@ -122,15 +138,15 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     public func disk(of id: MemberID) -> SimulatedDisk { member(id).disk }
 
     /// Erases the disk of a stopped member.
-    public func wipe(_ id: MemberID) { world.wipe(member(id)) }
+    public func wipe(_ id: MemberID) { group.supervisor.wipe(member(id)) }
 
     /// The members that stopped after permanent data loss, from corruption or from a wiped disk.
-    public var lostMembers: [MemberID] { world.lostMembers }
+    public var lostMembers: [MemberID] { group.losses.lostMembers }
 
     /// The members whose disks were corrupted or wiped, whether or not they have noticed.
     ///
     /// A member leaves this list once it has read all its data and found nothing missing.
-    public var hitMembers: [MemberID] { world.hitMembers }
+    public var hitMembers: [MemberID] { group.losses.hitMembers }
 
     /// Inspects a member's state machine directly, without affecting the simulation.
     /// - Parameters:
@@ -142,8 +158,8 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
 
     /// Whether a member may stop with an error without failing the run. See ``refusal(of:)``.
     public var toleratesRefusals: Bool {
-        get { world.toleratesRefusals }
-        set { world.toleratesRefusals = newValue }
+        get { group.supervisor.toleratesRefusals }
+        set { group.supervisor.toleratesRefusals = newValue }
     }
 
     /// Returns the error with which a member stopped itself, if any.
@@ -162,9 +178,9 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     ///   - id: The member that receives the commands.
     /// - Returns: One call id for each command.
     public func propose(_ commands: [Machine.Command], on id: MemberID) -> [CallID] {
-        world.recorder?.asks(commands)
-        let (batch, digests) = machines.encode(commands, for: world.calls.calls.count)
-        return world.propose(batch, digests, on: member(id)) { _ in .hand }
+        group.recorder?.asks(commands)
+        let (batch, digests) = machines.encode(commands, for: group.requests.calls.calls.count)
+        return group.requests.propose(batch, digests, on: member(id)) { _ in .hand }
             .map { CallID(rawValue: $0) }
     }
 
@@ -177,12 +193,14 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
         _ consistency: ReadConsistency, on id: MemberID,
         _ body: @escaping (borrowing Machine) -> String
     ) -> CallID {
-        machines.watch(world.calls.calls.count, body)
-        return CallID(rawValue: world.read(consistency, on: member(id), for: .hand))
+        machines.watch(group.requests.calls.calls.count, body)
+        return CallID(rawValue: group.requests.read(consistency, on: member(id), for: .hand))
     }
 
     /// Returns the current outcome of a call.
-    public func outcome(of call: CallID) -> CallOutcome { world.calls.calls[call.rawValue].outcome }
+    public func outcome(of call: CallID) -> CallOutcome {
+        group.requests.calls.calls[call.rawValue].outcome
+    }
 
     /// Returns a command's output, if it was applied.
     public func output(of call: CallID) -> Machine.Output? { machines.outputs[call.rawValue] }
@@ -193,41 +211,45 @@ public final class SimulatedCluster<Machine: StateMachine & ~Copyable> {
     // MARK: The end
 
     /// Returns how many times a coverage point has been reached.
-    public func count(of mark: SimulationMark) -> Int { world.marks[mark.rawValue] }
+    public func count(of mark: SimulationMark) -> Int { world.tally.marks[mark.rawValue] }
 
     /// A hash of all events so far.
-    public var traceHash: UInt64 { world.trace.hash }
+    public var traceHash: UInt64 { group.scheduler.trace.hash }
 
     /// The most recent lines of the trace, oldest first.
     public var trace: [String] {
-        let text = world.traceText
-        return world.trace.lines.map(text.line)
+        group.scheduler.trace.lines.map(world.text)
     }
 
     /// A report of the run so far.
     public var report: SimulationReport {
         SimulationReport(
-            seed: seed, failure: world.failure, trace: trace, traceHash: traceHash,
-            events: world.events, virtualTime: elapsed,
-            callsMade: world.callsMade,
-            acknowledged: world.calls.acknowledged + world.acknowledgedByUsers,
-            faults: world.faultCount, isUndecided: machines.front?.isUndecided ?? false,
-            marks: world.marks,
-            valueMarks: world.profile.valueFiles.isEnabled ? world.valueMarks : [],
-            crashMarks: world.crashes?.marks ?? [])
+            seed: seed, failure: group.failure, trace: trace, traceHash: traceHash,
+            events: group.scheduler.events, virtualTime: elapsed,
+            callsMade: world.groups.reduce(0) { $0 + $1.clients.callsMade },
+            acknowledged: world.tally.script?.acknowledged
+                ?? world.groups.reduce(0) { $0 + $1.acknowledged },
+            faults: world.tally.faultCount,
+            isUndecided: ([self] + hostedGroups).contains {
+                $0.machines.front?.isUndecided == true
+            },
+            marks: world.tally.marks,
+            valueMarks: group.profile.valueFiles.isEnabled ? world.tally.valueMarks : [],
+            crashMarks: group.crashes?.marks ?? [], script: world.tally.script)
     }
 
     /// Calls `body` with every line of the trace from now on.
     public func observe(_ body: @escaping (String) -> Void) {
-        let text = world.traceText
-        world.trace.observer = { body(text.line($0)) }
+        let start: MonotonicTime = scheduler.start
+        scheduler.trace.observer = { [unowned world] in body(world.text(of: $0)) }
+        scheduler.trace.noteObserver = { body(TraceText.note($1, after: $0 - start)) }
     }
 
-    func member(_ id: MemberID) -> SimulatedMember { world.members[position(id)] }
+    func member(_ id: MemberID) -> SimulatedMember { group.members[position(id)] }
 
     func position(_ id: MemberID) -> Int {
-        guard let position = world.ids.firstIndex(of: id) else {
-            preconditionFailure("unknown member \(id): expected one of \(world.ids)")
+        guard let position = group.ids.firstIndex(of: id) else {
+            preconditionFailure("unknown member \(id): expected one of \(group.ids)")
         }
         return position
     }

@@ -25,6 +25,8 @@ extension CommandOption {
     static let trace = CommandOption("--trace", nil, "Print every event.")
     static let html = CommandOption(
         "--html", "FILE", "Write an interactive timeline as an HTML file.")
+    static let group: CommandOption = CommandOption(
+        "--group", "G", "Group for --html (default: the one that failed, or 0).")
     static let json = CommandOption("--json", "FILE", "Save the run as a self-contained case file.")
     static let out = CommandOption("--out", "FILE", "Output file (default: PROGRAM-SEED.json).")
     static let any = CommandOption(

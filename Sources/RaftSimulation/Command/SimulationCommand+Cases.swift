@@ -47,6 +47,9 @@ extension SimulationCommand where Machine: ~Copyable {
         do {
             let text = try Files.readAll(path, limit: JSON.maximumBytes)
             let stored = try SimulationCase(json: text)
+            if let problem = workload.problem(with: stored.profile) {
+                throw JSONError(problem, at: nil)
+            }
             return NamedCase(
                 simulation: Simulation(stored, environment: environment, workload: workload),
                 note: stored.note, argument: path)
@@ -77,9 +80,12 @@ extension SimulationCommand where Machine: ~Copyable {
     /// One line of figures.
     func figures(of report: SimulationReport) -> String {
         let time = Figures.decimal(thousandths: report.virtualTime.nanoseconds / 1_000_000)
+        let totals: String = (report.script?.totals ?? []).filter {
+            !["calls", "faults"].contains($0.name)
+        }.map { "\($0.name)=\($0.count) " }.joined()
         return "seed=\(report.seed) events=\(report.events) virtual_seconds=\(time) "
             + "calls=\(report.callsMade) acknowledged=\(report.acknowledged) "
-            + "faults=\(report.faults) trace_hash=\(hexadecimal(report.traceHash))"
+            + "faults=\(report.faults) " + totals + "trace_hash=\(hexadecimal(report.traceHash))"
     }
 
     /// Everything about a run that failed: the property, both sides, how it came, how to see it again.

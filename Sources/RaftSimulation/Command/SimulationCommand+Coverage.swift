@@ -22,6 +22,9 @@ extension SimulationCommand where Machine: ~Copyable {
         progress.clear()
         let sum = tally.withLock { $0 }
         console.output(Self.table(sum))
+        if let script = sum.script {
+            console.output(script.pairsText + script.expectedFailuresText)
+        }
         if let seed = sum.failures.first {
             let replay = replayCommand(seed, profile)
             console.output(
@@ -40,8 +43,10 @@ extension SimulationCommand where Machine: ~Copyable {
 
     private static func table(_ sum: SweepTally) -> String {
         var text = ""
-        let names = SimulationMark.allCases.map { "\($0)" } + sum.optionalMarks.map(\.name)
-        for (name, found) in zip(names, sum.marks + sum.optionalMarks.map(\.found)) {
+        let general: [(name: String, found: (count: Int, seeds: Int))] = zip(
+            SimulationMark.allCases, sum.marks
+        ).map { ("\($0)", $1) }
+        for (name, found) in sum.script?.points ?? general + sum.optionalMarks {
             let space = String(repeating: " ", count: max(1, 26 - name.count))
             let count = Figures.grouped(found.count)
             let padding = String(repeating: " ", count: max(1, 14 - count.count))

@@ -6,6 +6,8 @@ internal import Raft
 extension SimulationCommand where Machine: ~Copyable {
     func replay(_ arguments: CommandArguments) throws(UsageError) -> Int32 {
         let wanted = try namedCase(arguments)
+        let group: UInt64? = try arguments.number(.group, in: 0...UInt64.max)
+        if group != nil, !arguments.has(.html) { throw UsageError("--group needs --html") }
         let showsTrace = arguments.has(.trace)
         let limits = arguments.has(.html) ? SimulationRecording.Limits() : nil
         let report =
@@ -20,12 +22,17 @@ extension SimulationCommand where Machine: ~Copyable {
             console.output(doubts(about: wanted.simulation, report))
             console.output("shrink:   \(name) shrink \(wanted.argument)\n")
         } else {
-            console.output("passed\n")
+            let expected: [String] =
+                report.script?.expectedFailures.filter(\.isSeen).map(\.name) ?? []
+            console.output(expected.map { "expected failure \($0)\n" }.joined() + "passed\n")
         }
         // Last: what was found must not be lost to a file that cannot be written.
-        if let path = arguments.text(.html), let recording = report.recording {
+        if let path = arguments.text(.html),
+            let (shown, recording) = try timeline(of: group, in: report)
+        {
             let page = recording.html(
-                title: "\(name) · seed \(wanted.simulation.seed)",
+                title: "\(name) · seed \(wanted.simulation.seed)"
+                    + (shown == 0 ? "" : " · group \(shown)"),
                 replayCommand: "\(name) replay \(wanted.argument)")
             try write(page, to: path)
         }
@@ -36,6 +43,19 @@ extension SimulationCommand where Machine: ~Copyable {
             try write(stored, to: path)
         }
         return report.failure == nil ? 0 : 1
+    }
+
+    /// - Parameter wanted: nil for the group in which a property was violated.
+    private func timeline(of wanted: UInt64?, in report: SimulationReport) throws(UsageError) -> (
+        UInt64, SimulationRecording
+    )? {
+        let group: UInt64 = wanted ?? report.failedGroup
+        guard let found = report.groupRecordings.first(where: { $0.group == group }) else {
+            throw UsageError(
+                "the run has no group \(group): expected one of \(report.groupRecordings.map(\.group))"
+            )
+        }
+        return found.recording.map { (group, $0) }
     }
 
     private func traced(

@@ -96,7 +96,7 @@ extension SimulationCommand where Machine: ~Copyable {
     private func summary(
         _ sum: SweepTally, _ wall: UInt64, jobs: Int
     ) -> String {
-        var text = ""
+        var text: String = sum.script?.expectedFailuresText ?? ""
         if sum.failures.count > Self.shownFailures {
             let others = sum.failures.dropFirst(Self.shownFailures)
             text += "also failed: seeds "
@@ -117,6 +117,7 @@ extension SimulationCommand where Machine: ~Copyable {
         text += "\(sum.undecided) histories undecided\n"
         text += "seeds=\(sum.seeds) events=\(sum.events) virtual_seconds="
         text += Figures.decimal(thousandths: sum.virtualNanoseconds / 1_000_000)
+        text += sum.script?.totalsText ?? ""
         text += " wall_seconds=\(Figures.decimal(thousandths: wall / 1_000_000))"
         text += " failures=\(sum.failures.count) trace_hash=\(hexadecimal(sum.traceHash))\n"
         return text

@@ -25,7 +25,9 @@ extension SimulationCommand where Machine: ~Copyable {
             console.output("  \(line)\n")
         }
         // Before the work, so that a wrong path is not known only after it.
-        let path = arguments.text(.out) ?? "\(name)-\(report.seed).json"
+        let path =
+            arguments.text(.out) ?? String(name.map { $0 == " " ? "-" : $0 })
+            + "-\(report.seed).json"
         try write(shrinker.smallest, to: path)
         shrinker.shrink()
         let wall = SystemClock.monotonicNanoseconds() - start

@@ -46,6 +46,8 @@ struct SweepTally: Sendable {
     private(set) var valueMarks: [(count: Int, seeds: Int)] = []
     /// The same for each ``CrashMark``; empty unless a run had crashing commands.
     private var crashMarks: [(count: Int, seeds: Int)] = []
+    /// nil unless the workload is a script.
+    private(set) var script: ScriptTally?
     private var samples: [Sample] = []
 
     private struct Sample {
@@ -71,6 +73,10 @@ struct SweepTally: Sendable {
         Self.add(report.marks, to: &marks)
         Self.add(report.valueMarks, to: &valueMarks)
         Self.add(report.crashMarks, to: &crashMarks)
+        if let result = report.script {
+            script = script ?? ScriptTally(like: result)
+            script?.add(result, of: report.seed)
+        }
         samples.append(
             Sample(
                 virtualMilliseconds: UInt32(
@@ -95,6 +101,7 @@ struct SweepTally: Sendable {
 
     /// What no seed has reached, but for what so few need not reach.
     var missingMarks: [String] {
+        if let script { return script.missing }
         let general: [String] = zip(SimulationMark.allCases, marks)
             .filter { $1.count == 0 && !($0.isRare && seeds < 2000) }.map { "\($0.0)" }
         return general + optionalMarks.filter { $0.found.count == 0 }.map(\.name)

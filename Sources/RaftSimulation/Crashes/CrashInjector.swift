@@ -21,16 +21,17 @@ final class CrashInjector {
     static let visitInterval: Interval = .milliseconds(400)
 
     private(set) var marks: [Int] = CrashMark.allCases.map { _ in 0 }
-    private unowned let world: World
+    private unowned let group: SimulatedGroup
     private var commands: CrashingCommands
     private var records: [Record]
     private var random: SplitMix64
 
-    init(_ world: World, random: SplitMix64) {
-        (self.world, self.random) = (world, random)
-        records = world.members.map { _ in Record() }
+    init(_ group: SimulatedGroup, random: SplitMix64) {
+        (self.group, self.random) = (group, random)
+        records = group.members.map { _ in Record() }
         commands = CrashingCommands(
-            world.profile, start: world.start, random: random.split("bugs"), docket: world.docket)
+            group.profile, start: group.scheduler.start, random: random.split("bugs"),
+            docket: group.docket)
     }
 
     private func mark(_ mark: CrashMark) { marks[mark.rawValue] += 1 }
@@ -62,7 +63,8 @@ final class CrashInjector {
     func finishIteration(of member: SimulatedMember) {
         let record: Record = records[member.position]
         if record.isDying {
-            world.takeDown(member, .kill, for: .milliseconds(1 + random.next(below: 200)))
+            group.supervisor.takeDown(
+                member, .kill, for: .milliseconds(1 + random.next(below: 200)))
         } else if record.mapped == nil, record.run.position == nil, member.process.isReady {
             records[member.position].mapped = record.run
         }
@@ -82,12 +84,12 @@ final class CrashInjector {
 
     /// Call it before the reference applies the entry.
     func committed(_ entry: LogEntry) {
-        let members: [MemberID] = world.memberships.members
+        let members: [MemberID] = group.checks.memberships.members
         if let command = entry.skippedCommand {
             let wasRequested: Bool = commands.decided(toSkip: command, among: members)
             mark(wasRequested ? .skippedByOperator : .skippedByItself)
-        } else if !world.isSettling {
-            commands.plant(in: entry, among: members, world.machines.inspector, at: world.now)
+        } else if !group.world.isSettling {
+            commands.plant(in: entry, among: members, group.machines.inspector, at: group.now)
         }
     }
 
@@ -97,9 +99,9 @@ final class CrashInjector {
         guard !record.isDying, record.run.position == nil else { return !record.isDying }
         defer { records[member.position] = record }
         if let command = entry.skippedCommand,
-            !world.machines.skipped(on: member.position).contains(command)
+            !group.machines.skipped(on: member.position).contains(command)
         {
-            world.fail(
+            group.fail(
                 "a member that has executed a skipped command rebuilds its state",
                 found: "\(member.id) applies the decision about \(command)", expected: "a rebuild")
         }
@@ -112,7 +114,7 @@ final class CrashInjector {
         if record.history.suspects.contains(where: {
             $0.position == bug.position && $0.isAvoided
         }) {
-            world.fail(
+            group.fail(
                 "a member that has died twice at a command does not apply it",
                 found: "\(member.id) applies \(bug.position)", expected: "a halt")
         }
@@ -125,16 +127,17 @@ final class CrashInjector {
         began(member, at: entry.index)
         let skipping: [UInt32] = records[member.position].skipping
         for bug in commands.completed(entry.index, on: member.id, skipping: skipping) {
-            if bug.isInert { world.machines.forgetSkip(of: bug.position, on: member.position) }
-            guard !bug.isFixed, bug.completedBy.isEmpty, !world.isSettling else { continue }
+            if bug.isInert { group.machines.forgetSkip(of: bug.position, on: member.position) }
+            guard !bug.isFixed, bug.completedBy.isEmpty, !group.world.isSettling else { continue }
             if bug.harmlessRuns > 0 {
                 // The only witness restarts, and then crashes like the others.
                 records[member.position].isDying = true
                 records[member.position].run.kind = random.pick([.killed, .idle]) ?? .killed
             } else if random.below(2) == 0 {
                 // The operator will have to decide without the member that has applied the command.
-                member.pausedUntil = world.now + .seconds(4)
-                world.network.pause(member.position, until: member.pausedUntil, into: &world.heap)
+                member.host.pausedUntil = group.now + .seconds(4)
+                group.world.network.pause(
+                    member.position, until: member.host.pausedUntil, into: &group.scheduler.heap)
             }
         }
     }
@@ -142,13 +145,15 @@ final class CrashInjector {
     // MARK: The operator
 
     func visit() {
-        for (index, bug) in commands.bugs.enumerated() where world.isSettling {
+        for (index, bug) in commands.bugs.enumerated() where group.world.isSettling {
             if !bug.isInert || bug.isSkipped || !bug.completedBy.isEmpty {
                 commands.bugs[index].isFixed = true
             }
         }
-        for member in world.members where member.isServing && member.breakage == nil {
-            guard member.pausedUntil <= world.now, let halt = member.replica?.halt else { continue }
+        for member in group.members where member.isServing && member.breakage == nil {
+            guard member.host.pausedUntil <= group.now, let halt = member.replica?.halt else {
+                continue
+            }
             records[member.position].visits += 1
             attend(to: halt, of: member)
         }
@@ -162,14 +167,14 @@ final class CrashInjector {
             guard isOverdue else { return }
             guard let index, commands.bugs[index].isInert, random.below(8) > 0 else { break }
             commands.bugs[index].wasRequested = true
-            try? member.process.skipCommand(at: halt.position, at: member.moment(world.now))
-            return world.plan(member, after: Interval(nanoseconds: 0))
+            try? member.process.skipCommand(at: halt.position, at: member.moment(group.now))
+            return group.loops.plan(member, after: Interval(nanoseconds: 0))
         case .cannotSkip: guard isOverdue else { return }
         case .noLeader, .waiting, .retrying, .installingSnapshot, .skipping:
             // These end without an operator, who may still step in at the worst moment.
-            guard !world.isSettling, random.below(8) == 0 else { return }
+            guard !group.world.isSettling, random.below(8) == 0 else { return }
         }
         if let index, random.below(3) > 0 { commands.bugs[index].isFixed = true }
-        world.takeDown(member, .stop, for: .milliseconds(1 + random.next(below: 20)))
+        group.supervisor.takeDown(member, .stop, for: .milliseconds(1 + random.next(below: 20)))
     }
 }

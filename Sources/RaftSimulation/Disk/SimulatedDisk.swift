@@ -42,6 +42,23 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
         set { state.incidents = newValue }
     }
 
+    /// The bytes that all files may have together; nil for no limit.
+    package var capacity: Int? {
+        get { state.capacity }
+        set { state.capacity = newValue }
+    }
+
+    /// The bytes of all files that have a name.
+    package var usedBytes: Int {
+        var sum: Int = 0
+        for directory in state.directories.values {  // unordered: a sum
+            for case .file(let number) in directory.visible.values {  // unordered: a sum
+                sum += state.files[number].visible.count
+            }
+        }
+        return sum
+    }
+
     // MARK: FileSystem
 
     /// A fixed description, because a simulated disk has no path.
@@ -82,7 +99,8 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
     ///
     /// A disk that refuses only growth models a quota, which is not visible in the free space.
     public func space() -> FileSystemSpace? {
-        state.fullness == .everything ? FileSystemSpace(capacity: 1 << 40, freeBytes: 0) : nil
+        if state.fullness == .everything { return FileSystemSpace(capacity: 1 << 40, freeBytes: 0) }
+        return capacity.map { FileSystemSpace(capacity: $0, freeBytes: max(0, $0 - usedBytes)) }
     }
 
     /// Reads from a file, including its unsynced changes.
@@ -113,7 +131,9 @@ public final class SimulatedDisk: FileSystem, @unchecked Sendable {
             write(bytes.prefix(error.partial), at: offset, open)
             throw FileError("write", open.path, error.reason)
         }
-        if let fullness = state.fullness {
+        let growth: Int = offset + bytes.count - state.files[open.number].visible.count
+        let exceedsCapacity: Bool = capacity.map { growth > 0 && usedBytes + growth > $0 } ?? false
+        if let fullness = state.fullness ?? (exceedsCapacity ? .growth : nil) {
             let room = room(at: offset, for: bytes.count, in: open, fullness)
             if room < bytes.count {
                 write(bytes.prefix(room), at: offset, open)

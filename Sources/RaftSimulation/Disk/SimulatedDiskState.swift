@@ -22,6 +22,7 @@ struct SimulatedDiskState {
     var stopsAfter: Int?
     var failures: [SimulatedDiskFailure] = []
     var fullness: FullDisk?
+    var capacity: Int?
     /// Whether the page cache may show other bytes than what is on the medium or on its way there.
     var hidesSomething = false
     /// What came of failures since the process began.

@@ -5,15 +5,15 @@ internal import Raft
 /// A drill in which one member's state is silently corrupted. The member must notice that, and rebuild its state.
 struct CorruptionDrill {
     private let drill: Drill
-    private var world: World { drill.world }
-    private var interval: Interval { world.profile.options.stateCheckInterval }
+    private var group: SimulatedGroup { drill.group }
+    private var interval: Interval { group.profile.options.stateCheckInterval }
 
     init(_ drill: Drill) { self.drill = drill }
 
     /// Whether the members compare their states often, and after any entry.
     var isPossible: Bool {
         guard let leader = drill.leader else { return false }
-        return interval <= .seconds(2) && world.machines.wholeState(leader.position)?.hash != nil
+        return interval <= .seconds(2) && group.machines.wholeState(leader.position)?.hash != nil
             && drill.healthy.count(where: drill.isVoter) > 1
     }
 
@@ -24,23 +24,23 @@ struct CorruptionDrill {
         if drill.flip() { drill.snapshot(victim) }
         compareStates()
         if drill.flip() { drill.snapshot(victim) }
-        world.corruption = StateCorruption(
-            of: victim.id, from: world.logs.lastCommitted.next, docket: world.docket)
+        group.corruption = StateCorruption(
+            of: victim.id, from: group.checks.logs.lastCommitted.next, docket: group.docket)
         for _ in 0..<drill.random.below(3) {
             drill.transfer()
             drill.snapshot(victim)
         }
-        if world.corruption?.hasCorruptSnapshot == true, drill.random.below(3) == 0 {
+        if group.corruption?.hasCorruptSnapshot == true, drill.random.below(3) == 0 {
             drill.restart(victim)
         }
         // The victim may have noticed already, while it was the leader.
         if drill.leader == nil { drill.converge("a leader is found after a rebuild") }
         // A message with a checksum may be lost, and a transfer may fail.
-        for _ in 0..<10 where world.corruption?.isActive == true && drill.leader != nil {
+        for _ in 0..<10 where group.corruption?.isActive == true && drill.leader != nil {
             compareStates(snapshotting: drill.flip() ? victim : nil)
         }
-        if world.corruption?.isActive == true {
-            return world.fail(
+        if group.corruption?.isActive == true {
+            return group.fail(
                 "a member with a corrupt state notices that, and rebuilds its state",
                 found: "\(victim.id) still has the corrupt state after 10 comparisons",
                 expected: "the state of the other members")
@@ -52,17 +52,17 @@ struct CorruptionDrill {
     /// Appends the first entry of a new interval, after which the members compare their states.
     /// - Parameter member: A member that takes a snapshot as soon as it has applied that entry.
     private func compareStates(snapshotting member: SimulatedMember? = nil) {
-        world.run(for: interval)
+        group.scheduler.run(for: interval)
         if let member, let leader = drill.leader {
-            let index = world.logs.lastCommitted
-            _ = world.transfer(asking: leader, to: nil)
-            drill.wait(.seconds(1)) { world.machines.applied(member.position).index > index }
-            world.requestSnapshot(on: member)
-            world.plan(member, after: .milliseconds(0))
+            let index = group.checks.logs.lastCommitted
+            _ = group.transfers.transfer(asking: leader, to: nil)
+            drill.wait(.seconds(1)) { group.machines.applied(member.position).index > index }
+            group.snapshots.requestSnapshot(on: member)
+            group.loops.plan(member, after: .milliseconds(0))
         } else {
             drill.transfer()
         }
-        world.run(for: .milliseconds(100))
+        group.scheduler.run(for: .milliseconds(100))
         drill.converge("a member with a corrupt state notices that, and rebuilds its state")
     }
 }

@@ -7,32 +7,32 @@ internal import Raft
 /// Random faults seldom produce these sequences. And where writes keep coming, a later snapshot or election often hides
 /// that a member would have waited for ever.
 final class Drill {
-    let world: World
+    let group: SimulatedGroup
     var random: SplitMix64
     private let members: [SimulatedMember]
     /// Fails the run with the given property unless the given members converge.
     private let demand: (String, [SimulatedMember]) -> Void
 
     init(
-        _ world: World, among members: [SimulatedMember], random: SplitMix64,
+        _ group: SimulatedGroup, among members: [SimulatedMember], random: SplitMix64,
         demand: @escaping (String, [SimulatedMember]) -> Void
     ) {
-        (self.world, self.members, self.random, self.demand) = (world, members, random, demand)
+        (self.group, self.members, self.random, self.demand) = (group, members, random, demand)
     }
 
     /// The members that have been neither lost nor removed.
-    var healthy: [SimulatedMember] { members.filter { !$0.isLost && world.isMember($0) } }
+    var healthy: [SimulatedMember] { members.filter { !$0.isLost && group.isMember($0) } }
 
     /// The leader, unless the run has failed.
-    var leader: SimulatedMember? { world.failure == nil ? world.leader : nil }
+    var leader: SimulatedMember? { group.failure == nil ? group.leader : nil }
 
     func isVoter(_ member: SimulatedMember) -> Bool {
-        world.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
+        group.checks.logs.electorate.sets.allSatisfy { $0.contains(member.id) }
     }
 
     /// Whether the other members have a majority without this one.
     func isDispensable(_ member: SimulatedMember) -> Bool {
-        world.logs.decides(healthy.filter { $0 !== member }.map(\.id))
+        group.checks.logs.decides(healthy.filter { $0 !== member }.map(\.id))
     }
 
     func flip() -> Bool { random.below(2) == 0 }
@@ -40,9 +40,9 @@ final class Drill {
     /// Runs until a condition holds or the time is over, and returns whether the condition holds.
     @discardableResult
     func wait(_ time: Interval = .seconds(5), until condition: () -> Bool) -> Bool {
-        let end = world.now + time
+        let end = group.now + time
         while !condition() {
-            guard world.step(before: end) else { return condition() }
+            guard group.scheduler.step(before: end) else { return condition() }
         }
         return true
     }
@@ -55,11 +55,11 @@ final class Drill {
     /// Has a member take a snapshot, and waits for it.
     func snapshot(_ member: SimulatedMember) {
         guard member.isServing else { return }
-        world.requestSnapshot(on: member)
-        world.plan(member, after: .milliseconds(0))
+        group.snapshots.requestSnapshot(on: member)
+        group.loops.plan(member, after: .milliseconds(0))
         let isDone = wait(.seconds(30)) { member.replica?.isTakingSnapshot != true }
         guard !isDone else { return }
-        world.fail(
+        group.fail(
             "a requested snapshot is taken though nobody writes",
             found: "\(member.id) has not finished its snapshot after 30 s", expected: "a snapshot")
     }
@@ -69,14 +69,14 @@ final class Drill {
         guard let leader else { return }
         let voters = healthy.filter { $0 !== leader && $0 !== absent && isVoter($0) }
         guard let successor = wanted ?? random.pick(voters), successor !== leader else { return }
-        _ = world.transfer(asking: leader, to: .member(successor.id))
+        _ = group.transfers.transfer(asking: leader, to: .member(successor.id))
         wait { leader.transfers.isEmpty }
         converge("a leader is found after a transfer", without: absent)
     }
 
     func restart(_ member: SimulatedMember, without absent: SimulatedMember? = nil) {
-        world.crash(member, flip() ? .kill : .powerCut(.draw(&random)))
-        world.start(member)
+        group.supervisor.crash(member, flip() ? .kill : .powerCut(.draw(&random)))
+        group.supervisor.start(member)
         converge("a member catches up after a restart", without: absent)
     }
 }
@@ -84,18 +84,18 @@ final class Drill {
 extension SimulatedCluster where Machine: ~Copyable {
     /// Runs a few drills, if the profile asks for drills and every member that runs is healthy.
     func runDrills(among members: [SimulatedMember], within time: Interval) {
-        guard failure == nil, world.profile.drills, !world.profile.faults.rates.isEmpty else {
+        guard failure == nil, group.profile.drills, !group.profile.faults.rates.isEmpty else {
             return
         }
-        let drill = Drill(world, among: members, random: SplitMix64(seed: seed).split("drills")) {
+        let drill = Drill(group, among: members, random: SplitMix64(seed: seed).split("drills")) {
             self.demand($0, of: $1, max(time, self.replayTime))
         }
         let healthy = drill.healthy
         guard healthy.allSatisfy({ $0.isServing && $0.trouble.loss == nil }),
-            world.members.allSatisfy({ member in !member.isUp || healthy.contains { $0 === member }
+            group.members.allSatisfy({ member in !member.isUp || healthy.contains { $0 === member }
             }),
-            world.logs.decides(healthy.map(\.id)),
-            let configuration = world.leader?.replica?.core.configuration,
+            group.checks.logs.decides(healthy.map(\.id)),
+            let configuration = group.leader?.replica?.core.configuration,
             configuration.change == nil, configuration.joining.isEmpty
         else { return }
         drill.converge("a healed majority elects a leader, ends every call, and converges")

@@ -21,13 +21,13 @@ struct Maintenance {
 
     /// Makes the next requests.
     /// - Returns: The time until the requests after these.
-    mutating func request(in world: World) -> Interval {
-        let chosen = world.members[random.below(world.members.count)]
-        let member = random.below(3) == 0 ? world.leader ?? chosen : chosen
-        if random.below(4) == 0 { world.checkBackup(of: member, &random) }
+    mutating func request(in group: SimulatedGroup) -> Interval {
+        let chosen = group.members[random.below(group.members.count)]
+        let member = random.below(3) == 0 ? group.leader ?? chosen : chosen
+        if random.below(4) == 0 { group.snapshots.checkBackup(of: member, &random) }
         if member.isServing {
-            world.requestSnapshot(on: member)
-            world.plan(member, after: .milliseconds(0))
+            group.snapshots.requestSnapshot(on: member)
+            group.loops.plan(member, after: .milliseconds(0))
         }
         // A request may find the previous snapshot in progress, or no new entry.
         let limit = random.below(3) == 0 ? 3_000_000 : longestPause

@@ -5,7 +5,7 @@ internal import Raft
 /// Drills for membership changes and leadership transfers. They need no spare members.
 struct MembershipDrills {
     private let drill: Drill
-    private var world: World { drill.world }
+    private var group: SimulatedGroup { drill.group }
 
     init(_ drill: Drill) { self.drill = drill }
 
@@ -16,16 +16,17 @@ struct MembershipDrills {
             let term = leader.standing?.term
         else { return }
         let target = FaultTarget.member(leader.id)
-        world.strike(
-            .partition(drill.flip() ? .mute(target) : .isolate(target), lasting: .seconds(2)))
+        group.faults.strike(
+            .partition(drill.flip() ? .mute(target) : .isolate(target), lasting: .seconds(2)),
+            for: group)
         let change: MembershipChange =
             drill.isVoter(subject) && drill.flip() ? .demote(subject.id) : .remove(subject.id)
-        _ = try? world.beginChange([change], asking: leader)
-        world.run(for: .milliseconds(50))
+        _ = try? group.changes.beginChange([change], asking: leader)
+        group.scheduler.run(for: .milliseconds(50))
         if drill.flip() { drill.snapshot(leader) }
         drill.wait { leader.standing?.term != term }
         drill.converge("an uncommitted membership change is overwritten")
-        if world.isMember(leader) { drill.restart(leader) }
+        if group.isMember(leader) { drill.restart(leader) }
     }
 
     /// A voter becomes a learner, serves a read, and is promoted while another voter is paused.
@@ -35,7 +36,7 @@ struct MembershipDrills {
             let asked = drill.random.pick(drill.healthy)
         else { return }
         change(.demote(subject.id), asking: asked)
-        _ = world.read(.linearizable, on: subject, for: .probe)
+        _ = group.requests.read(.linearizable, on: subject, for: .probe)
         drill.converge("a learner serves reads")
         if drill.flip() {
             drill.snapshot(subject)
@@ -43,7 +44,7 @@ struct MembershipDrills {
         }
         guard let leader = drill.leader else { return }
         if let slow = drill.random.pick(voters.filter { $0 !== leader && $0 !== subject }) {
-            world.strike(.pause(.member(slow.id), lasting: .milliseconds(200)))
+            group.faults.strike(.pause(.member(slow.id), lasting: .milliseconds(200)), for: group)
         }
         change(.promote(subject.id), asking: leader)
     }
@@ -54,13 +55,13 @@ struct MembershipDrills {
             let successor = drill.random.pick(
                 drill.healthy.filter { $0 !== leader && drill.isVoter($0) })
         else { return }
-        let pause = world.profile.options.core.electionTimeoutMinimum * 2
-        world.strike(.pause(.member(successor.id), lasting: pause))
-        _ = world.transfer(asking: leader, to: .member(successor.id))
+        let pause = group.profile.options.core.electionTimeoutMinimum * 2
+        group.faults.strike(.pause(.member(successor.id), lasting: pause), for: group)
+        _ = group.transfers.transfer(asking: leader, to: .member(successor.id))
         // Reads must not keep the leader from giving up.
         for _ in 0..<8 {
-            _ = world.read(.linearizable, on: leader, for: .probe)
-            world.run(for: Interval(nanoseconds: pause.nanoseconds / 7))
+            _ = group.requests.read(.linearizable, on: leader, for: .probe)
+            group.scheduler.run(for: Interval(nanoseconds: pause.nanoseconds / 7))
         }
         drill.converge("a leader is found after a transfer")
     }
@@ -71,20 +72,20 @@ struct MembershipDrills {
             let subject = drill.random.pick(
                 drill.healthy.filter { $0 !== leader && drill.isDispensable($0) })
         else { return }
-        world.crash(subject, .kill)
-        _ = try? world.beginChange([.remove(subject.id)], asking: leader)
+        group.supervisor.crash(subject, .kill)
+        _ = try? group.changes.beginChange([.remove(subject.id)], asking: leader)
         drill.wait { leader.membershipCalls.isEmpty }
         drill.converge("a membership change that has begun is finished", without: subject)
         // The leader stops replicating to a removed member that does not answer.
-        world.run(for: world.profile.options.core.electionTimeoutMaximum)
+        group.scheduler.run(for: group.profile.options.core.electionTimeoutMaximum)
         if drill.flip() {
-            _ = world.damage(subject, DiskDamage(.rot, .log, choice: drill.random.next()))
+            _ = group.troubles.damage(subject, DiskDamage(.rot, .log, choice: drill.random.next()))
         }
-        world.start(subject)
-        guard !world.isMember(subject), !drill.wait(.seconds(30), until: { !subject.isUp }) else {
+        group.supervisor.start(subject)
+        guard !group.isMember(subject), !drill.wait(.seconds(30), until: { !subject.isUp }) else {
             return
         }
-        world.fail(
+        group.fail(
             "who was removed learns of it",
             found: "removed member \(subject.id) is still running after 30 s",
             expected: "the member exits")
@@ -92,7 +93,7 @@ struct MembershipDrills {
 
     private func change(_ change: MembershipChange, asking member: SimulatedMember) {
         guard drill.leader != nil else { return }
-        _ = try? world.beginChange([change], asking: member)
+        _ = try? group.changes.beginChange([change], asking: member)
         drill.wait { member.membershipCalls.isEmpty }
         drill.converge("a membership change that has begun is finished")
     }

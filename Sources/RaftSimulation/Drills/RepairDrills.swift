@@ -6,7 +6,7 @@ internal import Raft
 struct RepairDrills {
     private let drill: Drill
     private let mayDamageLeader: Bool
-    private var world: World { drill.world }
+    private var group: SimulatedGroup { drill.group }
 
     init(_ drill: Drill, mayDamageLeader: Bool) {
         (self.drill, self.mayDamageLeader) = (drill, mayDamageLeader)
@@ -22,17 +22,18 @@ struct RepairDrills {
         drill.converge("a leader is found after a transfer")
         guard drill.leader != nil, drill.leader !== victim else { return }
         if drill.random.below(3) == 0, mayDamageLeader, damage(victim, .rot, .snapshot) {
-            world.checkBackup(of: victim, &drill.random)
+            group.snapshots.checkBackup(of: victim, &drill.random)
             if drill.flip() {
                 // A full disk must not make the member delete the only intact snapshot.
-                world.strike(.fillDisk(.member(victim.id), .everything, lasting: .seconds(1)))
+                group.faults.strike(
+                    .fillDisk(.member(victim.id), .everything, lasting: .seconds(1)), for: group)
                 drill.transfer(without: victim)
-                world.run(for: .seconds(1))
+                group.scheduler.run(for: .seconds(1))
             }
         } else {
             guard damage(victim, .rot, .log) else { return }
         }
-        world.crash(victim, .kill)
+        group.supervisor.crash(victim, .kill)
         victim.disk.dropCaches()
         drill.converge("the other members go on without a damaged one", without: victim)
         bringBack(victim)
@@ -41,16 +42,16 @@ struct RepairDrills {
     /// The leader compacts entries that a follower lacks.
     func leaveFollowerBehind() {
         guard let leader = drill.leader, let victim = pickVictim(besides: leader) else { return }
-        world.crash(victim, .kill)
+        group.supervisor.crash(victim, .kill)
         drill.transfer(without: victim)
         drill.snapshot(leader)
         // A restart begins a new segment, so that the next snapshot can delete the earlier ones.
-        world.run(for: .milliseconds(200))
+        group.scheduler.run(for: .milliseconds(200))
         drill.restart(leader, without: victim)
         if drill.leader === leader { drill.transfer(without: victim) }
         drill.transfer(to: leader, without: victim)
         // Compaction waits for a follower for two seconds.
-        world.run(for: .milliseconds(2100))
+        group.scheduler.run(for: .milliseconds(2100))
         drill.snapshot(leader)
         bringBack(victim)
     }
@@ -68,16 +69,16 @@ struct RepairDrills {
             _ = damage(leader, drill.flip() ? .rot : .unreadable, .snapshot)
         }
         let parts = victim.rules.snapshots.acceptedParts + drill.random.below(2)
-        world.start(victim)
+        group.supervisor.start(victim)
         if isInterrupted,
             drill.wait(.seconds(1), until: { victim.rules.snapshots.acceptedParts > parts }),
             let (_, fault) = drill.random.pick(
                 Maintenance.interruptions(of: victim.id, &drill.random))
         {
             // A pending read keeps a member that shuts down running for a while.
-            _ = world.read(.linearizable, on: victim, for: .probe)
-            world.run(for: Interval(nanoseconds: drill.random.next(below: 200_000)))
-            world.strike(fault)
+            _ = group.requests.read(.linearizable, on: victim, for: .probe)
+            group.scheduler.run(for: Interval(nanoseconds: drill.random.next(below: 200_000)))
+            group.faults.strike(fault, for: group)
         }
         drill.wait(.seconds(2)) { victim.isLost || victim.isServing }
         drill.converge("a member gets a snapshot from the leader though nobody writes")
@@ -86,6 +87,6 @@ struct RepairDrills {
     private func damage(
         _ member: SimulatedMember, _ kind: DiskDamage.Kind, _ place: DiskDamage.Place
     ) -> Bool {
-        world.damage(member, DiskDamage(kind, place, choice: drill.random.next()))
+        group.troubles.damage(member, DiskDamage(kind, place, choice: drill.random.next()))
     }
 }

@@ -37,6 +37,8 @@ final class NodeCalls {
     }
 
     weak var server: (any EventLoopServer)?
+    /// Plans an iteration of the event loop.
+    var wake: () -> Void = {}
     /// Requests that the member takes after the server's next `collect()`.
     var queued: [ServerRound] = []
     /// Requests that the member takes in this iteration.

@@ -23,6 +23,9 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     /// True if no call waits for its callback.
     package var isIdle: Bool { proposals.isEmpty && calls.isEmpty }
 
+    /// Makes the event loop run an iteration, as another thread would.
+    package func wake() { calls.wake() }
+
     package func glance(_ body: (borrowing Machine) -> Void) {
         guard let station else { preconditionFailure("the node's member has not started") }
         body(station.applier.machine)

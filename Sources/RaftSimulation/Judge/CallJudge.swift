@@ -93,6 +93,11 @@ struct CallJudge {
         openCounts = firstOpen
     }
 
+    mutating func addMember() {
+        firstOpen.append(calls.count)
+        openCounts.append(0)
+    }
+
     /// How many calls have not ended.
     var openCount: Int { openCounts.reduce(0, +) }
 

@@ -7,10 +7,20 @@ internal import Raft
 /// One place for all of them, because it is looked at after every event.
 final class Docket {
     private(set) var failure: SimulationFailure?
+    /// True once there is a failure, or the run has ended early without one.
+    private(set) var isClosed: Bool = false
+    /// For a hosted group: its id, and the docket of the whole run.
+    private var parent: (group: GroupID, docket: Docket)?
     /// Replays the log to find out why a member differs, and returns the failure to report.
     var diagnose: ((SimulationFailure) -> SimulationFailure)?
     /// The commands that have no effect on any state machine of the run; see ``CrashingCommands/Bug/isInert``.
     var skipped: [CommandPosition] = []
+
+    init() {}
+
+    init(of group: GroupID, reportingTo docket: Docket) { parent = (group, docket) }
+
+    func close() { isClosed = true }
 
     /// How every state machine of the run applies an entry.
     func precautions(for entry: LogEntry) -> Precautions? {
@@ -32,6 +42,12 @@ final class Docket {
 
     /// Takes note of a property that did not hold.
     func note(_ failure: SimulationFailure) {
-        if self.failure == nil { self.failure = failure }
+        guard !isClosed, parent?.docket.isClosed != true else { return }
+        (self.failure, isClosed) = (failure, true)
+        guard let (group, docket) = parent else { return }
+        docket.note(
+            SimulationFailure(
+                property: failure.property, found: "in group \(group.rawValue): \(failure.found)",
+                expected: failure.expected, diagnosis: failure.diagnosis))
     }
 }

@@ -146,7 +146,8 @@ extension LogJudge {
         let last = origin.last
         ghosts[member].applied = last.index
         let mark = last.index <= lastCommitted ? committed[Int(last.index.rawValue)].mark : nil
-        guard mark?.term != last.term || mark?.time != origin.time else { return }
+        let time: ClusterTime? = last.index == .zero ? startTime : mark?.time
+        guard mark?.term != last.term || time != origin.time else { return }
         fail(
             "a state stands for committed entries, and says when that was",
             found: "\(members[member]) begins after entry \(last.index) of term \(last.term), at "

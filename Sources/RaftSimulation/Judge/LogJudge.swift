@@ -108,7 +108,9 @@ struct LogJudge {
     }
 
     /// All who are ever members.
-    let members: [MemberID]
+    private(set) var members: [MemberID]
+    /// The cluster time before the first entry.
+    var startTime: ClusterTime = .zero
     /// Who decided when, as far as that is committed.
     var electorates: [Electorate]
     var ghosts: [Ghost]
@@ -138,6 +140,15 @@ struct LogJudge {
         electorates = [Electorate(founders: founders ?? members)]
         ghosts = Array(repeating: Ghost(electorates: electorates), count: members.count)
         searches = Array(repeating: Search(), count: members.count * members.count)
+    }
+
+    mutating func addMember(_ id: MemberID) {
+        for leader in members.indices.reversed() {
+            searches.insert(Search(), at: (leader + 1) * members.count)
+        }
+        members.append(id)
+        searches += members.map { _ in Search() }
+        ghosts.append(Ghost(electorates: electorates))
     }
 
     /// The last committed entry.

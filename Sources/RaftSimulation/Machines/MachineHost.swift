@@ -6,6 +6,11 @@ internal import Raft
 ///
 /// One call for each entry and each read crosses into generic code; everything else is compiled once.
 protocol MachineHost: AnyObject {
+    var recorder: SimulationRecorder? { get set }
+
+    /// Adds a member to a hosted group.
+    func addMember(_ id: MemberID, running versions: ClosedRange<MachineVersion>)
+
     /// A member starts with a machine as it is before the first entry, and a server without connections.
     /// - Parameter versions: The machine versions that its program can run.
     func reset(_ member: Int, running versions: ClosedRange<MachineVersion>, at now: MonotonicTime)
@@ -132,6 +137,9 @@ protocol MachineHost: AnyObject {
 
     /// Whether clients are users that talk to servers.
     var hasFront: Bool { get }
+
+    /// Whether a script drives the run.
+    var isScripted: Bool { get }
 
     /// Something happens to a member's server.
     func tell(_ server: Int, _ event: ServerEvent)

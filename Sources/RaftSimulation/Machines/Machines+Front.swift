@@ -5,6 +5,7 @@ internal import Raft
 // Servers and users, for a world that is not generic.
 extension Machines where Machine: ~Copyable {
     var hasFront: Bool { front != nil }
+    var isScripted: Bool { workload.script != nil }
 
     func tell(_ server: Int, _ event: ServerEvent) {
         guard let server = seats[server].server else { return }

@@ -27,10 +27,10 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     let limits: SessionLimits
     /// After how many steps members pause, see ``ApplyContext/steps``.
     let steps: Int
-    let ids: [MemberID]
-    let stations: [Station]
+    private(set) var ids: [MemberID]
+    private(set) var stations: [Station]
     /// The stations' servers.
-    let seats: [ServerSeat]
+    private(set) var seats: [ServerSeat]
     /// Applies what is committed, when it is, and never restarts: what all others have to equal.
     let reference: Station
     /// Not for machines behind servers, which are large, and whose members restart often enough.
@@ -73,7 +73,7 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         self.workload = workload
         hasInvariants = !workload.invariants.isEmpty
         ids = members
-        let programs = World.newestProgram(of: Machine.machineVersions, profile.versions)
+        let programs = Upgrades.newestProgram(of: Machine.machineVersions, profile.versions)
         stations = members.map { _ in Station(environment, limits, programs) }
         seats = members.map { _ in ServerSeat() }
         reference = Station(environment, limits, programs)
@@ -93,6 +93,12 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
         users = (0..<profile.clients.count).map {
             front.makeUser($0, profile.clients)
         }
+    }
+
+    func addMember(_ id: MemberID, running versions: ClosedRange<MachineVersion>) {
+        ids.append(id)
+        stations.append(Station(environment, limits, versions))
+        seats.append(ServerSeat())
     }
 
     func reset(
@@ -197,10 +203,14 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func commit(_ entry: LogEntry) throws(RaftError) -> ReferenceEntry {
-        guard
-            let result = try reference.applier.apply(
-                entry, awaiting: nil, docket.precautions(for: entry))
-        else {
+        var applied: Applier<Machine>.Applied? = try reference.applier.apply(
+            entry, awaiting: nil, docket.precautions(for: entry))
+        // A state machine may pause although it has steps left.
+        for _ in 0..<1 << 20 {
+            if applied != nil { break }
+            applied = try reference.applier.proceed()
+        }
+        guard let result = applied else {
             preconditionFailure("entry \(entry.index) is not done after any number of steps")
         }
         var outputs: [UInt32] = []

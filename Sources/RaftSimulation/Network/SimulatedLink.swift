@@ -26,6 +26,8 @@ struct SimulatedLink {
     var isOpen = false
     var connection = 0
     var flights = 0
+    /// When the last frame arrives that keeps its order in an unordered network.
+    var lastArrival: MonotonicTime = .zero
 
     init(delay: Delay) { self.delay = delay }
 

@@ -23,6 +23,10 @@ extension SimulatedNetwork {
             }
             links[index].flights += 1
             var time = now + delay(on: index)
+            if reordersRarely, isCalm || !oneIn(16) {
+                time = max(time, links[index].lastArrival)
+                links[index].lastArrival = time
+            }
             if !isCalm, happens(profile.straysPerMillion) {
                 time = time + Interval(nanoseconds: random.next(below: 10_000_000_000))
             }

@@ -37,6 +37,10 @@ final class SimulatedNetwork {
     var random: SplitMix64
     /// Whether nothing goes wrong beyond what faults do.
     var isCalm = false
+    /// True if an unordered network lets only a few frames overtake others, and none while it is calm.
+    ///
+    /// A script's nodes resend a whole window after each such frame, so constant reordering would leave them no progress.
+    var reordersRarely: Bool = false
     /// What the members' transports tell them, in order, until it is taken.
     var reports: [Report] = []
     /// What was reached and is not counted yet.

@@ -4,24 +4,27 @@ internal import Raft
 
 extension SimulationRecorder {
     /// What was seen of a world so far.
-    func recording(of world: World, seed: UInt64) -> SimulationRecording {
-        for member in world.members { see(member, at: world.now) }
-        let end = since(world.now)
+    func recording(of group: SimulatedGroup, seed: UInt64) -> SimulationRecording {
+        for member in group.members { see(member, at: group.now) }
+        let end = since(group.now)
         let begin =
             limits.window.map { Interval(nanoseconds: end.nanoseconds - min(end, $0).nanoseconds) }
             ?? Interval(nanoseconds: 0)
         var recording = SimulationRecording(
-            seed: seed, members: ids, begin: begin, end: end, events: world.events,
-            acknowledged: world.calls.acknowledged + world.acknowledgedByUsers,
-            faultCount: world.faultCount,
-            traceHash: world.trace.hash)
+            seed: seed, members: ids, begin: begin, end: end, events: group.scheduler.events,
+            acknowledged: group.acknowledged,
+            faultCount: group.world.tally.faultCount,
+            traceHash: group.scheduler.trace.hash)
         recording.states = states.all.filter { !isOver($0, begin, end) }.map { span in
             var span = span
             if isOpen(span) { span.end = end }
             return span
         }
         recording.progress = progress(from: begin)
-        let underWay = world.network.underWay.map { FlightKey(ids[$0.from], ids[$0.to], $0.bytes) }
+        // The frames of hosted groups travel in envelopes, so those still on their way show as lost.
+        let underWay = (group.isHosted ? [] : group.world.network.underWay).map {
+            FlightKey(ids[$0.from], ids[$0.to], $0.bytes)
+        }
         recording.messages = messages(underWay: underWay).filter {
             $0.sent >= begin || $0.arrival.map { $0 >= begin } ?? false
         }
@@ -30,7 +33,7 @@ extension SimulationRecorder {
         recording.faults = faults.all.filter { ($0.end ?? end) >= begin }
         recording.notes = notes.all.filter { $0.time >= begin }
         recording.omissions = omissions(after: begin)
-        recording.failure = world.failure.map {
+        recording.failure = group.failure.map {
             SimulationRecording.Failure(time: end, failure: $0)
         }
         return recording

@@ -9,7 +9,7 @@ internal import Raft
 final class SimulationRecorder {
     typealias Recording = SimulationRecording
 
-    let ids: [MemberID]
+    private(set) var ids: [MemberID]
     let start: MonotonicTime
     let limits: Recording.Limits
 
@@ -58,6 +58,15 @@ final class SimulationRecorder {
         openWrites = Array(repeating: nil, count: ids.count)
         openReads = Array(repeating: nil, count: ids.count)
         hardStates = Array(repeating: nil, count: ids.count)
+    }
+
+    func addMember(_ id: MemberID) {
+        ids.append(id)
+        openStates.append(nil)
+        lastProgress.append(nil)
+        openWrites.append(nil)
+        openReads.append(nil)
+        hardStates.append(nil)
     }
 
     func since(_ now: MonotonicTime) -> Interval { now - start }

@@ -20,6 +20,9 @@ struct MembershipChecker {
         steps = [.init(index: .zero, configuration: Configuration(founders: initialMembers))]
     }
 
+    /// The last committed configuration.
+    var configuration: Configuration { steps[steps.count - 1].configuration }
+
     /// The members of the last committed configuration.
     var members: [MemberID] { steps.last?.configuration.members.map(\.id) ?? [] }
 

@@ -5,7 +5,7 @@ internal import Raft
 /// A client with a session: proposes each command on whatever members, as often as it likes, waits or
 /// not, and compares what it is told.
 ///
-/// Decides what to do; ``World`` does it.
+/// Decides what to do; ``SessionDriver`` does it.
 struct SessionClient {
     /// A command it has not acknowledged.
     struct Command {

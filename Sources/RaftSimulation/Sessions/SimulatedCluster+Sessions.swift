@@ -9,7 +9,7 @@ extension SimulatedCluster where Machine: ~Copyable {
     ///   - operation: The operation to perform.
     ///   - id: The member that receives the operation.
     public func operate(_ operation: SessionOperation, on id: MemberID) -> CallID {
-        CallID(rawValue: world.operate(operation, on: member(id), for: .hand))
+        CallID(rawValue: group.sessions.operate(operation, on: member(id), for: .hand))
     }
 
     /// Proposes a command in a session on a member.
@@ -22,8 +22,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     ) -> CallID {
         var batch = ProposalBatch()
         batch.append(as: stamp) { Machine.write(command: command, to: &$0) }
-        world.recorder?.asks([command])
-        let calls = world.propose(batch, batch.digests, on: member(id)) {
+        group.recorder?.asks([command])
+        let calls = group.requests.propose(batch, batch.digests, on: member(id)) {
             _ in .hand
         }
         return CallID(rawValue: calls.lowerBound)

@@ -17,6 +17,8 @@ struct Trace {
     struct Line {
         let time: MonotonicTime
         let kind: Kind
+        /// The ``SimulatedGroup/number``.
+        let group: Int
         let member: UInt16
         let a: UInt64
         let b: UInt64
@@ -30,24 +32,21 @@ struct Trace {
     private let capacity: Int
     /// Gets every line, if somebody looks on.
     var observer: ((Line) -> Void)?
+    /// Gets the lines of free text, which are neither kept nor hashed.
+    var noteObserver: ((MonotonicTime, String) -> Void)?
 
     init(lines: Int) {
         capacity = max(1, lines)
         ring.reserveCapacity(capacity)
     }
 
-    mutating func add(
-        _ kind: Kind, _ member: MemberID?, at time: MonotonicTime, _ a: UInt64 = 0, _ b: UInt64 = 0,
-        _ c: UInt64 = 0, _ d: UInt64 = 0
-    ) {
-        let line = Line(
-            time: time, kind: kind, member: member?.rawValue ?? 0, a: a, b: b, c: c, d: d)
-        mix(time.nanoseconds)
-        mix(UInt64(kind.rawValue) << 32 | UInt64(line.member))
-        mix(a)
-        mix(b)
-        mix(c)
-        mix(d)
+    mutating func add(_ line: Line) {
+        mix(line.time.nanoseconds)
+        mix(UInt64(line.group) << 40 | UInt64(line.kind.rawValue) << 32 | UInt64(line.member))
+        mix(line.a)
+        mix(line.b)
+        mix(line.c)
+        mix(line.d)
         if ring.count < capacity {
             ring.append(line)
         } else {
@@ -65,5 +64,21 @@ struct Trace {
     /// The newest lines, oldest first.
     var lines: [Line] {
         ring.count < capacity ? ring : Array(ring[next...] + ring[..<next])
+    }
+}
+
+/// Adds the lines of one group to the run's trace.
+struct GroupTrace {
+    let scheduler: Scheduler
+    let group: Int
+
+    func add(
+        _ kind: Trace.Kind, _ member: MemberID?, at time: MonotonicTime, _ a: UInt64 = 0,
+        _ b: UInt64 = 0, _ c: UInt64 = 0, _ d: UInt64 = 0
+    ) {
+        scheduler.trace.add(
+            Trace.Line(
+                time: time, kind: kind, group: group, member: member?.rawValue ?? 0, a: a, b: b,
+                c: c, d: d))
     }
 }

@@ -8,6 +8,8 @@ internal import Raft
 struct TraceText {
     let start: MonotonicTime
     let members: Int
+    /// nil for the primary group.
+    let group: GroupID?
     /// The fault of a number.
     let fault: (Int) -> Fault?
     /// What a call asks, and what it was answered.
@@ -24,7 +26,13 @@ struct TraceText {
         return "\(time)  \(lane)  \(Self.pad(what, to: 12))  \(details)"
     }
 
+    /// A line of free text.
+    static func note(_ text: String, after time: Interval) -> String {
+        "\(seconds(time))  # \(text)"
+    }
+
     private func lane(_ member: UInt16) -> String {
+        if let group { return "g\(group.rawValue)" + (member > 0 ? ":\(member)" : "") }
         guard member > 0 else { return String(repeating: "-", count: members) }
         return (1...max(members, 1)).map { $0 == Int(member) ? "\($0)" : "." }.joined()
     }
@@ -131,16 +139,5 @@ struct TraceText {
 
     private static func pad(_ text: String, to width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.utf8.count))
-    }
-}
-
-extension World {
-    /// How lines of the trace read.
-    var traceText: TraceText {
-        TraceText(start: start, members: ids.count) { [unowned self] number in
-            schedule.indices.contains(number) ? schedule[number].fault : nil
-        } call: { [unowned self] in
-            machines.words($0)
-        }
     }
 }

@@ -7,13 +7,13 @@ extension SimulatedCluster where Machine: ~Copyable {
     ///
     /// Only a snapshot frees files, and a transfer that was given up keeps its files for two more.
     func demandFreedValues(of members: [SimulatedMember]) {
-        guard failure == nil, world.profile.valueFiles.isEnabled else { return }
+        guard failure == nil, group.profile.valueFiles.isEnabled else { return }
         var waiting: [SimulatedMember] = members
         var found: String = ""
         for _ in 0..<20 where failure == nil && !waiting.isEmpty {
             for member in waiting {
-                world.requestSnapshot(on: member)
-                world.plan(member, after: .milliseconds(0))
+                group.snapshots.requestSnapshot(on: member)
+                group.loops.plan(member, after: .milliseconds(0))
             }
             _ = run(within: .seconds(30)) {
                 waiting.allSatisfy { $0.replica?.isTakingSnapshot != true }
@@ -26,7 +26,7 @@ extension SimulatedCluster where Machine: ~Copyable {
             if !waiting.isEmpty { run(for: .seconds(1)) }
         }
         guard !waiting.isEmpty else { return }
-        world.fail(
+        group.fail(
             "an idle member frees the values and files that it does not need", found: found,
             expected: "a cache within its limit, and files of at most twice the live values")
     }

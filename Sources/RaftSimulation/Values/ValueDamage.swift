@@ -44,20 +44,3 @@ extension SimulatedDisk {
         state.directories[ValueDirectory.name]?.change([(name, marker)])
     }
 }
-
-extension World {
-    /// Sends two thirds of the scheduled damage to logs and snapshots into value files, if the member has any.
-    /// - Returns: False if the damage is left to hit its own place.
-    func strikeValues(of member: SimulatedMember, _ damage: DiskDamage) -> Bool {
-        var random: SplitMix64 = SplitMix64(seed: damage.choice).split("values")
-        guard profile.valueFiles.isEnabled, damage.place == .log || damage.place == .snapshot,
-            random.below(3) > 0, mayDestroy(member)
-        else { return false }
-        let paths: [String] = member.disk.damageValues(damage.kind, &random)
-        guard !paths.isEmpty else { return false }
-        mark(.valueFileDamaged)
-        member.trouble.damagedValues += paths
-        member.trouble.noteDamage(to: paths)
-        return true
-    }
-}

@@ -44,6 +44,11 @@ struct ValueThreads {
         directory = makeDirectory(on: disk, profile)
     }
 
+    /// Starts a member of a hosted group, which has the settings of its process.
+    mutating func start(on disk: SimulatedDisk, sharingBudgetWith primary: ValueThreads) {
+        directory = primary.directory.map { ValueDirectory(disk, options: $0.options) }
+    }
+
     /// What another process with the member's current settings would have.
     func makeDirectory(on disk: SimulatedDisk, _ profile: ValueFileProfile) -> ValueDirectory {
         ValueDirectory(disk, options: profile.drawOptions(settings.split("draw", drawCount)))

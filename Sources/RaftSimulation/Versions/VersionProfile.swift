@@ -11,6 +11,8 @@ public struct VersionProfile: Hashable, Sendable {
     /// Whether each member starts with its own random program. If `false`, all start with the
     /// oldest.
     public var isMixed = true
+    /// Whether the programs are the ``count`` newest that the state machine allows, instead of the oldest.
+    package var endsAtNewest: Bool = false
 
     /// Creates a profile with a single program.
     public init() {}

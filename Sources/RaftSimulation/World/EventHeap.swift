@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 
 /// What is to happen, earliest first; what happens at the same time happens in the order it was added.
-package struct EventHeap<Element> {
+struct EventHeap<Element> {
     /// Small, as it is moved about: the element stays where it is.
     private struct Item {
         /// The time above, the order below.
@@ -16,14 +16,12 @@ package struct EventHeap<Element> {
     private var freeSlots: [Int] = []
     private var added: UInt64 = 0
 
-    package init() {}
-
     /// How many things are to happen.
     var count: Int { items.count }
 
     /// Adds something.
     /// - Complexity: O(log n).
-    package mutating func push(_ element: Element, at time: MonotonicTime) {
+    mutating func push(_ element: Element, at time: MonotonicTime) {
         added += 1
         let slot = freeSlots.isEmpty ? elements.count : freeSlots.removeLast()
         if slot == elements.count { elements.append(element) } else { elements[slot] = element }
@@ -42,8 +40,7 @@ package struct EventHeap<Element> {
 
     /// Takes the earliest, unless it happens after `end`.
     /// - Complexity: O(log n).
-    package mutating func pop(before end: MonotonicTime) -> (time: MonotonicTime, element: Element)?
-    {
+    mutating func pop(before end: MonotonicTime) -> (time: MonotonicTime, element: Element)? {
         guard let first = items.first else { return nil }
         let time = MonotonicTime(nanoseconds: UInt64(truncatingIfNeeded: first.rank >> 64))
         guard time <= end else { return nil }

@@ -1,26 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 
 /// A member's clocks: both count the beats of one crystal, which may run fast or slow.
 ///
 /// The boot clock begins anywhere and never goes back. The wall clock has an offset, can be set, and can
 /// stand still for a while.
-package struct SimulatedClock {
+struct SimulatedClock {
     private static let million: UInt64 = 1_000_000
 
     /// What the boot clock shows when the crystal has counted nothing.
-    package var bootOffset: UInt64 = 0
+    var bootOffset: UInt64 = 0
     /// By how many milliseconds the wall clock is wrong besides what drift has made of it.
-    package var wallOffset: Int64 = 0
+    var wallOffset: Int64 = 0
     /// How many parts per million the crystal is too fast; negative if it is too slow.
     private(set) var drift: Int64 = 0
     /// When the crystal began to run at its speed, and what it had counted then, in nanoseconds.
     private var since: UInt64 = 0
     private var counted: UInt64 = 0
     private var frozen: (wall: ClusterTime, until: MonotonicTime)?
-
-    package init() {}
 
     /// Beats in a million nanoseconds.
     private var speed: UInt64 { UInt64(Int64(Self.million) + drift) }
@@ -37,7 +35,7 @@ package struct SimulatedClock {
     }
 
     /// What the clocks show at a moment, which is not before the crystal last changed its speed.
-    package func moment(_ now: MonotonicTime) -> Moment {
+    func moment(_ now: MonotonicTime) -> Moment {
         let beats = beats(at: now)
         var wall = ClusterTime(
             milliseconds: Self.epoch + Int64(beats / Self.million) + wallOffset)
@@ -48,7 +46,7 @@ package struct SimulatedClock {
 
     /// The first moment at which the boot clock shows at least `reading`; some earlier one if that was
     /// before the crystal last changed its speed.
-    package func worldTime(_ reading: MonotonicTime) -> MonotonicTime {
+    func worldTime(_ reading: MonotonicTime) -> MonotonicTime {
         guard reading.nanoseconds > bootOffset else { return .zero }
         let beats = reading.nanoseconds - bootOffset
         guard beats > counted else {
@@ -70,7 +68,7 @@ package struct SimulatedClock {
     }
 
     /// Lets the crystal run at another speed from now on; what it has counted stays.
-    package mutating func setDrift(_ partsPerMillion: Int64, at now: MonotonicTime) {
+    mutating func setDrift(_ partsPerMillion: Int64, at now: MonotonicTime) {
         precondition(
             abs(partsPerMillion) < Int64(Self.million), "a drift of \(partsPerMillion) ppm")
         counted = beats(at: now)

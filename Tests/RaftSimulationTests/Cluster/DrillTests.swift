@@ -12,7 +12,7 @@ import Testing
         profile.options.stateCheckInterval = .milliseconds(500)
         let cluster = Cluster.running(seed: seed, profile)
         let drill = Drill(
-            cluster.world, among: cluster.world.members, random: SplitMix64(seed: seed)
+            cluster.group, among: cluster.group.members, random: SplitMix64(seed: seed)
         ) {
             cluster.demand($0, of: $1, .seconds(30))
         }
@@ -25,8 +25,8 @@ import Testing
             let (cluster, drill) = Self.drill(seed: seed)
             CorruptionDrill(drill).run()
             #expect(cluster.failure == nil, "\(cluster.report)")
-            #expect(cluster.world.corruption?.isActive == false)
-            if cluster.world.corruption?.isDetected == true { detected += 1 }
+            #expect(cluster.group.corruption?.isActive == false)
+            if cluster.group.corruption?.isDetected == true { detected += 1 }
         }
         #expect(detected == 3)
     }
@@ -36,7 +36,7 @@ import Testing
         MembershipDrills(drill).overwriteChange()
         #expect(cluster.failure == nil, "\(cluster.report)")
         #expect(cluster.count(of: .truncated) > 0)
-        #expect(cluster.world.logs.electorate.index == .zero)
+        #expect(cluster.group.checks.logs.electorate.index == .zero)
     }
 
     @Test func `a member that was removed while it was down exits`() {

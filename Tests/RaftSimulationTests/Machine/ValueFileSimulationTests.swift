@@ -28,7 +28,7 @@ import Testing
         try #require(cluster.run(within: .seconds(5)) { cluster.isConverged })
         _ = cluster.propose([try command("SET", "key", "value")], on: cluster.members[0])
         cluster.run(for: .milliseconds(200))
-        for member in cluster.world.members { cluster.world.requestSnapshot(on: member) }
+        for member in cluster.group.members { cluster.group.snapshots.requestSnapshot(on: member) }
         cluster.run(for: .milliseconds(300))
         return cluster
     }
@@ -53,9 +53,10 @@ import Testing
 
     @Test func `count as damaged across a restart, until the member has repaired them`() throws {
         let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
-        let victim: SimulatedMember = cluster.world.members[1]
+        let victim: SimulatedMember = cluster.group.members[1]
         for choice in 0..<UInt64(20) where victim.trouble.damagedValues.isEmpty {
-            _ = cluster.world.strikeValues(of: victim, DiskDamage(.lostWrite, .log, choice: choice))
+            _ = cluster.group.values.strikeValues(
+                of: victim, DiskDamage(.lostWrite, .log, choice: choice))
         }
         cluster.inject(
             .crash(.member(victim.id), .powerCut(CrashPolicy(.nothing)), downFor: .milliseconds(1)))
@@ -71,14 +72,14 @@ import Testing
 
     @Test func `are repaired if a hash cannot be read when its field expires`() throws {
         let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
-        let victim: SimulatedMember = cluster.world.members[1]
+        let victim: SimulatedMember = cluster.group.members[1]
         let commands: [KVCommand] = [
             try command("HSET", "hash", "lasting", "1", "expiring", "2"),
             try command("HPEXPIRE", "hash", "1000", "FIELDS", "1", "expiring"),
         ]
         _ = cluster.propose(commands, on: cluster.members[0])
         cluster.run(for: .milliseconds(200))
-        cluster.world.requestSnapshot(on: victim)
+        cluster.group.snapshots.requestSnapshot(on: victim)
         cluster.run(for: .milliseconds(300))
         let paths: [String] = SnapshotFiles(disk: victim.disk).valuePaths
         for path in paths { victim.disk.cut(path, to: 0) }

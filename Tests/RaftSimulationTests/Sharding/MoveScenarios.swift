@@ -14,19 +14,19 @@ struct MoveScenarios {
     // tikv/tikv#8034
     @Test("a source's paused leader does not answer a lease read with the value from before a move")
     func leaseRead() throws {
-        let script: MoveScript = try MoveScript(settings: { $0.member.core.usesLeases = true })
+        let script: MoveScript = try MoveScript(profile: { $0.options.core.usesLeases = true })
         let old: MemberID = try script.leader(of: script.source)
         let reader: ClientConnection = script.connect(to: old)
         #expect(script.call("SET k{a} old", "GET k{a}", on: reader) == ["OK", "old"])
-        script.cluster.pause(old)
-        script.cluster.network.cut([old], from: script.cluster.nodeIDs)
+        script.cluster.directory.inject(.pause(.member(old), lasting: .seconds(3600)))
+        script.isolate(old)
         try script.move()
         script.call("SET k{a} new")
         let reply = script.send("GET k{a}", on: reader)
         script.run(milliseconds: 1)
-        script.cluster.resume(old)
+        script.cluster.directory.resume(old)
         script.run(milliseconds: 200)
-        script.cluster.network.healPartitions()
+        script.cluster.directory.healNetwork()
         // The node may lose its link to the target while it catches up.
         let answer: String = try reply()
         #expect(["new", "CLUSTERDOWN", "INDOUBT"].contains(answer))
@@ -41,12 +41,14 @@ struct MoveScenarios {
         let follower: MemberID = try script.followers(of: script.source)[0]
         let reader: ClientConnection = script.connect(to: follower)
         #expect(script.call("SET k{a} old", on: reader) == ["OK"])
-        script.cluster.network.drops = { link, _ in link.from == follower || link.to == follower }
+        script.cluster.directory.hosting?.drops = { from, to, _ in
+            from == follower || to == follower
+        }
         let reply = script.send("GET k{a}", on: reader)
         try script.move()
         script.call("SET k{a} new")
         #expect(reader.isBusy)
-        script.cluster.network.drops = nil
+        script.cluster.directory.hosting?.drops = nil
         #expect(try reply() == "new")
     }
 
@@ -54,13 +56,15 @@ struct MoveScenarios {
     @Test("time does not fall for keys that move to a group whose clock lags")
     func laggingClock() throws {
         let script: MoveScript = try MoveScript(prepare: { cluster in
-            for node in cluster.nodes.prefix(3) { node.clock.wallOffset = -5000 }
+            for node in cluster.nodeIDs.prefix(3) {
+                cluster.directory.inject(.stepClock(.member(node), milliseconds: -5000))
+            }
         })
         script.call("SET short{a} x PX 20", "SET long{a} x PX 60000")
         script.run(milliseconds: 30)
         let before: [String] = script.call("GET short{a}", "PTTL long{a}")
         let times: [ClusterTime] = [script.source, script.target].compactMap {
-            script.cluster.leader(of: $0)?.node.calls.clusterTime
+            script.cluster.leader(of: $0)?.calls.clusterTime
         }
         try #require(times[0] - times[1] > .seconds(4))
         try script.move()
@@ -150,7 +154,9 @@ struct MoveScenarios {
         script.call("SET k{a} x", "SET k{b} x")
         try script.holdMoveDuringCopy()
         try script.run {
-            script.cluster.replicas(of: script.target).allSatisfy { $0.stagedKeyCount == 1 }
+            script.cluster.replicas(of: script.target).allSatisfy {
+                $0.query(1, ["DBSIZE"]).integer == 1
+            }
         }
         let client: ClientConnection = script.connect(
             to: try script.leader(of: script.target), .client)
@@ -163,7 +169,7 @@ struct MoveScenarios {
             #expect(scan.last?[position: 1].texts == ["k{b}"])
         }
         for replica in script.cluster.replicas(of: script.target) {
-            #expect(replica.node.applier.machine.query(0, ["KEYS", "*"]).texts == ["k{b}"])
+            #expect(replica.query(0, ["KEYS", "*"]).texts == ["k{b}"])
         }
         try script.settle()
     }
@@ -275,22 +281,22 @@ struct MoveScenarios {
     // cockroachdb/cockroach#68539
     @Test("the preferred leader is not made leader while it waits for a snapshot")
     func leaderWithoutSnapshot() throws {
-        let script: MoveScript = try MoveScript(settings: { $0.compactOften() })
+        let script: MoveScript = try MoveScript(profile: { $0.compactOften() })
         let (cluster, preferred) = (script.cluster, try script.leader(of: script.source))
-        cluster.crash(preferred)
+        cluster.directory.inject(.crash(.member(preferred), .kill, downFor: nil))
         for _ in 0..<100 { script.call("SET k{a} \(String(repeating: "x", count: 2000))") }
-        cluster.network.drops = { link, message in
-            guard link.to == preferred, case .frame(let frame, 2, _) = message,
+        cluster.directory.hosting?.drops = { from, to, message in
+            guard to == preferred, case .frame(let frame, GroupID(2)) = message,
                 case (_, .snapshotPart)? = try? WireMessage.decode(frame.bytes)
             else { return false }
             return true
         }
-        cluster.start(preferred)
+        cluster.directory.start([preferred])
         try script.run {
-            cluster.leader(of: script.source)?.node.status.followers.contains(
+            cluster.leader(of: script.source)?.status.followers.contains(
                 where: \.isSentSnapshot) == true
         }
-        let term: Term? = cluster.leader(of: script.source)?.node.status.term
+        let term: Term? = cluster.leader(of: script.source)?.status.term
         script.call("KV.GROUP REBALANCE")
         // A leader that is handing over takes no writes.
         let writer: ClientConnection = script.connect(to: try script.leader(of: script.source))
@@ -300,7 +306,7 @@ struct MoveScenarios {
             #expect(!writer.isBusy)
             #expect(try Int(reply()) != nil)
         }
-        #expect(cluster.leader(of: script.source)?.node.status.term == term)
+        #expect(cluster.leader(of: script.source)?.status.term == term)
         try script.settle()
         #expect(try script.leader(of: script.source) == preferred)
     }
@@ -314,10 +320,10 @@ struct MoveScenarios {
         let (cluster, leader) = (script.cluster, try script.leader(of: script.source))
         let followers: [MemberID] = try script.followers(of: script.source)
         script.run(milliseconds: 3000)
-        cluster.network.cut([followers[0]], from: cluster.nodeIDs)
+        script.isolate(followers[0])
         #expect(script.call("SET k{a} x", on: script.connect(to: leader)) == ["OK"])
-        cluster.network.cut = []
-        cluster.network.cut([leader], from: cluster.nodeIDs)
+        cluster.directory.healNetwork()
+        script.isolate(leader)
         script.run(milliseconds: 1500)
         #expect(try script.leader(of: script.source) == followers[1])
         #expect(script.call("GET k{a}", on: script.connect(to: followers[0])) == ["x"])

@@ -20,14 +20,17 @@ final class MoveScript {
     /// - Parameter prepare: Called before the nodes start.
     init(
         settings change: (inout ClusterSettings) -> Void = { _ in },
+        profile adjust: (inout SimulationProfile) -> Void = { _ in },
         prepare: (ShardedCluster) -> Void = { _ in }
     ) throws {
         var settings: ClusterSettings = ClusterSettings()
-        (settings.nodeCount, settings.groupCount) = (6, 2)
+        var profile = SimulationProfile()
+        (profile.members, settings.groupCount, profile.member.clockOffset) = (6, 2, 0)
+        adjust(&profile)
         change(&settings)
-        cluster = ShardedCluster(settings, random: SplitMix64(seed: 1))
+        cluster = ShardedCluster(settings, profile)
         prepare(cluster)
-        cluster.startAll()
+        cluster.directory.start()
         try settle()
         try #require(owner == source && nodes(of: target).map(\.rawValue) == [1, 2, 3])
     }
@@ -97,32 +100,39 @@ final class MoveScript {
     /// Drops the gateways' packets between two groups' nodes, but no Raft messages.
     func dropPackets(from sender: GroupNumber, to receiver: GroupNumber) {
         let (senders, receivers) = (nodes(of: sender), nodes(of: receiver))
-        cluster.network.drops = { link, message in
+        cluster.directory.hosting?.drops = { from, to, message in
             guard case .packet = message else { return false }
-            return senders.contains(link.from) && receivers.contains(link.to)
+            return senders.contains(from) && receivers.contains(to)
         }
     }
 
+    func isolate(_ node: MemberID) {
+        cluster.directory.inject(.partition(.isolate(.member(node)), lasting: .seconds(3600)))
+    }
+
     func cutPowerEverywhere() {
-        for node in cluster.nodeIDs { cluster.crash(node, powerCut: CrashPolicy(.nothing)) }
-        cluster.startAll()
+        for node in cluster.nodeIDs {
+            cluster.directory.inject(
+                .crash(.member(node), .powerCut(CrashPolicy(.nothing)), downFor: nil))
+        }
+        cluster.directory.start()
     }
 
     func run(milliseconds: UInt64) { cluster.scheduler.run(for: .milliseconds(milliseconds)) }
 
     func run(sourceLocation: SourceLocation = #_sourceLocation, until isDone: () -> Bool) throws {
         let isReached: Bool = cluster.scheduler.run(for: .seconds(10), until: isDone)
-        try #require(cluster.scheduler.violations.first == nil, sourceLocation: sourceLocation)
+        try #require(cluster.directory.failure == nil, sourceLocation: sourceLocation)
         try #require(isReached, sourceLocation: sourceLocation)
     }
 
     /// Ends the network faults, and requires that the plan is carried out and no stray key remains.
     func settle(sourceLocation: SourceLocation = #_sourceLocation) throws {
-        cluster.network.drops = nil
-        cluster.network.healPartitions()
+        cluster.directory.hosting?.drops = nil
+        cluster.directory.healNetwork()
         let checker: SettlementChecker = SettlementChecker(cluster: cluster)
-        if checker.settle(within: 20) { checker.checkKeys() }
-        try #require(cluster.scheduler.violations.first == nil, sourceLocation: sourceLocation)
+        if checker.settle(within: .seconds(20)) { checker.checkKeys() }
+        try #require(cluster.directory.failure == nil, sourceLocation: sourceLocation)
     }
 
     static func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }

@@ -2,6 +2,7 @@
 
 import KVServer
 import Raft
+import RaftSimulation
 import Testing
 
 @testable import KVSimulation
@@ -9,8 +10,8 @@ import Testing
 struct ShutdownScenarios {
     @Test("a node that is shutting down finishes its last replies when sockets take only a part")
     func fullSockets() {
-        let cluster: ShardedCluster = ShardedCluster(ClusterSettings(), random: SplitMix64(seed: 1))
-        cluster.startAll()
+        let cluster: ShardedCluster = ShardedCluster(ClusterSettings(), SimulationProfile())
+        cluster.directory.start()
         cluster.callUntilServed([["SET", "k", "x"]])
         // One write in 16 is cut short.
         let node: MemberID = cluster.nodeIDs[0]
@@ -18,8 +19,8 @@ struct ShutdownScenarios {
             ClientConnection(to: node, kind: .client, in: cluster)
         }
         cluster.scheduler.run(for: .milliseconds(10))
-        cluster.network.processes[node]?.front.backEnd.retire()
-        cluster.network.processes[node]?.directory.wake()
+        cluster.processes[node]?.directory.backEnd?.retire()
+        cluster.processes[node]?.directory.wake()
         cluster.scheduler.run(for: .milliseconds(10))
         var replies: [String] = []
         for client in clients { client.call([["PING"]]) { replies += $0.replies.map(\.outline) } }

@@ -3,6 +3,7 @@
 import KVServer
 import RESP
 import Raft
+import RaftSimulation
 import Testing
 
 @testable import KVSimulation
@@ -14,9 +15,9 @@ struct WatchScenarios {
         script.call("SET gone{a} 1", "SET kept{a} 1")
         let node: MemberID = try script.followers(of: script.source)[0]
         let targets: [MemberID] = script.nodes(of: script.target)
-        script.cluster.network.drops = { link, message in
+        script.cluster.directory.hosting?.drops = { from, to, message in
             guard case .packet = message else { return false }
-            return link.from == node && targets.contains(link.to)
+            return from == node && targets.contains(to)
         }
         var (copy, isReady): ([String: String], Bool) = ([:], false)
         let watcher: ClientConnection = script.connect(to: node)
@@ -29,7 +30,7 @@ struct WatchScenarios {
         script.run(milliseconds: 20)
         try script.move()
         script.call("DEL gone{a}", "SET kept{a} 2")
-        script.cluster.network.drops = nil
+        script.cluster.directory.hosting?.drops = nil
         #expect(try reply() == "OK")
         try script.run { isReady }
         #expect(copy == ["kept{a}": "2"])

@@ -5,7 +5,7 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Owns the ghost state: the newest applied state of every group. It checks each entry that any replica applies.
+/// Owns the ghost state: the committed state of every group. It checks each entry when it is committed.
 ///
 /// The dictionaries are only looked up, or sorted.
 final class GroupChecker {
@@ -20,42 +20,25 @@ final class GroupChecker {
     var onChange: ((GroupSlots?, GroupSlots) -> Void)?
 
     private let scheduler: Scheduler
+    private let violations: Violations
     /// Each group's state hash after every entry. The first is for the empty log.
-    private var hashes: [GroupNumber: [UInt64?]] = [:]
+    private(set) var hashes: [GroupNumber: [UInt64?]] = [:]
     /// The source's time at the release of each move, and the time below which each target must not fall.
     private var releaseTimes: [UInt32: ClusterTime] = [:]
     private var timeFloors: [GroupNumber: ClusterTime] = [:]
-    /// The directory in which each member has run.
-    private var disks: [ReplicaName: SimulatedDisk] = [:]
 
-    init(_ scheduler: Scheduler) { self.scheduler = scheduler }
-
-    func started(_ name: ReplicaName, on disk: SimulatedDisk) {
-        if let known = disks.updateValue(disk, forKey: name), known !== disk {
-            scheduler.violations.report(
-                "a member never starts again with a new directory", found: "\(name) does",
-                expected: "a new member id, because the old member may have voted")
-        }
+    init(_ scheduler: Scheduler, _ violations: Violations) {
+        self.scheduler = scheduler
+        self.violations = violations
     }
 
-    func observe(_ applier: borrowing Applier<KVStore>, on replica: ReplicaLoop) {
-        let (group, index): (GroupNumber, Int) = (replica.name.group, Int(applier.index.rawValue))
-        guard index > 0 else { return }
-        guard index >= hashes[group]?.count ?? 1 else {
-            if hashes[group]?[index] != applier.stateHash {
-                scheduler.violations.report(
-                    "the replicas of a group have equal states",
-                    found: "\(replica) differs after entry \(index)",
-                    expected: "the state hash of the first replica that applied the entry")
-            }
-            return
-        }
-        hashes[group, default: [nil]].append(applier.stateHash)
-        if group == .directory, let new = applier.machine.clusterMap { observe(new) }
-        let time: ClusterTime = applier.machine.clusterTime
-        if let new = applier.machine.slots, new != slots[group] { observe(new, at: time) }
+    func observe(_ store: borrowing KVStore, of group: GroupNumber) {
+        hashes[group, default: [nil]].append(store.stateHash)
+        if group == .directory, let new = store.clusterMap { observe(new) }
+        let time: ClusterTime = store.clusterTime
+        if let new = store.slots, new != slots[group] { observe(new, at: time) }
         if let floor = timeFloors[group], time < floor {
-            scheduler.violations.report(
+            violations.report(
                 "time does not fall for keys that have moved",
                 found: "group \(group) is at \(time)",
                 expected: "at least \(floor), the source's time at the release")
@@ -63,7 +46,7 @@ final class GroupChecker {
     }
 
     private func observe(_ new: ClusterMap) {
-        if scheduler.trace != nil, new != map {
+        if scheduler.isTracing, new != map {
             let groups: [String] = new.groups.map { group in
                 "\(group.id): plan \(group.placement.nodes) leader \(group.leader?.rawValue ?? 0) "
                     + "\(group.replicas.map { "\($0.member)@\($0.node) \($0.state)" })"
@@ -104,7 +87,7 @@ final class GroupChecker {
         for group in slots.keys.sorted() where group != record.group {
             for range in slots[group]?.owners.slots(of: group) ?? []
             where own.contains(where: range.overlaps) {
-                scheduler.violations.report(
+                violations.report(
                     "at most one group owns a slot",
                     found: "group \(group) owns \(range), and group \(record.group) owns \(own)",
                     expected: "no common slot")

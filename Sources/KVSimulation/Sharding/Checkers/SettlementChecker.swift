@@ -4,6 +4,7 @@ internal import KVServer
 internal import KVStateMachine
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 internal import SwiftRaftSlots
 
 /// Decides whether a cluster has carried out its plan and cleaned up after it. It owns nothing.
@@ -12,47 +13,62 @@ struct SettlementChecker {
 
     /// Runs the cluster until it has settled, and reports a violation if it does not.
     @discardableResult
-    func settle(within seconds: Int = 60) -> Bool {
-        for _ in 0..<seconds * 10 where cluster.scheduler.violations.first == nil {
+    func settle(within time: Interval = .seconds(60)) -> Bool {
+        for _ in 0...time.nanoseconds / 100_000_000 where !cluster.scheduler.isOver {
             guard unfinishedWork != nil else { return true }
             cluster.scheduler.run(for: .milliseconds(100))
         }
-        cluster.scheduler.violations.report(
+        cluster.findings.report(
             "a healed cluster settles", found: unfinishedWork ?? "",
-            expected: "the plan is carried out within \(seconds) s")
+            expected: "the plan is carried out within \(time.nanoseconds / 1_000_000) ms",
+            as: hasUnreadableReplica ? .unreadableReplica : nil)
         return false
     }
 
-    /// Runs a read on the leader of the group that owns its key, which is the command's first argument.
+    /// Runs a read on the committed state of the group that owns its key, which is the command's first argument.
     func query(_ command: [String]) -> Value {
         let slot: UInt16 = KeySlot.of(Array(command[1].utf8))
         let owner: GroupNumber = cluster.groups.map?.owners[slot].group ?? .directory
-        return cluster.leader(of: owner)?.node.applier.machine.query(0, command)
-            ?? .error("NOLEADER")
+        return query(0, command, in: owner)
+    }
+
+    private func query(_ database: UInt8, _ command: [String], in group: GroupNumber) -> Value {
+        cluster.group(group)?.peekAtReference { $0.query(database, command) } ?? .error("NOGROUP")
     }
 
     /// Checks that no group stores staged keys, or keys of another group's slots.
     func checkKeys() {
         guard let map = cluster.groups.map else { return }
         for group in [.directory] + map.groups.map(\.id) {
-            guard let leader = cluster.leader(of: group), !leader.node.applier.isHalfway else {
-                continue
-            }
-            let staged: Int64 = leader.stagedKeyCount
-            let strays: [String] = leader.node.applier.machine.query(0, ["KEYS", "*"]).texts.filter
-            {
+            // The keys of an incoming move wait in database 1.
+            let staged: Int64 = query(1, ["DBSIZE"], in: group).integer ?? 0
+            let strays: [String] = query(0, ["KEYS", "*"], in: group).texts.filter {
                 map.owners[KeySlot.of(Array($0.utf8))].group != group
             }
             guard staged > 0 || !strays.isEmpty else { continue }
-            cluster.scheduler.violations.report(
+            cluster.violations.report(
                 "a settled group stores only the keys of its slots",
-                found: "\(leader) has \(staged) staged keys, and \(strays)",
+                found: "group \(group) has \(staged) staged keys, and \(strays)",
                 expected: "no such keys")
+        }
+    }
+
+    /// True if the map counts on a replica whose every start fails with a read error.
+    private var hasUnreadableReplica: Bool {
+        (cluster.groups.map?.groups ?? []).contains { group in
+            group.replicas.contains {
+                $0.state == .created
+                    && cluster.replication.unreadable.contains(
+                        ReplicaName(group: group.id, member: $0.member))
+            }
         }
     }
 
     /// The first thing that is left to do; nil if there is none.
     private var unfinishedWork: String? {
+        if let node = cluster.nodeIDs.first(where: { cluster.processes[$0] == nil }) {
+            return "node \(node) is down"
+        }
         guard let map = cluster.groups.map else {
             return cluster.settings.groupCount > 1
                 ? "the cluster is not sharded" : unfinishedWork(in: .directory)
@@ -64,15 +80,17 @@ struct SettlementChecker {
             let planned: [ReplicaName] = map.groups.compactMap { group in
                 group.replica(on: node.id).map { ReplicaName(group: group.id, member: $0.member) }
             }
-            guard let process = cluster.network.processes[node.id] else {
+            guard let process = cluster.processes[node.id] else {
                 return "node \(node.id) is down"
             }
-            let stored: [ReplicaName] = process.scheduler.hardware.replicaNames
+            let stored: [ReplicaName] = process.directoryNames
             guard stored == planned, process.dataReplicas.map(\.name) == planned else {
                 return
                     "node \(node.id) stores \(stored) and runs \(process.dataReplicas), but the map lists \(planned)"
             }
-            guard process.front.backEnd.isServing, process.front.gateway.routing?.map == map else {
+            guard process.directory.gateway.backEnd.isServing,
+                process.directory.gateway.routing?.map == map
+            else {
                 return "node \(node.id) does not serve with the newest map"
             }
         }
@@ -92,7 +110,7 @@ struct SettlementChecker {
             else {
                 return "\(leader) leads, but the plan is \(record.placement.nodes)"
             }
-            let status: NodeStatus = leader.node.status
+            let status: NodeStatus = leader.status
             guard status.voters.sorted() == record.replicas.map(\.member).sorted(),
                 status.learners.isEmpty
             else {
@@ -104,20 +122,15 @@ struct SettlementChecker {
     }
 
     private func unfinishedWork(in group: GroupNumber) -> String? {
-        guard let leader = cluster.leader(of: group)?.node.status else {
+        guard let leader = cluster.leader(of: group)?.status else {
             return "group \(group) has no leader"
         }
         let members: [MemberID] = leader.configuration?.members.map(\.id) ?? []
-        let behind: ReplicaLoop? = cluster.replicas(of: group).first {
+        let behind: ReplicaServer? = cluster.replicas(of: group).first {
             members.contains($0.name.member)
-                && ($0.node.applier.index < leader.lastIndex
-                    || $0.server?.backEnd.isServing != true)
+                && ($0.appliedIndex < leader.lastIndex
+                    || $0.backEnd?.isServing != true)
         }
         return behind.map { "\($0) has not caught up" }
     }
-}
-
-extension ReplicaLoop {
-    /// The keys of an incoming move, which wait in database 1.
-    var stagedKeyCount: Int64 { node.applier.machine.query(1, ["DBSIZE"]).integer ?? 0 }
 }

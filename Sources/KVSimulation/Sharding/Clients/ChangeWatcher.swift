@@ -3,6 +3,7 @@
 internal import KVServer
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 
 /// Owns a client's copy of the keys with one prefix, which it keeps with `KV.WATCH` and resumes after a disconnection.
 final class ChangeWatcher {
@@ -74,7 +75,7 @@ final class ChangeWatcher {
         if Self.counters.contains(key), let old = copy[key].flatMap({ Int($0) }),
             value.flatMap({ Int($0) }) ?? 0 < old
         {
-            cluster.scheduler.violations.report(
+            cluster.violations.report(
                 "a watcher gets the changes of a key in order", found: event.outline,
                 expected: "at least \(old)")
         }

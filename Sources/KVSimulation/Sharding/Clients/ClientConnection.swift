@@ -3,30 +3,32 @@
 internal import KVServer
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 
 /// Owns the client's end of one RESP connection, and the call that is waiting for its replies.
 final class ClientConnection {
     let node: MemberID
     private(set) var isOpen: Bool = true
-    /// Called for each event of `KV.WATCH`, and when the connection has ended.
+    /// Called for each event of `KV.WATCH` and each invalidation, and when the connection has ended.
     var onEvent: ((Value) -> Void)?
     var onClose: (() -> Void)?
 
-    private let scheduler: Scheduler
-    private weak var server: NodeGateway?
-    private var stream: Int = 0
+    private unowned let scheduler: Scheduler
+    private let violations: Violations
+    private var socket: SimulatedSocket?
     private var parser: ReplyParser = ReplyParser()
     private var pending: (count: Int, completion: (CallResult) -> Void)?
     private var replies: [Value] = []
     private var callCount: Int = 0
 
-    static var latency: Interval { Interval(nanoseconds: 100_000) }
+    private var stream: Int { socket?.stream ?? 0 }
 
     init(to node: MemberID, kind: FrontEnd.Kind, in cluster: ShardedCluster) {
         self.node = node
         scheduler = cluster.scheduler
-        server = cluster.network.processes[node]?.front
-        if let server { stream = server.accept(self, kind: kind) } else { closedByServer() }
+        violations = cluster.violations
+        socket = cluster.directory.connect(to: node, take)
+        cluster.ports[stream] = kind
     }
 
     /// True while a call waits for replies.
@@ -46,12 +48,12 @@ final class ClientConnection {
         )
         pending = (commands.count, completion)
         callCount += 1
-        guard isOpen else { return scheduler.after(Self.latency) { [self] in finish() } }
+        guard isOpen else { return scheduler.after(.milliseconds(1)) { [self] in finish() } }
         for (index, part) in (gap == nil ? [commands] : commands.map { [$0] }).enumerated() {
             var bytes: [UInt8] = []
             for command in part { RequestWriter.append(command, to: &bytes) }
-            scheduler.after((gap ?? Self.latency) * UInt64(index)) { [self, bytes] in
-                if isOpen { server?.receive(bytes, on: stream) }
+            scheduler.after((gap ?? .milliseconds(0)) * UInt64(index)) { [self, bytes] in
+                if isOpen { socket?.send(bytes) }
             }
         }
         scheduler.after(timeout) { [weak self, callCount] in
@@ -67,34 +69,34 @@ final class ClientConnection {
     func close() {
         guard isOpen else { return }
         isOpen = false
-        server?.disconnect(stream)
+        socket?.close()
         finish()
         onClose.take()?()
     }
 
-    func sentByServer(_ bytes: [UInt8]) {
-        scheduler.after(Self.latency) { [self] in
+    private func take(_ event: UserEvent) {
+        switch event {
+        case .started, .connected, .woken: break
+        case .refused, .disconnected: close()
+        case .received(let bytes):
             parser.append(bytes)
             do throws(ReplyError) {
                 while isOpen, let value = try parser.next() { receive(value) }
             } catch {
-                scheduler.violations.report(
+                violations.report(
                     "replies are valid RESP", found: "\(error)", expected: "a reply")
             }
         }
     }
 
-    func closedByServer() {
-        server = nil
-        scheduler.after(Self.latency) { [self] in close() }
-    }
-
     private func receive(_ value: Value) {
-        if let onEvent, value[position: 0].text == "change" { return onEvent(value) }
+        if let onEvent, ["change", "invalidate"].contains(value[position: 0].text) {
+            return onEvent(value)
+        }
         guard let count = pending?.count else {
             // A node that is shutting down, or has too many clients, says so unasked.
             guard value.errorCode == nil else { return }
-            return scheduler.violations.report(
+            return violations.report(
                 "every reply answers a command", found: value.outline, expected: "no reply")
         }
         replies.append(value)
@@ -113,7 +115,11 @@ final class ClientConnection {
     }
 
     private static func outline(_ parts: [String]) -> String {
-        parts.map { String($0.prefix(80).map { $0.isNewline ? " " : $0 }) }.joined(separator: " | ")
+        parts.map {
+            String(
+                decoding: $0.utf8.prefix(80).map { 32..<127 ~= $0 ? $0 : UInt8(ascii: ".") },
+                as: UTF8.self)
+        }.joined(separator: " | ")
     }
 }
 
@@ -133,7 +139,7 @@ extension ShardedCluster {
     func callUntilServed(_ commands: [[String]], through node: MemberID? = nil) -> [Value] {
         let end: MonotonicTime = scheduler.now + .seconds(20)
         var replies: [Value] = []
-        while scheduler.now < end, scheduler.violations.first == nil {
+        while scheduler.now < end, !scheduler.isOver {
             let connection: ClientConnection = ClientConnection(
                 to: node ?? nodeIDs[0], kind: .proxy, in: self)
             replies = call(commands, on: connection)
@@ -143,7 +149,7 @@ extension ShardedCluster {
             }
             scheduler.run(for: .milliseconds(50))
         }
-        scheduler.violations.report(
+        violations.report(
             "a cluster without faults serves",
             found: "\(replies.filter { $0.errorCode != nil }.prefix(1)) to \(commands[0])",
             expected: "replies without errors")

@@ -3,6 +3,7 @@
 internal import KVServer
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 
 /// Owns the connections of one client, which makes one call after the other.
 ///
@@ -35,11 +36,17 @@ final class ShardedUser {
         next()
     }
 
+    /// Ends the pending call with an unknown outcome.
+    func disconnect() {
+        for node in connections.keys.sorted() { connections[node]?.close() }
+    }
+
     private func next() {
-        guard workloads.phase != .stopped else { return isRunning = false }
+        guard workloads.phase != .stopped, var ticket = cluster.directory.nextCall(of: number)
+        else { return isRunning = false }
         let nodes: [MemberID] = workloads.servingNodes
         if random.isOne(in: 30) || home.map(nodes.contains) != true { home = random.one(of: nodes) }
-        let (tag, call) = workloads.call(of: number, isProxy: kind == .proxy, &random)
+        let (tag, call) = workloads.call(of: number, isProxy: kind == .proxy, &ticket)
         guard let node = routes[tag].flatMap({ nodes.contains($0) ? $0 : nil }) ?? home else {
             return
         }
@@ -91,7 +98,7 @@ final class ShardedUser {
         }
         (home, routes[tag]) = (nil, nil)
         if isForbidden || workloads.phase == .healed {
-            cluster.scheduler.violations.report(
+            cluster.violations.report(
                 "clients get errors only for a cause",
                 found: "\(failure) for \(call.commands[0]) on node \(connection.node)",
                 expected: "a reply, or during faults an error that allows a retry")

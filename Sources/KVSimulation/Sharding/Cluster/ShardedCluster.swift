@@ -5,124 +5,111 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Owns the nodes of a simulated cluster that can be sharded, and starts and ends their processes.
+/// Owns the kvd nodes that run on the hosts of a simulated cluster, whose primary group is the directory.
 final class ShardedCluster {
-    let settings: ClusterSettings
-    let scheduler: Scheduler = Scheduler()
-    let network: PacketNetwork
+    let directory: SimulatedCluster<KVStore>
+    let scheduler: Scheduler
+    let violations: Violations = Violations()
+    let findings: Findings
     let groups: GroupChecker
-    /// Every node that has ever joined, by id.
-    private(set) var nodes: [NodeHardware] = []
-    /// True once a disk has been made to fail, so that members may exit with an error.
-    var hasDiskFaults: Bool = false
+    private(set) lazy var replication: ReplicationChecker = ReplicationChecker(self)
+    /// The options of the processes that start from now on.
+    var settings: ClusterSettings
+    /// Called after the checkers have seen a committed entry of a group.
+    var onCommit: (GroupNumber, borrowing KVStore) -> Void = { _, _ in }
+    /// The port of each connection that no server has accepted yet. Only looked up.
+    var ports: [Int: FrontEnd.Kind] = [:]
+    /// The running nodes. Only looked up.
+    private(set) var processes: [MemberID: NodeProcess] = [:]
 
-    private let random: SplitMix64
+    /// Every data group that the directory has ever had. Only looked up.
+    private var dataGroups: [GroupNumber: SimulatedCluster<KVStore>] = [:]
+    private var random: SplitMix64
 
-    init(_ settings: ClusterSettings, random: SplitMix64) {
+    init(on directory: SimulatedCluster<KVStore>, _ settings: ClusterSettings) {
+        self.directory = directory
         self.settings = settings
-        self.random = random
-        network = PacketNetwork(scheduler, random: random.split("network"))
-        groups = GroupChecker(scheduler)
-        for number in 1...settings.nodeCount {
-            if let id = MemberID(UInt64(number)) { addNode(id) }
-        }
+        scheduler = directory.scheduler
+        violations.scheduler = scheduler
+        random = SplitMix64(seed: directory.seed).split("processes")
+        findings = Findings(directory.profile, scheduler)
+        groups = GroupChecker(scheduler, violations)
+        directory.scriptedFront?.serverFactory = { [unowned self] id, _ in startProcess(on: id) }
+        follow(directory, as: .directory)
     }
 
-    deinit {
-        for process in network.allProcesses { process.discard() }
-        (network.processes, network.drops, groups.onChange) = ([:], nil, nil)
-        scheduler.clear()
+    /// Creates a cluster that the caller drives by itself.
+    convenience init(_ settings: ClusterSettings, _ profile: SimulationProfile) {
+        let workload: SimulationWorkload<KVStore> = SimulationWorkload(script: { _, _ in
+            ScriptResult()
+        })
+        var profile: SimulationProfile = profile
+        profile.versions.endsAtNewest = true
+        self.init(
+            on: SimulatedCluster(seed: 1, profile: profile, environment: (), workload: workload),
+            settings)
     }
 
-    /// The nodes that have not left the cluster.
-    var nodeIDs: [MemberID] { nodes.filter { !$0.isRemoved }.map(\.id) }
+    /// The nodes that have joined the cluster and have not left it.
+    var nodeIDs: [MemberID] { directory.configuration.members.map(\.id) }
 
-    func hardware(_ id: MemberID) -> NodeHardware? { nodes.first { $0.id == id } }
+    func group(_ number: GroupNumber) -> SimulatedCluster<KVStore>? {
+        number == .directory ? directory : dataGroups[number]
+    }
+
+    func host(_ id: MemberID) -> SimulatedHost? { directory.hosts.first { $0.id == id } }
 
     /// The running replicas of a group, by node.
-    func replicas(of group: GroupNumber) -> [ReplicaLoop] {
-        network.allProcesses.compactMap { $0.replica(of: group) }
+    func replicas(of group: GroupNumber) -> [ReplicaServer] {
+        directory.members.compactMap { processes[$0]?.replica(of: group) }
     }
 
     /// The running replica that leads a group in the highest term.
-    func leader(of group: GroupNumber) -> ReplicaLoop? {
-        replicas(of: group).filter { $0.node.status.role == .leader }
-            .max { $0.node.status.term < $1.node.status.term }
+    func leader(of number: GroupNumber) -> ReplicaServer? {
+        guard let group = group(number), let member = group.leader else { return nil }
+        return processes[group.host(of: member)]?.replica(of: number)
     }
 
-    /// Starts the nodes that are down.
-    func startAll() {
-        for id in nodeIDs { start(id) }
-    }
-
-    func start(_ id: MemberID) {
-        guard let hardware = hardware(id), !hardware.isRemoved, network.processes[id] == nil else {
-            return
+    private func startProcess(on id: MemberID) -> DirectoryServer? {
+        guard let process = host(id)?.process else { return nil }
+        let node: NodeProcess = NodeProcess(
+            process, in: self, random: SplitMix64(seed: random.next()))
+        processes[id] = node
+        replication.downSince[id] = nil
+        process.onEnd = { [unowned self] in
+            replication.downSince[id] = scheduler.now
+            // The gateway refers to it until the simulator has failed the member's calls.
+            scheduler.after(.milliseconds(0)) { [node = processes.removeValue(forKey: id)] in
+                withExtendedLifetime(node) {}
+            }
         }
-        scheduler.log("node \(id) starts")
-        hardware.valueOptions = settings.valueFiles.drawOptions(
-            hardware.random.split("values", scheduler.now.nanoseconds))
-        if let options = hardware.valueOptions {
-            scheduler.log("node \(id) caches \(options.budget.cacheBytes) bytes of values")
-        }
-        network.processes[id] = NodeProcess(on: hardware, in: self)
-        network.reviewLinks(after: .milliseconds(2))
+        return node.directory
     }
 
-    /// Starts a new node from the reply to `KV.MEMBER ADD`.
-    func join(_ invitation: [UInt8]) {
-        var reader: ByteReader = ByteReader(invitation)
-        do {
-            let invitation: Invitation = try Invitation(from: &reader)
-            try invitation.accept(in: addNode(invitation.member).directoryDisk)
-            start(invitation.member)
-        } catch {
-            scheduler.violations.report(
-                "a node can join", found: "\(error)", expected: "a valid invitation")
+    private func follow(_ group: SimulatedCluster<KVStore>, as number: GroupNumber) {
+        group.scriptedFront?.onCommit = { [unowned self, unowned group] _ in
+            group.peekAtReference { store in
+                groups.observe(store, of: number)
+                onCommit(number, store)
+            }
+            if number == .directory { addNewGroups() }
+            replication.observe(group.configuration, of: number)
         }
     }
 
-    /// Ends a process at once.
-    /// - Parameter powerCut: What a power cut leaves of unsynced writes; nil if only the process is killed.
-    func crash(_ id: MemberID, powerCut: CrashPolicy? = nil) {
-        guard let process = network.processes.removeValue(forKey: id) else { return }
-        scheduler.log(
-            "node \(id) goes down: \(powerCut.map { "power cut, \($0)" } ?? "process ends")")
-        let hardware: NodeHardware = process.scheduler.hardware
-        process.discard()
-        for disk in hardware.disks {
-            if let powerCut { disk.crash(powerCut, random: &hardware.random) } else { disk.kill() }
+    private func addNewGroups() {
+        for record in groups.map?.groups ?? [] where dataGroups[record.id] == nil {
+            do throws(RaftError) {
+                let group: SimulatedCluster<KVStore> = try directory.addGroup(
+                    GroupID(UInt64(record.id)), on: record.initialNodes,
+                    startingAt: ClusterTime(milliseconds: record.createdAt))
+                dataGroups[record.id] = group
+                follow(group, as: record.id)
+            } catch {
+                violations.report(
+                    "a new group has valid members", found: error.message,
+                    expected: "nodes of the cluster")
+            }
         }
-        if powerCut != nil { hardware.clock.bootOffset = hardware.random.next(below: 1 << 40) }
-        network.reviewLinks(
-            after: powerCut == nil ? .milliseconds(1) : PacketNetwork.connectionTimeout)
-    }
-
-    func pause(_ id: MemberID) {
-        scheduler.log("node \(id) is paused")
-        network.processes[id]?.scheduler.pause()
-        network.reviewLinks(after: PacketNetwork.connectionTimeout)
-    }
-
-    func resume(_ id: MemberID) {
-        guard let process = network.processes[id], process.scheduler.isPaused else { return }
-        scheduler.log("node \(id) resumes")
-        process.scheduler.resume()
-        network.reviewLinks(after: .milliseconds(2))
-    }
-
-    /// Restarts a process that has exited by itself, as a supervisor does.
-    func exited(_ id: MemberID, because error: RaftError?) {
-        crash(id)
-        if error?.code == .removed { hardware(id)?.isRemoved = true }
-        scheduler.after(.milliseconds(300)) { [weak self] in self?.start(id) }
-    }
-
-    @discardableResult
-    private func addNode(_ id: MemberID) -> NodeHardware {
-        let hardware: NodeHardware = NodeHardware(
-            id, random: random.split("node", UInt64(id.rawValue)))
-        nodes = (nodes + [hardware]).sorted { $0.id < $1.id }
-        return hardware
     }
 }

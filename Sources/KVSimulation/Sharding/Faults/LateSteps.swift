@@ -3,6 +3,7 @@
 internal import KVServer
 internal import KVStateMachine
 internal import Raft
+internal import RaftSimulation
 
 /// Owns the steps of past moves, and proposes them again, as a leader does whose messages were delayed.
 ///
@@ -64,7 +65,7 @@ final class LateSteps {
             let wrong: [KVCommand] = (1...8).map {
                 KVCommand(MoveStep.verify(id: move.id, chunks: $0, digest: random.next()))
             }
-            propose(wrong, in: group, after: 0) { [violations = cluster.scheduler.violations] in
+            propose(wrong, in: group, after: 0) { [violations = cluster.violations] in
                 violations.report(
                     "a target refuses a wrong checksum",
                     found: "group \(group) has verified move \(move.id)", expected: "an error")
@@ -90,18 +91,5 @@ final class LateSteps {
         cluster.scheduler.after(Interval(nanoseconds: microseconds * 1000)) { [weak cluster] in
             cluster?.leader(of: group)?.propose(commands) { if $0 == .ok { onSuccess() } }
         }
-    }
-}
-
-extension ReplicaLoop {
-    /// Proposes commands without the gateway.
-    /// - Parameter completion: Called for each command, with nil if it has failed.
-    func propose(_ commands: [KVCommand], completion: @escaping (KVReply?) -> Void) {
-        var batch: ProposalBatch = ProposalBatch()
-        for command in commands { _ = batch.append(command) }
-        node.calls.submit(batch) { results in
-            for result in results { completion((try? result.result.get())?.output) }
-        }
-        wake()
     }
 }

@@ -5,136 +5,87 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Owns one incarnation of a node: its member of the directory, its gateway, and its replicas of data groups.
-///
-/// It stands in for kvd's `Server` and `ReplicaHost`.
+/// Owns the servers of one incarnation of a node. It stands in for kvd's `Server` and `ReplicaHost`.
 final class NodeProcess: NodeServices {
-    let scheduler: ProcessScheduler
-    /// Differs from process to process.
-    let incarnation: UInt64
-    let directory: ReplicaLoop
-    let front: NodeGateway
+    let id: MemberID
+    let directory: DirectoryServer
     let storedReplicas: [ReplicaName]
 
     private unowned let cluster: ShardedCluster
-    private var replicas: [GroupNumber: ReplicaLoop] = [:]
-    /// The incarnation of each node from which there is a connection.
-    private var connections: [MemberID: UInt64] = [:]
-    /// The nodes whose client addresses are known, because they have been connected.
-    private var contacts: Set<MemberID> = []
+    private let process: HostProcess
+    private let directories: ReplicaDirectories<SimulatedFolder>
+    private var replicas: [GroupNumber: DataServer] = [:]
+    /// The members of the directory; nil if they may have changed.
     private var members: [MemberID]?
     private var isLeaving: Bool = false
-    private var isStopping: Bool = false
 
-    init(on hardware: NodeHardware, in cluster: ShardedCluster) {
+    init(_ process: HostProcess, in cluster: ShardedCluster, random: SplitMix64) {
+        self.process = process
         self.cluster = cluster
-        let settings: ClusterSettings = cluster.settings
-        scheduler = ProcessScheduler(cluster.scheduler, hardware)
-        incarnation = hardware.random.next()
-        storedReplicas = hardware.replicaNames
-        let founders: [Peer] = cluster.nodes.prefix(settings.nodeCount).map {
-            Peer(id: $0.id, address: "node-\($0.id):7000")
-        }
-        directory = ReplicaLoop(
-            ReplicaName(group: .directory, member: hardware.id), on: hardware.directoryDisk,
-            initialMembers: hardware.id.rawValue <= settings.nodeCount ? founders : [], scheduler,
-            cluster)
-        front = NodeGateway(directory, settings)
-        directory.server = front
-        var options: NodeOptions = NodeOptions(
-            node: id, seed: hardware.random.next(),
-            wakeGateway: { [weak directory] in directory?.wake() },
-            wakeFrontEnd: { [weak front] in front?.wake(frontEnd: $0) })
-        if settings.zoneCount > 0 { options.zone = "zone-\(Int(id.rawValue) % settings.zoneCount)" }
-        (options.initialGroupCount, options.replicaCount) = (
-            settings.groupCount, settings.replicaCount
-        )
-        front.gateway.allowSharding(self, options)
-        front.backEnd.locate = { [weak self] in self?.locate() ?? [] }
+        id = process.host.id
+        directories = ReplicaDirectories(SimulatedFolder(volume: process.host.volume))
+        storedReplicas = (try? directories.list()) ?? []
+        directory = DirectoryServer(on: id, in: cluster, random: random, now: process.now)
+        process.onShutDown = { [weak self] in self?.shutDown() }
         directory.onEvent = { [weak self] event in
             self?.members = nil
             if case .removed = event { self?.shutDown() }
         }
-        directory.onEnd = { [weak self] error in
-            guard let self else { return }
-            check(error, of: directory)
-            self.cluster.exited(id, because: error)
-        }
+        // The gateway reads the store, which the server gets only after this call.
+        onLoop(after: 0) { $0.attachGateway(random: random.split("node")) }
     }
 
-    var id: MemberID { scheduler.hardware.id }
-
     /// The running replicas of data groups, by group.
-    var dataReplicas: [ReplicaLoop] { replicas.keys.sorted().compactMap { replicas[$0] } }
+    var dataReplicas: [DataServer] { replicas.keys.sorted().compactMap { replicas[$0] } }
 
-    func replica(of group: GroupNumber) -> ReplicaLoop? {
+    /// The replicas that have a complete data directory now.
+    var directoryNames: [ReplicaName] { ((try? directories.list()) ?? []).sorted() }
+
+    func replica(of group: GroupNumber) -> ReplicaServer? {
         group == .directory ? directory : replicas[group]
     }
 
-    /// Hands over the leaderships, lets the clients finish and ends the process, as kvd does on SIGTERM.
-    func shutDown() {
-        guard !isLeaving else { return }
-        isLeaving = true
-        onLoop(after: 0) { process in
-            process.front.gateway.retireGroups()
-            if process.directory.node.status.role == .leader {
-                process.directory.node.calls.transferLeadership(to: nil) { _ in }
-            }
-        }
-        onLoop(after: 100) { $0.front.backEnd.retire() }
-        onLoop(after: 200) { $0.front.backEnd.drain() }
-        onLoop(after: 400) { process in
-            process.isStopping = true
-            for replica in process.dataReplicas { replica.deliver(.stop) }
-            if process.replicas.isEmpty { process.directory.deliver(.stop) }
+    private func attachGateway(random: SplitMix64) {
+        var random: SplitMix64 = random
+        let settings: ClusterSettings = cluster.settings
+        var options: NodeOptions = NodeOptions(
+            node: id, seed: random.next(), wakeGateway: { [weak directory] in directory?.wake() },
+            wakeFrontEnd: { [weak directory] in directory?.wake(frontEnd: $0) })
+        if settings.zoneCount > 0 { options.zone = "zone-\(Int(id.rawValue) % settings.zoneCount)" }
+        options.initialGroupCount = settings.groupCount
+        options.replicaCount = settings.replicaCount
+        directory.gateway.allowSharding(self, options)
+        directory.backEnd?.locate = { [weak self] in self?.locate() ?? [] }
+        process.setPacketHandler { [weak directory, unowned process] sender, packet in
+            directory?.gateway.receive(packet: packet, from: sender, now: process.now)
+            directory?.wake()
         }
     }
 
-    /// Ends the process in the middle of its work.
-    func discard() {
-        scheduler.end()
-        front.closeClients()
-        for replica in [directory] + dataReplicas {
-            replica.node.threads.abandon()
-            replica.server = nil
+    /// Hands over the leaderships, lets the clients finish and ends the process, as kvd does on SIGTERM.
+    private func shutDown() {
+        guard !exchange(&isLeaving, with: true) else { return }
+        onLoop(after: 0) { node in
+            node.directory.gateway.retireGroups()
+            if node.directory.status.role == .leader {
+                node.directory.calls.transferLeadership(to: nil) { _ in }
+            }
         }
+        onLoop(after: 100) { $0.directory.backEnd?.retire() }
+        onLoop(after: 200) { $0.directory.backEnd?.drain() }
+        onLoop(after: 400) { $0.process.stop() }
     }
 
     // MARK: Other nodes
 
-    func receive(_ message: PacketNetwork.Message, from sender: MemberID) {
-        switch message {
-        case .frame(let frame, let group, let member):
-            guard let replica = replica(of: group), replica.name.member == member else { return }
-            replica.receive(frame, from: sender)
-        case .packet(let packet):
-            front.gateway.receive(packet: packet, from: sender, now: scheduler.moment.monotonic)
-            directory.wake()
-        }
-    }
-
-    func setConnections(_ new: [MemberID: UInt64]) {
-        let changed: [MemberID] = cluster.nodes.map(\.id).filter { connections[$0] != new[$0] }
-        for node in changed {
-            contacts.insert(node)
-            for replica in [directory] + dataReplicas {
-                if connections[node] != nil { replica.connectionChanged(from: node, isUp: false) }
-                if new[node] != nil { replica.connectionChanged(from: node, isUp: true) }
-            }
-        }
-        connections = new
-    }
-
-    func send(packet: [UInt8], to node: MemberID) {
-        cluster.network.send(.packet(packet), from: id, to: node)
-    }
+    func send(packet: [UInt8], to node: MemberID) { process.send(packet: packet, to: node) }
 
     private func locate() -> [MemberPlace] {
-        members = members ?? directory.node.status.configuration?.members.map(\.id)
-        return (members ?? []).filter { $0 == id || contacts.contains($0) }.map { node in
+        members = members ?? directory.status.configuration?.members.map(\.id)
+        return (members ?? []).filter { $0 == id || process.contacts[$0] != nil }.map { node in
             var place: MemberPlace = MemberPlace(
-                id: node, host: "node-\(node)", port: Int(node.rawValue))
-            place.isDown = node != id && connections[node] == nil
+                id: node, host: node.clientHost, port: Int(node.rawValue))
+            place.isDown = process.contacts[node] == false
             return place
         }
     }
@@ -144,88 +95,84 @@ final class NodeProcess: NodeServices {
     func createReplica(
         _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void
     ) {
-        let invitation: Invitation =
-            switch origin {
-            case .invited(let invitation): invitation
-            case .initial(let cluster, let members, let time):
-                Invitation(
-                    identity: Identity(cluster: cluster, member: name.member),
-                    origin: Origin(
-                        time: time, members: members,
-                        versions: Versions(machine: KVStore.shardingVersion)))
-            }
-        changeDisk(then: completion) { hardware throws(RaftError) in
-            let disk: SimulatedDisk = SimulatedDisk()
-            disk.fill(hardware.fullness)
-            try invitation.accept(in: disk)
-            hardware.replicaDisks[name] = disk
+        changeVolume(then: completion) { [directories] () throws(RaftError) in
+            try directories.create(name, from: origin)
         }
     }
 
     func deleteReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void) {
-        changeDisk(then: completion) { $0.replicaDisks[name] = nil }
+        cluster.replication.checkDeletion(of: name)
+        changeVolume(then: completion) { [directories] () throws(RaftError) in
+            try directories.delete(name)
+        }
     }
 
     func startReplica(_ launch: GroupLaunch) {
         let name: ReplicaName = launch.name
-        guard replicas[name.group] == nil, let disk = scheduler.hardware.replicaDisks[name] else {
-            return scheduler.world.violations.report(
+        guard replicas[name.group] == nil, let disk = process.host.volume[name.directory],
+            let group = cluster.group(name.group), group.members.contains(name.member)
+        else {
+            return cluster.violations.report(
                 "a node starts only stored replicas, one for each group",
                 found: "node \(id) starts \(name)",
                 expected: "a data directory, and no running member of that group")
         }
-        cluster.groups.started(name, on: disk)
-        let loop: ReplicaLoop = ReplicaLoop(name, on: disk, scheduler, cluster)
-        let server: GroupServer = GroupServer(
-            launch, node: loop.node.calls, now: scheduler.moment.monotonic
-        ) {
-            [weak loop] in loop?.wake()
+        let server: DataServer = DataServer(name, of: group, in: cluster)
+        group.scriptedFront?.serverFactory = { _, _ in server }
+        do throws(RaftError) {
+            try group.startReplica(name.member, on: disk, in: process) {
+                [weak self, unowned group] error in
+                if group.refusal(of: name.member)?.code == .inputOutput {
+                    self?.cluster.replication.unreadable.insert(name)
+                }
+                self?.replicas.removeValue(forKey: name.group)?.close(because: error)
+            }
+        } catch {
+            return launch.fail(error)
         }
-        loop.server = server
-        loop.onEnd = { [weak self, unowned loop, unowned server] error in
-            guard let self else { return }
-            check(error, of: loop)
-            server.close(because: error)
-            disk.kill()
-            (loop.server, replicas[name.group]) = (nil, nil)
-            if isStopping, replicas.isEmpty { directory.deliver(.stop) }
-        }
-        replicas[name.group] = loop
+        replicas[name.group] = server
+        server.serve(launch, at: process.now)
     }
 
-    func stopReplica(_ name: ReplicaName) { replicas[name.group]?.deliver(.stop) }
+    func stopReplica(_ name: ReplicaName) { cluster.group(name.group)?.stopReplica(name.member) }
 
     func log(_ message: String, isWarning: Bool, _ fields: KeyValuePairs<String, String>) {
-        scheduler.world.log(
+        cluster.scheduler.log(
             "node \(id): \(message) " + fields.map { "\($0)=\($1)" }.joined(separator: " "))
     }
 
-    /// The process may die before the change, or between the change and the callback.
-    private func changeDisk(
+    /// The process may die during the change, or between the change and the callback.
+    private func changeVolume(
         then completion: @escaping (RaftError?) -> Void,
-        _ change: @escaping (NodeHardware) throws(RaftError) -> Void
+        _ change: @escaping () throws(RaftError) -> Void
     ) {
-        scheduler.at(scheduler.hardware.diskDone(after: scheduler.world.now)) { [weak self] in
+        process.changeVolume { [weak self] in
             guard let self else { return }
+            if process.host.process == nil { cluster.findings.reach(.diedChangingDirectory) }
+            directories.removeIncomplete()
             var failure: RaftError?
-            do throws(RaftError) { try change(scheduler.hardware) } catch { failure = error }
+            do throws(RaftError) { try change() } catch { failure = error }
             onLoop(after: 1) { [failure] _ in completion(failure) }
         }
     }
 
     private func onLoop(after milliseconds: UInt64, _ body: @escaping (NodeProcess) -> Void) {
-        scheduler.after(.milliseconds(milliseconds)) { [weak self] in
+        process.after(.milliseconds(milliseconds)) { [weak self] in
             guard let self else { return }
             body(self)
             directory.wake()
         }
     }
+}
 
-    private func check(_ error: RaftError?, of replica: ReplicaLoop) {
-        scheduler.world.log("\(replica) ends: \(error?.message ?? "on request")")
-        guard let error, error.code != .removed, !cluster.hasDiskFaults else { return }
-        scheduler.world.violations.report(
-            "a member runs as long as its disk works", found: "\(replica): \(error)",
-            expected: "no error")
+private struct SimulatedFolder: ReplicaFolder {
+    let volume: SimulatedVolume
+
+    func list() -> [String] { volume.names }
+    func open(_ name: String) throws(RaftError) -> any FileSystem { try volume.open(name) }
+    func remove(_ name: String) throws(RaftError) { try volume.remove(name) }
+    func sync() throws(RaftError) { try volume.sync() }
+    func rename(_ name: String, to newName: String) throws(RaftError) {
+        try volume.rename(name, to: newName)
     }
 }

@@ -4,6 +4,7 @@ internal import KVServer
 internal import KVStateMachine
 internal import RESP
 internal import Raft
+internal import RaftSimulation
 internal import SwiftRaftSlots
 
 /// Owns the clients of a sharded run, and chooses their calls. They prefer the hash tags whose slots are moving.
@@ -36,18 +37,17 @@ final class ShardedWorkloads {
     /// The indexes of the tags in the latest move, and until when clients prefer them.
     private var hot: (tags: [Int], until: MonotonicTime) = ([], .zero)
 
-    private static var userCount: Int { 5 }
-
     init(_ cluster: ShardedCluster, isCalm: Bool, random: SplitMix64) {
         self.cluster = cluster
         self.isCalm = isCalm
-        let violations: Violations = cluster.scheduler.violations
+        let violations: Violations = cluster.violations
+        let userCount: Int = cluster.directory.profile.clients.count
         transactions = Self.tags.map { TransactionWorkload(violations, database: 0, hashTag: $0) }
-        retries = (0..<Self.userCount).map { RetryWorkload(user: $0, violations) }
-        metadata = (0..<Self.userCount).map { KeyMetadataWorkload(user: $0, violations) }
+        retries = (0..<userCount).map { RetryWorkload(user: $0, violations) }
+        metadata = (0..<userCount).map { KeyMetadataWorkload(user: $0, cluster) }
         lists = ListWorkload(violations)
         scans = ScanWorkload(violations)
-        users = (0..<Self.userCount).map {
+        users = (0..<userCount).map {
             ShardedUser($0, cluster, self, random: random.split("user", UInt64($0)))
         }
         watchers = (0..<2).map { ChangeWatcher(cluster, self, random: random.split("watcher", $0)) }
@@ -103,7 +103,7 @@ final class ShardedWorkloads {
         case 0..<3: return retries[user].call(tag: tag, &random)
         case 3..<6: return (tag, lists.pipeline(tag: tag, &random))
         case 6: return (tag, lists.queue(tag: tag, &random))
-        case 7: return (tag, metadata[user].expiry(tag: tag, &random))
+        case 7, 15: return (tag, metadata[user].expiry(tag: tag, &random))
         case 8: return (tag, metadata[user].revision(tag: tag))
         // A cursor from before the cluster was sharded is not valid afterwards.
         case 9..<12 where user == 0 && cluster.groups.map != nil: return (tag, scans.scan())
@@ -136,7 +136,7 @@ final class ShardedWorkloads {
             if waiting == nil { break }
         }
         if let waiting {
-            scheduler.violations.report(
+            cluster.violations.report(
                 "watchers and blocked clients miss nothing", found: waiting,
                 expected: "delivery within 5 s")
         }
@@ -150,6 +150,12 @@ final class ShardedWorkloads {
         for workload in retries { workload.check(checker.query) }
         lists.check(checker.query)
         checker.checkKeys()
+    }
+
+    /// Checks what the clients have seen so far, in a run that has to end early.
+    func checkHistories() {
+        for user in users { user.disconnect() }
+        for workload in transactions { workload.check() }
     }
 
     private var isHot: Bool { cluster.scheduler.now < hot.until && !hot.tags.isEmpty }

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import RaftSimulation
+
+/// A feature of kvd that each seed turns on or off, independently of the others.
+enum Feature: String, CaseIterable {
+    case sharding
+    case coldValues = "cold values"
+    case eviction
+    case fieldTTLs = "field TTLs"
+    case scripts, users, tracking, backups
+}
+
+/// Something that happens to a cluster in some seeds, beside the scheduled faults.
+enum Hazard: String, CaseIterable {
+    case adminCommands = "admin commands"
+    /// Admin commands arrive back to back, and while a node is down.
+    case carelessOperator = "careless operator"
+    /// The operator removes nodes without asking whether the groups can spare them.
+    case hastyRemovals = "hasty removals"
+    /// Nodes start without the folder of their replicas, which comes back later.
+    case unmountedVolumes = "unmounted volumes"
+    case aimedFaults = "aimed faults"
+    case lateSteps = "late steps"
+    case smallDisks = "small disks"
+}
+
+extension NamedProfile {
+    /// The profiles of `raftsim sharded`.
+    static var ofNodes: [NamedProfile] {
+        let sharded: NamedProfile = NamedProfile(
+            "sharded", summary: "every cluster is sharded, at once or later"
+        ) { .nodes(seed: $0, isSharded: true) }
+        let features: NamedProfile = NamedProfile(
+            "features", summary: "like sharded, but half of the clusters stay unsharded"
+        ) { .nodes(seed: $0, isSharded: nil) }
+        return [sharded, features]
+            + KnownFault.allCases.map { fault in
+                NamedProfile(fault.rawValue, summary: "like sharded, and this known fault fails") {
+                    seed in
+                    var profile: SimulationProfile = sharded.draw(seed)
+                    profile.features.append(fault.rawValue)
+                    return profile
+                }
+            }
+    }
+}
+
+extension SimulationProfile {
+    func has(_ feature: Feature) -> Bool { features.contains(feature.rawValue) }
+    func has(_ hazard: Hazard) -> Bool { features.contains(hazard.rawValue) }
+
+    /// Makes the logs so short that members which fall behind need snapshots.
+    mutating func compactOften() {
+        options.snapshotLogBytes = 12 << 10
+        options.snapshotPartBytes = 2 << 10
+        options.windowBytes = 4 << 10
+        member.segmentBytes = 8 << 10
+    }
+
+    /// - Parameter isSharded: nil to draw it like the other features.
+    fileprivate static func nodes(seed: UInt64, isSharded: Bool?) -> SimulationProfile {
+        var random: SplitMix64 = SplitMix64(seed: seed).split("nodes")
+        var profile: SimulationProfile = SimulationProfile()
+        (profile.members, profile.spares) = (random.one(of: [3, 3, 4, 5]), 2)
+        (profile.duration, profile.settlingTime) = (.seconds(10), .seconds(60))
+        profile.clients.count = 5
+        profile.versions.endsAtNewest = true
+        profile.options.core.usesLeases = random.isOne(in: 2)
+        profile.options.stateCheckInterval = .seconds(2)
+        profile.member.applySteps = random.one(of: [4, 256])
+        if random.isOne(in: 2) { profile.compactOften() }
+        profile.features = [ShardedRun.command]
+        profile.features += Feature.allCases.filter {
+            random.isOne(in: 2) || $0 == .sharding && isSharded == true
+        }.map(\.rawValue)
+        if profile.has(.coldValues) { profile.valueFiles = .swarm(seed: seed) }
+        profile.add(.adminCommands)
+        if random.isOne(in: 2) { profile.add(.lateSteps) }
+        if random.isOne(in: 4) {
+            profile.add(.smallDisks)
+            // As in production, a file then holds many values.
+            if profile.has(.coldValues) {
+                profile.valueFiles.fileBytes = FullDiskDrill.freeBytes / 16
+            }
+        }
+        guard !random.isOne(in: 10) else { return profile }
+        profile.takeFaults(from: .swarm(seed: seed), &random)
+        if random.isOne(in: 2) { profile.addMistakes(&random) }
+        return profile
+    }
+
+    private mutating func add(_ hazard: Hazard) { features.append(hazard.rawValue) }
+
+    private mutating func takeFaults(from swarm: SimulationProfile, _ random: inout SplitMix64) {
+        (network, probes, drills) = (swarm.network, true, true)
+        options.core.clockDrift = swarm.options.core.clockDrift
+        (member.clockOffset, member.clockDrift) = (
+            swarm.member.clockOffset, swarm.member.clockDrift
+        )
+        // A move takes dozens of round trips, so most seeds get fast machines and only a part of the faults.
+        if random.isOne(in: 6) {
+            (member.sync, member.apply, member.read) = (
+                swarm.member.sync, swarm.member.apply, swarm.member.read
+            )
+        } else {
+            network.delay = NetworkProfile().delay
+        }
+        // The operator changes the members, which the faults of addresses do not allow.
+        let excluded: [FaultProfile.Kind] = [.membership, .wrongAddress, .foreignCluster, .upgrade]
+        let share: UInt64 = random.one(of: [2, 4, 8])
+        faults = swarm.faults
+        faults.rates.removeAll { excluded.contains($0.kind) || !random.isOne(in: share) }
+        faults.lasting = Delay(
+            .milliseconds(1), .milliseconds(random.one(of: [200, 1000])), oddOneIn: 8, stretch: 4)
+        faults.budget = random.one(of: [.none, .minority])
+        let loss: FaultProfile.Kind = random.one(of: [
+            .wipe, .wipe, .rot, .rot, .unreadable, .crashWriting, .crashWriting,
+        ])
+        if !faults.rates.contains(where: { $0.kind == loss }) {
+            faults.rates.append(.init(loss, perTenSeconds: 2))
+        }
+        if random.isOne(in: 3) {
+            versions.count =
+                UInt64(
+                    KVStore.machineVersions.upperBound.rawValue - KVStore.shardingVersion.rawValue)
+                + 1
+            faults.rates.append(.init(.upgrade, perTenSeconds: 8))
+        }
+        if !random.isOne(in: 4) { add(.aimedFaults) }
+    }
+
+    private mutating func addMistakes(_ random: inout SplitMix64) {
+        add(.carelessOperator)
+        guard random.isOne(in: 2) else { return }
+        // Then only the operator can be the cause of a lost majority.
+        faults.budget = .none
+        add(random.one(of: [.hastyRemovals, .unmountedVolumes]))
+        if has(.hastyRemovals) { members = 5 }
+    }
+}

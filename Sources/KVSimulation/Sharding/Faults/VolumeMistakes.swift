@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import RaftSimulation
+
+/// Restarts one or two nodes without the folder of their replicas, as after a failed mount, and later puts it back.
+final class VolumeMistakes {
+    private unowned let cluster: ShardedCluster
+    private var random: SplitMix64
+    private var unmounted: [SimulatedHost] = []
+    private var isActive: Bool = true
+
+    init(_ cluster: ShardedCluster, random: SplitMix64) {
+        self.cluster = cluster
+        self.random = random
+    }
+
+    func start() {
+        cluster.scheduler.after(.milliseconds(2000 + random.next(below: 6000))) { [unowned self] in
+            guard isActive else { return }
+            unmounted = cluster.nodeIDs.shuffled(using: &random).prefix(random.one(of: [1, 2, 2]))
+                .compactMap(cluster.host)
+            for host in unmounted {
+                restart(host, "without")
+                host.volume.unmount()
+            }
+            cluster.scheduler.after(.milliseconds(random.next(below: 3000))) { [unowned self] in
+                end()
+            }
+        }
+    }
+
+    func end() {
+        isActive = false
+        for host in exchange(&unmounted, with: []) {
+            restart(host, "with")
+            host.volume.mount()
+            cluster.findings.reach(.volumeCameBack)
+        }
+    }
+
+    private func restart(_ host: SimulatedHost, _ preposition: String) {
+        cluster.scheduler.log("node \(host.id) restarts \(preposition) the folder of its replicas")
+        cluster.directory.inject(.crash(.member(host.id), .kill, downFor: .milliseconds(20)))
+        cluster.replication.hidden.formUnion(host.volume.names)
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import RESP
+internal import Raft
+internal import RaftSimulation
+
+/// A client that exercises one feature, in rounds that follow each other. Each round opens its own connections.
+class FeatureClient {
+    unowned let cluster: ShardedCluster
+    var random: SplitMix64
+    var isActive: Bool = true
+
+    private let longestPause: UInt64
+    private var connections: [ClientConnection] = []
+    private var pendingCount: Int = 0
+
+    /// - Parameter longestPause: The most milliseconds between two rounds.
+    init(_ cluster: ShardedCluster, longestPause: UInt64, random: SplitMix64) {
+        self.cluster = cluster
+        self.longestPause = longestPause
+        self.random = random
+    }
+
+    /// Sends the first commands of a round. The round ends when no reply is pending.
+    func beginRound() {}
+
+    /// Sends the commands that must give current results on a node of a settled cluster.
+    func verify(on connection: ClientConnection) {}
+
+    /// Verifies every node of a settled cluster.
+    final func finish() {
+        for node in cluster.nodeIDs { verify(on: connect(to: node)) }
+        cluster.scheduler.run(for: .seconds(2)) { pendingCount == 0 }
+        for connection in connections { connection.close() }
+    }
+
+    /// Starts the next round after a pause.
+    final func start() {
+        for connection in exchange(&connections, with: []) { connection.close() }
+        cluster.scheduler.after(.milliseconds(1 + random.next(below: longestPause))) {
+            [weak self] in
+            if self?.isActive == true { self?.beginRound() }
+        }
+    }
+
+    /// - Parameter node: nil for any node.
+    final func connect(to node: MemberID? = nil, _ kind: FrontEnd.Kind = .proxy) -> ClientConnection
+    {
+        let connection: ClientConnection = ClientConnection(
+            to: node ?? random.one(of: cluster.nodeIDs), kind: kind, in: cluster)
+        connections.append(connection)
+        return connection
+    }
+
+    final func send(
+        _ commands: [[String]], on connection: ClientConnection,
+        then body: @escaping (CallResult) -> Void
+    ) {
+        pendingCount += 1
+        connection.call(commands, timeout: .seconds(1)) { [weak self] result in
+            guard let self else { return }
+            body(result)
+            pendingCount -= 1
+            if pendingCount == 0 { start() }
+        }
+    }
+}
+
+/// The values that a read may return, for something that one client overwrites.
+struct PossibleValues {
+    /// The value of the last acknowledged write; nil before the first.
+    private(set) var acknowledged: String?
+    /// The writes with an unknown outcome, which may take effect at any time.
+    private var unknown: Set<String> = []
+    /// The values of all acknowledged writes.
+    private(set) var history: Set<String> = []
+
+    /// - Returns: True if the write was acknowledged.
+    @discardableResult
+    mutating func record(_ value: String, _ outcome: CallResult.Outcome) -> Bool {
+        if outcome == .unknown { unknown.insert(value) }
+        guard case .reply(let reply) = outcome, reply.errorCode == nil else { return false }
+        acknowledged = value
+        history.insert(value)
+        return true
+    }
+
+    func allows(_ value: String) -> Bool { value == acknowledged || unknown.contains(value) }
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import RESP
+internal import Raft
+
+/// Caches a key with `CLIENT TRACKING`, changes it through any node, and expects the invalidation before its next reply.
+///
+/// A sharded cluster refuses tracking. So in a cluster that becomes sharded, the connection has to end instead.
+final class TrackingWorkload: FeatureClient {
+    override func beginRound() {
+        let (key, cache): (String, ClientConnection) = (
+            "tracked" + random.one(of: ShardedWorkloads.tags), connect()
+        )
+        var isInvalidated: Bool = false
+        cache.onEvent = {
+            if $0[position: 1].elements == nil || $0[position: 1].texts.contains(key) {
+                isInvalidated = true
+            }
+        }
+        let tracking: [String] =
+            ["CLIENT", "TRACKING", "ON"]
+            + (random.isOne(in: 3) ? ["BCAST", "PREFIX", "tracked"] : [])
+        let write: [String] =
+            random.isOne(in: 2)
+            ? ["INCR", key] : ["EVAL", "return redis.call('INCR', KEYS[1])", "1", key]
+        send([["HELLO", "3"], tracking, ["GET", key]], on: cache) { [unowned self] result in
+            guard result.isComplete, result.replies.allSatisfy({ $0.errorCode == nil }) else {
+                return
+            }
+            send([write], on: connect()) { [unowned self] result in
+                guard result.replies.first?.integer != nil else { return }
+                send([["EXISTS", "other" + key]], on: cache) { [unowned self] result in
+                    guard result.replies.first?.integer != nil else { return }
+                    guard !isInvalidated else { return cluster.findings.exercise(.tracking) }
+                    cluster.violations.report(
+                        "an invalidation arrives before the reply to a later read",
+                        found: "none for \(key) from node \(cache.node)",
+                        expected: "an invalidation, or a closed connection")
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import RaftSimulation
+
+/// What shares an event loop with one replica: the node's gateway for the directory, or a `GroupServer`.
+///
+/// It is `Sendable` only for the wake closures of those types. The simulator has one thread.
+class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @unchecked Sendable {
+    let name: ReplicaName
+    let nodeID: MemberID
+    let calls: SimulatedGroupNode<KVStore>
+    unowned let cluster: ShardedCluster
+    var backEnd: BackEnd? { nil }
+
+    private unowned let group: SimulatedCluster<KVStore>
+    private var leader: MemberID?
+    /// The iterations since the last entry that have followed each other without sleeping.
+    private var busyCount: Int = 0
+
+    init(_ name: ReplicaName, of group: SimulatedCluster<KVStore>, in cluster: ShardedCluster) {
+        self.name = name
+        self.group = group
+        self.cluster = cluster
+        nodeID = group.host(of: name.member)
+        let node: SimulatedNode<KVStore> = SimulatedNode()
+        calls = SimulatedGroupNode(node)
+        super.init()
+        self.node = node
+        calls.willCallBack = { [weak self] in self?.join() }
+    }
+
+    var description: String { "member \(name.member) of group \(name.group) on node \(nodeID)" }
+    var status: NodeStatus { group.status(of: name.member) }
+    var appliedIndex: LogIndex { group.appliedIndex(of: name.member) }
+    var disk: SimulatedDisk { group.disk(of: name.member) }
+
+    /// Reads the replica's store directly.
+    func query(_ database: UInt8, _ command: [String]) -> Value {
+        group.peek(at: name.member) { $0.query(database, command) }
+    }
+
+    /// Proposes commands without the gateway.
+    /// - Parameter completion: Called for each command, with nil if it has failed.
+    func propose(_ commands: [KVCommand], completion: @escaping (KVReply?) -> Void) {
+        var batch: ProposalBatch = ProposalBatch()
+        for command in commands { _ = batch.append(command) }
+        calls.submit(batch) { results in
+            for result in results { completion((try? result.result.get())?.output) }
+        }
+        node?.wake()
+    }
+
+    /// Lets the back end take part in the current iteration, because the node has something for it.
+    func join() {}
+
+    override func beginTurn(at now: MonotonicTime, clusterTime: ClusterTime, refusesGrowth: Bool) {
+        (calls.clusterTime, calls.refusesGrowth) = (clusterTime, refusesGrowth)
+    }
+
+    override func applied(_ machine: borrowing KVStore, at index: LogIndex) {
+        busyCount = 0
+        join()
+        backEnd?.applied(machine, at: index)
+    }
+
+    func observe(_ event: NodeEvent) {
+        if case .roleChanged(let state) = event,
+            exchange(&leader, with: state.leader) == state.leader
+        {
+            return
+        }
+        cluster.scheduler.log("\(self): \(event)")
+        if case .ready = event { backEnd?.startServing() } else { backEnd?.refreshStatus() }
+    }
+
+    /// Checks at the end of an iteration that the loop sleeps now and then.
+    func checkRest(until deadline: MonotonicTime?, at now: MonotonicTime) {
+        busyCount = deadline.map { $0 <= now } == true ? busyCount + 1 : 0
+        guard busyCount > 20_000 else { return }
+        cluster.violations.report(
+            "an event loop without input sleeps", found: "\(self) spins",
+            expected: "a deadline in the future")
+    }
+}

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Runs the server in front of each member, and hands its requests to the member.
+final class ServerDriver: GroupPart {
+    /// Lets the server hand in its requests, and makes them due.
+    func collectNodeCalls(_ member: SimulatedMember, _ moment: Moment) {
+        guard let calls = member.nodeCalls else { return }
+        if !member.hasYetToServe, !member.hasActions {
+            calls.runInline = { self.take($0, of: member, moment) }
+        }
+        calls.server?.collect()
+        calls.runInline = nil
+        calls.due.append(contentsOf: calls.queued)
+        calls.queued.removeAll(keepingCapacity: true)
+    }
+
+    func take(_ call: AdminCall, of member: SimulatedMember, _ moment: Moment) {
+        guard let calls = member.nodeCalls else { return }
+        switch call {
+        case .status(let body):
+            calls.statuses.append(body)
+            reportStatus(of: member, moment)
+        case .takeSnapshot: group.snapshots.requestSnapshot(on: member)
+        case .readSnapshot(let job, let completion):
+            calls.snapshotReads.append((job, completion))
+            if calls.snapshotReads.count == 1 { readNextSnapshotPart(member, calls) }
+        case .transfer(let successor, let completion):
+            // A transfer is a fault. One that has waited in a socket must not disturb the liveness checks.
+            // A script has its own checks, and its program may need transfers to settle.
+            guard !world.isSettling || machines.isScripted else {
+                return completion(.failure(.overloaded))
+            }
+            do throws(TransferError) {
+                let token = try group.transfers.beginTransfer(asking: member, to: successor)
+                calls.transfers[token] = completion
+            } catch {
+                completion(.failure(error))
+            }
+        case .changeMembers(let changes, let completion):
+            do throws(MembershipError) {
+                let token = try group.changes.beginChange(changes, asking: member)
+                calls.memberships[token] = completion
+            } catch {
+                completion(.failure(error))
+            }
+        }
+    }
+
+    /// Answers the requests for the member's status, unless an entry is partly applied.
+    func reportStatus(of member: SimulatedMember, _ moment: Moment) {
+        guard let calls = member.nodeCalls, !calls.statuses.isEmpty,
+            let state = machines.wholeState(member.position)
+        else { return }
+        let status = member.process.status(
+            appliedIndex: state.index, stateHash: state.hash, at: moment)
+        let bodies = calls.statuses
+        calls.statuses = []
+        for body in bodies { body(status) }
+    }
+
+    /// Continues the reads that need several iterations, and holds the other reads until they are done.
+    func continueReading(_ member: SimulatedMember) {
+        guard let calls = member.nodeCalls, !calls.reading.isEmpty else { return }
+        guard member.takesPart else {
+            while let reader = calls.reading.popFirst() { reader.failure(.unavailable) }
+            return
+        }
+        calls.continueReading()
+        guard calls.reading.isEmpty else { return }
+        member.replica?.releaseHeldReads()
+        group.loops.wake(member)
+    }
+
+    /// Passes a result of the reader thread to the server, if it is a part of a snapshot that the server asked for.
+    func finishSnapshotRead(_ done: LogReader.Done, _ member: SimulatedMember) {
+        guard let calls = member.nodeCalls else { return }
+        if case .snapshotLent(let bytes) = done {
+            calls.snapshotReads.popFirst()?.completion(bytes)
+        } else if case .snapshotDamaged = done {
+            calls.snapshotReads.popFirst()?.completion(nil)
+        } else {
+            return
+        }
+        readNextSnapshotPart(member, calls)
+    }
+
+    private func readNextSnapshotPart(_ member: SimulatedMember, _ calls: NodeCalls) {
+        while let read = calls.snapshotReads.first {
+            if member.takesPart { return group.disks.submit(.snapshot(read.job), to: member) }
+            calls.snapshotReads.removeFirst(1)
+            read.completion(nil)
+        }
+    }
+
+    /// Plans the iteration that the server or its pending requests need.
+    func planForServer(_ member: SimulatedMember) {
+        guard let calls = member.nodeCalls else { return }
+        if !calls.queued.isEmpty || !calls.reading.isEmpty {
+            group.loops.wake(member)
+        } else if let deadline = calls.server?.nextDeadline {
+            group.loops.setTimer(of: member, to: member.worldTime(deadline))
+        }
+    }
+
+    /// Fails the calls of a server that outlives its member, because its process goes on.
+    func failCalls(of member: SimulatedMember) {
+        let moment: Moment = member.moment(now)
+        beginServerTurn(member, moment)
+        collectNodeCalls(member, moment)
+        _ = collectRounds(member, moment)
+        continueReading(member)
+        flushServer(member, moment)
+    }
+
+    /// Has a member's server begin a turn.
+    func beginServerTurn(_ member: SimulatedMember, _ moment: Moment) {
+        guard machines.hasFront else { return }
+        let time = member.replica?.glanceAtClock(at: moment) ?? .zero
+        let refusesGrowth = member.replica?.glanceAtRoom(at: moment) ?? false
+        machines.tell(
+            member.position, .turn(moment.monotonic, time, refusesGrowth: refusesGrowth))
+    }
+
+    /// Hands the member what its server has gathered.
+    /// - Returns: Whether there was anything.
+    func collectRounds(_ member: SimulatedMember, _ moment: Moment) -> Bool {
+        guard machines.hasFront else { return false }
+        var isAny = false
+        while let round = machines.takeRound(of: member.position) {
+            isAny = true
+            take(round, of: member, moment)
+        }
+        return isAny
+    }
+
+    // Not inlined: what it touches would be got ready before it is known that there is a round.
+    @inline(never)
+    func take(_ round: ServerRound, of member: SimulatedMember, _ moment: Moment) {
+        switch round {
+        case .operate(let token, let operation):
+            mark(.operationOfServer)
+            let batch = ProposalBatch(operation)
+            let bytes = Array(batch.commands[0])
+            let call = group.requests.calls.make(
+                .command, on: member.position, for: .operation(token: token),
+                digest: CRC32C.checksum(bytes, in: 0..<bytes.count),
+                floor: group.checks.logs.lastCommitted)
+            group.requests.noteCalls(from: call)
+            trace.add(.proposed, member.id, at: now, UInt64(call), 1)
+            group.requests.propose(call, batch, member, moment)
+        case .propose(let token, let batch, let digests):
+            let first = group.requests.calls.calls.count
+            for (ordinal, digest) in digests.enumerated() {
+                _ = group.requests.calls.make(
+                    .command, on: member.position,
+                    for: .server(token: token, ordinal: ordinal), digest: digest,
+                    floor: group.checks.logs.lastCommitted)
+            }
+            group.requests.noteCalls(from: first)
+            trace.add(.proposed, member.id, at: now, UInt64(first), UInt64(digests.count))
+            group.requests.propose(first, batch, member, moment)
+        case .read(let token, let consistency, let timeout):
+            let call = group.requests.makeRead(
+                consistency, on: member, for: .server(token: token, ordinal: 0))
+            group.requests.observe(call, consistency, member, moment, timeout: timeout)
+        case .admin(let call): take(call, of: member, moment)
+        }
+    }
+
+    /// Sends what a member's server has for its clients.
+    func flushServer(_ member: SimulatedMember, _ moment: Moment) {
+        guard machines.hasFront else { return }
+        // A snapshot may have replaced a partly applied entry.
+        reportStatus(of: member, moment)
+        for output in machines.flush(member.position) {
+            switch output {
+            case .send(let stream, let bytes):
+                guard group.connections.streams.streams[stream].isOpenAtServer else { continue }
+                group.connections.send(.toUser(bytes), on: stream)
+            case .close(let stream):
+                guard group.connections.streams.streams[stream].isOpenAtServer else { continue }
+                group.connections.streams.closeAtServer(stream)
+                group.connections.send(.endToUser, on: stream)
+            }
+        }
+        // Commands that waited for a reply to leave: the member takes them in the next turn.
+        if collectRounds(member, moment) {
+            group.loops.wake(member)
+        }
+        planForServer(member)
+    }
+}

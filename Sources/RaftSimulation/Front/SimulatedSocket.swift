@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A script's end of a connection to a server. It gets the same events as a ``SimulatedUser``.
+package struct SimulatedSocket {
+    /// The server's number for the connection.
+    package let stream: Int
+    weak var connections: ClientConnections?
+
+    package func send(_ bytes: [UInt8]) { connections?.send(.toServer(bytes), on: stream) }
+
+    package func close() { connections?.closeSocket(stream) }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Runs the guard against copied data directories. Inquiries are answered at once, across partitions too.
+final class CopyInquiries: GroupPart {
+    /// Lets the guard's closures reach the world. Everything here runs on one thread.
+    private struct Starter: @unchecked Sendable {
+        unowned let inquiries: CopyInquiries
+        unowned let member: SimulatedMember
+    }
+
+    /// The guard for a process of a member.
+    /// - Parameter isOriginal: Whether it is the process that the world runs, whose start the peers get to know.
+    func copyGuard(for member: SimulatedMember, isOriginal: Bool = true) -> CopyGuard {
+        var configuration = NodeConfiguration(member: member.id, initialMembers: group.peers)
+        configuration.inquiryAddresses = [member.address]
+        let starter = Starter(inquiries: self, member: member)
+        return CopyGuard(
+            configuration, tag: UInt32(truncatingIfNeeded: member.life),
+            inquire: { starter.inquiries.answer(at: $0, about: $1) },
+            announce: { if isOriginal { starter.member.start = $0 } })
+    }
+
+    private func answer(at address: String, about subject: MemberID) -> InquiryAnswer? {
+        guard let peer = members.first(where: { $0.address == address }), peer.isServing,
+            let cluster = peer.replica?.cluster
+        else { return nil }
+        return InquiryAnswer(
+            responder: Introduction(cluster: cluster, member: peer.id),
+            start: peer.peerStarts[subject])
+    }
+
+    /// A member has connected to a peer, and learns its start as in a handshake.
+    func learnStart(of id: MemberID, by member: SimulatedMember) {
+        guard let start = members.first(where: { $0.id == id })?.start else { return }
+        member.peerStarts[id] = start
+    }
+
+    /// Somebody copies the directory of a running member and starts a second process on the copy, which must refuse.
+    func startCopy(of member: SimulatedMember) {
+        guard member.isServing, member.trouble.loss == nil else { return }
+        let copy = member.disk.clone()
+        copy.kill()
+        var writer = LogWriter(
+            fileSystem: copy, member: member.id, group: profile.options.group,
+            restore: machines.restoration(running: group.versions(of: member), values: nil),
+            copyGuard: copyGuard(for: member, isOriginal: false))
+        writer.run([.load]) { _ in }
+        guard writer.failure == nil else { return }
+        fail(
+            "a copy of a running member's directory does not start",
+            found: "a second process of member \(member.id) started on a copy",
+            expected: "the process refuses to start")
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Applies committed entries and writes snapshots, one slice at a time.
+final class EntryApplier: GroupPart {
+    /// Has a member apply what is committed: within this turn, or beside it.
+    /// - Returns: Whether it has.
+    func applyNext(_ member: SimulatedMember, _ moment: Moment) -> Bool {
+        guard !group.values.waitsForValues(member) else { return false }
+        if exchange(&member.values.holdsEntries, with: false) { planApplying(member) }
+        if member.applying.isEmpty {
+            let (entries, reads) = member.process.takeCommitted()
+            for read in reads { group.disks.submit(read, to: member) }
+            guard !entries.isEmpty else { return false }
+            member.applying = entries
+            if !member.appliesInTurns { planApplying(member) }
+        }
+        if member.appliesInTurns { applySlice(member, moment) }
+        return member.appliesInTurns
+    }
+
+    /// Has a member write a slice of its snapshot.
+    func capture(_ member: SimulatedMember, _ moment: Moment) {
+        if let failure = machines.stateFailure(member.position) {
+            group.values.failState(of: member, failure)
+            _ = group.actions.carryOut(member, moment)
+            return
+        }
+        let need = member.process.snapshotNeed()
+        // Hardly ever is there one: to ask the machine would cost more than to look.
+        if case .nothing = need, !member.isCapturing { return }
+        guard let part = machines.capture(member.position, need) else {
+            if case .nothing = need { member.isCapturing = false }
+            return
+        }
+        member.isCapturing = part.progress == .more
+        member.replica?.addToSnapshot(part)
+        _ = group.actions.carryOut(member, moment)
+        if part.progress == .more { group.loops.wake(member) }
+    }
+
+    func planApplying(_ member: SimulatedMember) {
+        let time = now + world.pace.apply.draw(&member.random)
+        group.schedule(.applied(member: member.position, life: member.life), at: time)
+    }
+
+    /// Applies what a member has in hand, up to an entry that is not done yet.
+    func applySlice(_ member: SimulatedMember, _ moment: Moment) {
+        guard let stream = member.stream, member.takesPart else { return }
+        guard !member.isBeingRead else { return }
+        scheduler.events += 1
+        var entries: [LogEntry] = []
+        swap(&entries, &member.applying)
+        var stateHash: UInt64 = 0
+        for (place, entry) in entries.enumerated() {
+            if group.values.waitsForValues(member)
+                || group.crashes?.survives(entry, member) == false
+            {
+                member.applying = Array(entries[place...])
+                break
+            }
+            do throws(RaftError) {
+                let result = try machines.apply(entry, on: member.position, awaiting: stream)
+                guard let result else {
+                    mark(.appliedInPart)
+                    member.replica?.holdReads()
+                    member.applying = Array(entries[place...])
+                    break
+                }
+                group.crashes?.applied(entry, on: member)
+                stateHash = result.stateHash
+                if result.wantsSnapshot { member.replica?.machineWantsSnapshot() }
+                group.checks.logs.applied(entry, stateHash: stateHash, by: member.position)
+                let checksum =
+                    group.corruption?.checksum(stateHash, on: member.id, at: entry.index)
+                    ?? stateHash
+                let said = member.process.applied(
+                    entry, own: result.own.last, deadline: result.deadline,
+                    digest: { _ in stateHash == 0 ? nil : .hash(checksum) }, at: moment)
+                group.upgrades.checkVersion(
+                    of: member, after: entry, in: result.version, says: said)
+                group.requests.acknowledge(result.own, entry, member)
+                group.servers.reportStatus(of: member, moment)
+            } catch {
+                return group.values.failState(of: member, error)
+            }
+        }
+        member.replica?.hasApplied(for: .milliseconds(20))
+        trace.add(
+            .applied, member.id, at: now, entries.last?.index.rawValue ?? 0, stateHash)
+    }
+}

@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Starts, stops and kills the members of a group.
+final class Supervisor: GroupPart {
+    /// True if a member may exit with an error without failing the run.
+    var toleratesRefusals: Bool = false
+
+    func planRestart(_ member: SimulatedMember, after time: Interval) {
+        // The program of its host restarts a member of a hosted group.
+        guard !member.group.isHosted else { return }
+        member.group.schedule(.restart(member: member.position, life: member.life), at: now + time)
+    }
+
+    /// What a member's process is told when it starts.
+    static func configuration(
+        of member: MemberID, among peers: [Peer], _ profile: SimulationProfile
+    ) -> NodeConfiguration {
+        var configuration = NodeConfiguration(member: member, initialMembers: peers)
+        configuration.options = profile.options
+        configuration.applySliceBytes = profile.member.applySliceBytes
+        configuration.segmentBytes = profile.member.segmentBytes
+        return configuration
+    }
+
+    /// The process of a member's next life.
+    private func process(of member: SimulatedMember) -> Member {
+        let random = SplitMix64(seed: member.random.next())
+        var secrets = random.split("secret")
+        return Member(
+            member.process.configuration, abilities: Abilities(machine: group.versions(of: member)),
+            isCommand: machines.commandCheck, logOptions: group.logOptions,
+            location: member.disk.location, random: random, secret: secrets.next())
+    }
+
+    /// Starts a member's process on what its disk holds.
+    func start(_ member: SimulatedMember) {
+        guard !member.isUp, !member.isSpare else { return }
+        member.forget(process(of: member))
+        if !group.isHosted, let hosting = world.hosting {
+            member.host.process = HostProcess(on: member.host, in: world, hosting)
+        }
+        member.process.inspector = machines.inspector
+        group.crashes?.start(member)
+        machines.reset(
+            member.position, running: group.versions(of: member), at: member.moment(now).monotonic)
+        member.nodeCalls = machines.attachNode(of: member.position)
+        member.nodeCalls?.wake = { [unowned member, unowned loops = group.loops] in
+            loops.wake(member)
+        }
+        member.beginLife()
+        if group.isHosted {
+            member.values.start(on: member.disk, sharingBudgetWith: member.primary.values)
+        } else {
+            member.values.startProcess(on: member.disk, profile.valueFiles)
+        }
+        member.logWriter = LogWriter(
+            fileSystem: member.disk, member: member.id, group: profile.options.group,
+            restore: machines.restoration(
+                running: group.versions(of: member), values: member.values.directory),
+            copyGuard: group.isHosted ? nil : group.copies.copyGuard(for: member))
+        member.state = .running
+        member.appliesInTurns = member.random.next(below: 2) == 0
+        trace.add(.start, member.id, at: now, UInt64(member.life))
+        recorder?.starts(member, at: now)
+        _ = group.actions.carryOut(member, member.moment(now))
+        if !group.isHosted, let process = member.host.process { world.hosting?.onStart(process) }
+    }
+
+    /// Has a member go down, and come up again when it has been down for so long; when all is healed if nil.
+    func takeDown(_ member: SimulatedMember, _ kind: CrashKind, for time: Interval?) {
+        if group.isHosted {
+            return world.primary.supervisor.takeDown(member.primary, kind, for: time)
+        }
+        guard kind == .stop else {
+            crash(member, kind)
+            if let time { planRestart(member, after: time) }
+            return
+        }
+        member.downAfterStop = time
+        guard let process = member.host.process else { return stop(member) }
+        if let shutDown = process.onShutDown { shutDown() } else { process.stop() }
+    }
+
+    /// Asks one member to finish its calls and close its log.
+    func stop(_ member: SimulatedMember) {
+        noteStop(member)
+        member.rules.askedToStop(member)
+        let moment = member.moment(now)
+        member.process.stop(at: moment)
+        _ = group.actions.carryOut(member, moment)
+        // A paused process is asked, too, and finds it out later.
+        group.loops.wake(member)
+    }
+
+    /// Ends a member's process, in the middle of whatever its lanes are at.
+    func crash(_ member: SimulatedMember, _ kind: CrashKind) {
+        member.host.process?.end(kind)
+        world.primary.supervisor.kill(member.primary, kind)
+    }
+
+    /// Ends one member of a process that dies.
+    func kill(_ member: SimulatedMember, _ kind: CrashKind) {
+        guard member.isUp else { return }
+        recorder?.goesDown(member, "\(kind)", at: now)
+        noteCrash(member)
+        group.values.abandonValueJobs(of: member)
+        abandonWork(of: member)
+        var isSilent = false
+        switch kind {
+        case .stop, .kill:
+            member.disk.kill()
+            // Whether the pages are still there when it is started again is anybody's guess.
+            if member.random.next(below: 2) == 0 { member.disk.dropCaches() }
+        case .powerCut(let policy):
+            isSilent = true
+            member.disk.crash(policy, random: &member.random)
+            if member.disk.incidents.filesCutShort > 0 { mark(.unsyncedLost) }
+            // Another boot, another boot clock.
+            if !group.isHosted {
+                member.host.clock.bootOffset = member.random.next(below: 1_000_000_000_000)
+            }
+        }
+        end(member, .down, silently: isSilent)
+        trace.add(.down, member.id, at: now, isSilent ? 1 : 0)
+    }
+
+    private func noteCrash(_ member: SimulatedMember) {
+        switch member.process.phase {
+        case .loading, .ended: break
+        case .founding: mark(.crashedWhileFounding)
+        case .recovering, .mending: mark(.crashedWhileRecovering)
+        case .serving, .draining: if !member.logTaken.isEmpty { mark(.crashedWhileWriting) }
+        case .closing: mark(.crashedWhileClosing)
+        }
+    }
+
+    private func noteStop(_ member: SimulatedMember) {
+        switch member.process.phase {
+        case .loading, .founding, .recovering, .mending: mark(.stoppedWhileStarting)
+        case .serving: mark(.stopped)
+        case .draining, .closing, .ended: break
+        }
+    }
+
+    /// The lanes get some way through what they are at, and no further.
+    private func abandonWork(of member: SimulatedMember) {
+        guard !member.logTaken.isEmpty || !member.readerJobs.isEmpty else { return }
+        let operations = Int(member.random.next(below: 10))
+        member.disk.stop(after: member.disk.operationCount + operations)
+        if let job = member.readerJobs.first, case .prepareSegment = job,
+            member.random.next(below: 2) == 0
+        {
+            _ = member.reader?.run(job)
+        }
+        _ = group.disks.performLogJobs(of: member)
+    }
+
+    /// A member's process has ended by itself: as it was asked to, or because it cannot or will not go on.
+    func ended(_ member: SimulatedMember, because error: RaftError?) {
+        if group.isHosted { group.servers.failCalls(of: member) }
+        defer { if group.isHosted { member.host.process?.ended(member, because: error) } }
+        guard let error else {
+            checkNoPendingCalls(by: member)
+            let downFor = member.downAfterStop
+            recorder?.goesDown(member, "shuts down on request", at: now)
+            end(member, .down)
+            trace.add(.down, member.id, at: now, 3)
+            if let downFor { planRestart(member, after: downFor) }
+            return
+        }
+        let verdict = group.losses.verdict(on: error, of: member)
+        trace.add(.down, member.id, at: now, 2)
+        recorder?.goesDown(member, "exits: \(error.message)", at: now)
+        member.disk.kill()
+        switch verdict {
+        case .startAgain(let downFor):
+            end(member, .down)
+            planRestart(member, after: downFor)
+        case .lost:
+            end(member, .ended(error))
+            group.checks.logs.lost(member.position)
+        case .unexcused:
+            end(member, .ended(error))
+            group.checks.logs.lost(member.position)
+            guard !toleratesRefusals else { return }
+            fail(
+                "a member goes on as long as its disk does",
+                found: "member \(member.id) exited: \(error.code), \(error.message)",
+                expected: "the member keeps running")
+        }
+    }
+
+    /// A member that was asked to end leaves nobody waiting.
+    private func checkNoPendingCalls(by member: SimulatedMember) {
+        guard let call = group.requests.calls.open(of: member.position).first else { return }
+        fail(
+            "a member that ends as it was asked to has told everybody",
+            found: "member \(member.id) exited while call \(call) was pending",
+            expected: "no pending calls")
+    }
+
+    func end(
+        _ member: SimulatedMember, _ state: SimulatedMember.State, silently: Bool = false
+    ) {
+        for call in group.requests.calls.open(of: member.position) {
+            // Its client sees the connection break.
+            let isCommand = group.requests.calls.calls[call].kind == .command
+            group.requests.finish(call, isCommand ? .unknown : .unavailable)
+        }
+        if !group.isHosted { member.host.process?.end(.kill) }
+        group.crashes?.end(member)
+        member.forget(process(of: member))
+        member.endLife(at: now)
+        member.state = state
+        group.connections.breakClientStreams(of: member)
+        member.tunnel = nil
+        if !group.isHosted { world.transports.stopTransport(of: member, silently: silently) }
+    }
+
+    /// A member that is down loses all that is on its disk.
+    func wipe(_ member: SimulatedMember) {
+        precondition(!member.isUp, "wiping the disk under member \(member.id) while it runs")
+        member.host.volume.lose(member.disk)
+        member.disk = SimulatedDisk()
+        member.hasJoined = false
+        // Its starts are counted from the beginning again. Other checks keep it out of a cluster that has served.
+        for peer in members { peer.peerStarts[member.id] = nil }
+        member.trouble.loss = .wiped(wasFounded: group.losses.isBootstrapped)
+        group.checks.logs.wiped(member.position)
+    }
+
+    /// Somebody starts the program once more on a directory that is in use: that process ends with a clear
+    /// word, and the first one does not notice. So does a process on a copy of the directory.
+    /// - Returns: False if the directory is not in use yet.
+    func startTwice(_ member: SimulatedMember) -> Bool {
+        guard member.isUp, member.stream != nil else { return false }
+        var intruder = process(of: member)
+        var writer = LogWriter(
+            fileSystem: member.disk, member: member.id, group: profile.options.group,
+            restore: machines.restoration(running: group.versions(of: member), values: nil))
+        let moment = member.moment(now)
+        var end: RaftError?
+        while let action = intruder.nextAction() {
+            switch action {
+            case .write(let job): writer.run([job]) { intruder.take($0, at: moment) }
+            case .close:
+                writer.close()
+                intruder.closed(because: writer.failure)
+            case .end(let error): end = error
+            case .startTransport, .introduce, .stopTransport, .send, .refuse, .read, .openReader,
+                .begin, .discardState, .rest, .tell, .carryOut, .connect:
+                break
+            }
+        }
+        mark(.startedTwice)
+        group.copies.startCopy(of: member)
+        if end?.code != .directoryLocked {
+            fail(
+                "a directory serves one process",
+                found: "member \(member.id) was started twice; the second process exited with: "
+                    + (end.map { "\($0)" } ?? "(still running)"), expected: "directoryLocked")
+        }
+        return true
+    }
+}

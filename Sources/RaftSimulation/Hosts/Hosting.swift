@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// Owns what a run with hosted groups adds: the hosts' processes, and the share of the faults that their replicas get.
+package final class Hosting {
+    /// Something that one host sends to another.
+    package enum Message {
+        /// A frame of a hosted group, or of the primary group if the id is nil.
+        case frame(Frame, GroupID?)
+        case packet
+    }
+
+    /// Returns true for the messages that a scripted test wants lost.
+    package var drops: ((_ from: MemberID, _ to: MemberID, Message) -> Bool)?
+    /// Called when a process has started its member of the primary group.
+    var onStart: (HostProcess) -> Void = { _ in }
+    /// The longest time that a frame has waited in a host's outbox, which adds to its age.
+    var longestOutboxWait: Interval = .milliseconds(0)
+    var random: SplitMix64
+
+    private unowned let world: World
+    /// With the budget `minority`, the only host that may lose data, so that every group of three keeps a majority.
+    private var victim: MemberID?
+
+    init(_ world: World, random: SplitMix64) {
+        self.world = world
+        self.random = random
+    }
+
+    /// Asks the fault budget whether a host may lose replicas.
+    package func takeLoss(on host: MemberID) -> Bool {
+        let budget: FaultBudget = world.profile.faults.budget
+        guard budget == .minority else { return budget == .unlimited }
+        victim = victim ?? host
+        return victim == host
+    }
+
+    /// Draws the host that a fault for the leader hits: that of any group's leader.
+    func drawLeader() -> SimulatedMember? {
+        random.pick(world.groups.compactMap(\.leader))?.primary
+    }
+
+    /// Passes a fault that hits a single member on to one of its host's replicas, in most cases.
+    /// - Parameter group: The group whose member it must hit; nil to draw one.
+    /// - Returns: Whether the fault had an effect; nil if it is left for the host and its member of the primary group.
+    func passOn(_ fault: Fault, to group: SimulatedGroup?) -> Bool? {
+        guard let (target, aim) = Self.aim(fault) else {
+            record(fault)
+            return nil
+        }
+        let host: SimulatedHost = world.primary.resolve(target).host
+        if let group {
+            guard group.isHosted else { return nil }
+            return group.members.last { $0.host === host }.map {
+                group.faults.inject(aim(.member($0.id)))
+            } ?? false
+        }
+        let replicas: [SimulatedMember] = host.process?.replicas ?? []
+        // A host that loses its member of the primary group loses all replicas, which needs an operator.
+        guard fault.isDestroying || random.below(replicas.count + 1) > 0 else { return nil }
+        guard let replica = random.pick(replicas) else { return false }
+        if fault.isDestroying, !(replica.group.losses.mayDestroy(replica) && takeLoss(on: host.id))
+        {
+            return false
+        }
+        let aimed: Fault = aim(.member(replica.id))
+        world.scheduler.log(
+            "the fault hits group \(replica.group.profile.options.group.rawValue): \(aimed)")
+        return replica.group.faults.inject(aimed)
+    }
+
+    /// The target of a fault that hits a single member, and the same fault for another target.
+    private static func aim(_ fault: Fault) -> (FaultTarget, (FaultTarget) -> Fault)? {
+        switch fault {
+        case .failDisk(let target, let operation, let reason, let time):
+            (target, { .failDisk($0, operation, reason, downFor: time) })
+        case .crashWriting(let target, let kind, let limit, let time):
+            (target, { .crashWriting($0, kind, within: limit, downFor: time) })
+        case .wipe(let target, let time): (target, { .wipe($0, downFor: time) })
+        case .damageDisk(let target, let damage): (target, { .damageDisk($0, damage) })
+        case .lie(let target): (target, { .lie(to: $0) })
+        case .transfer(let target, _): (target, { .transfer(asking: $0, to: nil) })
+        case .crash, .crashAll, .pause, .partition, .flap, .clog, .slow, .reset, .wrongAddress,
+            .foreignCluster, .stallDisk, .stepClock, .fallReading, .fillDisk, .slowDisk,
+            .driftClock, .freezeClock, .startTwice, .changeMembers, .upgrade:
+            nil
+        }
+    }
+
+    /// Shows a fault of hosts in the timelines of the groups that have members there.
+    private func record(_ fault: Fault) {
+        guard let span = world.primary.recorder?.faults.all.last else { return }
+        for group in world.groups.dropFirst() {
+            func member(on host: MemberID) -> MemberID? {
+                group.members.last { $0.host.id == host }?.id
+            }
+            let links: [SimulationRecording.FaultSpan.Link] = span.links.compactMap {
+                guard let from = member(on: $0.from), let to = member(on: $0.to) else { return nil }
+                return .init(from: from, to: to)
+            }
+            group.recorder?.faults.append(
+                .init(
+                    text: "hosts: \(span.text)", members: span.members.compactMap(member),
+                    links: links, begin: span.begin, end: span.end))
+        }
+    }
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// Owns the folder in which a host keeps the data directories of its replicas.
+///
+/// Creating, renaming and removing a directory are durable only after ``sync()``.
+package final class SimulatedVolume {
+    private typealias Listing = [String: SimulatedDisk]
+
+    /// The operations that still succeed in a process that is about to die; nil in any other.
+    var remainingOperations: Int?
+    var fullness: FullDisk? {
+        didSet { for disk in disks { disk.fill(fullness) } }
+    }
+
+    private var visible: Listing = [:]
+    /// The states before each unsynced change, to any of which a power cut can return.
+    private var earlier: [Listing] = []
+    private var unmounted: Listing?
+
+    package var names: [String] { visible.keys.sorted() }
+    package var disks: [SimulatedDisk] { names.compactMap { visible[$0] } }
+    package subscript(name: String) -> SimulatedDisk? { visible[name] }
+
+    /// Opens a directory, and creates it if it is missing.
+    package func open(_ name: String) throws(RaftError) -> SimulatedDisk {
+        if let disk = visible[name] { return disk }
+        let disk: SimulatedDisk = SimulatedDisk()
+        disk.fill(fullness)
+        try change { $0[name] = disk }
+        if remainingOperations == 0 { disk.stop(after: 8) }
+        return disk
+    }
+
+    package func rename(_ name: String, to newName: String) throws(RaftError) {
+        guard visible[name] != nil, visible[newName] == nil else {
+            throw RaftError(.inputOutput, "cannot rename \(name) to \(newName)")
+        }
+        try change { $0[newName] = $0.removeValue(forKey: name) }
+    }
+
+    /// Removes the files of a directory, and then the directory.
+    package func remove(_ name: String) throws(RaftError) {
+        try beginOperation()
+        visible[name]?.state = SimulatedDiskState()
+        try change { $0[name] = nil }
+    }
+
+    package func sync() throws(RaftError) {
+        try beginOperation()
+        earlier = []
+    }
+
+    /// Replaces the folder by an empty one. Call it only while the process is down.
+    package func unmount() {
+        guard unmounted == nil else { return }
+        (unmounted, visible, earlier) = (visible, [:], [])
+    }
+
+    /// Brings the folder back, which hides what was stored in the meantime. Call it only while the process is down.
+    package func mount() {
+        guard let listing = unmounted.take() else { return }
+        (visible, earlier) = (listing, [])
+        for disk in disks { disk.fill(fullness) }
+    }
+
+    /// Loses a directory for good.
+    func lose(_ disk: SimulatedDisk) {
+        (visible, earlier) = (visible.filter { $0.value !== disk }, [])
+    }
+
+    func crash(_ kind: CrashKind, _ random: inout SplitMix64) {
+        remainingOperations = nil
+        guard case .powerCut(let policy) = kind else { return disks.forEach { $0.kill() } }
+        (visible, earlier) = (random.pick(earlier + [visible]) ?? visible, [])
+        for disk in disks { disk.crash(policy, random: &random) }
+    }
+
+    private func change(_ body: (inout Listing) -> Void) throws(RaftError) {
+        try beginOperation()
+        earlier.append(visible)
+        body(&visible)
+    }
+
+    private func beginOperation() throws(RaftError) {
+        guard remainingOperations != 0 else {
+            throw RaftError(.inputOutput, "the process has ended")
+        }
+        remainingOperations? -= 1
+    }
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Owns the ghost state of a group's logs, time and membership, and checks every output of a member against it.
+final class GroupChecks: GroupPart {
+    var logs: LogJudge
+    var times: TimeJudge
+    var memberships: MembershipChecker
+
+    override init(_ group: SimulatedGroup) {
+        let docket: Docket = group.docket
+        logs = LogJudge(members: group.ids, founders: group.peers.map(\.id), docket: docket)
+        times = TimeJudge(docket: docket)
+        memberships = MembershipChecker(initialMembers: group.peers, docket: docket)
+        super.init(group)
+    }
+
+    func checkRules(
+        sending message: WireMessage, to peer: MemberID, _ member: SimulatedMember, _ moment: Moment
+    ) {
+        if case .message(let message) = message {
+            member.rules.sent(message, to: peer, by: member, &logs, at: moment.monotonic)
+        } else if case .membership(.dismissal(let index)) = message {
+            memberships.dismissed(peer, since: index, by: member.id)
+        }
+    }
+
+    /// What a member begins with has to be the state that everybody had then.
+    func checkRestored(_ member: SimulatedMember) {
+        let (index, _) = machines.applied(member.position)
+        let hash = machines.stateHash(member.position)
+        // Of what can't be read it will say so itself.
+        guard machines.stateFailure(member.position) == nil else { return }
+        logs.restored(hash, at: index, by: member.position)
+    }
+
+    /// Whoever reads a log wants to know of each time a disk hangs, and of its end, once.
+    func checkStallReport(isSilent: Bool, _ member: SimulatedMember) {
+        if member.isDiskSilent == isSilent {
+            fail(
+                "of a disk that hangs its member speaks once, and once when it answers",
+                found:
+                    "\(member.id) reported twice that its disk \(isSilent ? "stalled" : "recovered")",
+                expected: "one report per change")
+        }
+        member.isDiskSilent = isSilent
+    }
+
+    /// Has the log of a member judged that has just recovered it.
+    ///
+    /// Now and then it is all read again, by way of the map that later reads rely on; else what recovery
+    /// itself has read is taken for the end of it.
+    func audit(_ recovered: RecoveredLog, _ member: SimulatedMember) {
+        guard case .recovering(let founding) = member.process.phase else { return }
+        // The judge's own reading must find nothing in the way.
+        let failures = member.disk.state.failures
+        member.disk.state.failures.removeAll()
+        defer { member.disk.state.failures = failures }
+        var entries: [LogEntry] = []
+        let base = recovered.terms.base.index
+        let known = recovered.boot % 4 == 0 ? [] : recovered.tail
+        let last = LogIndex(recovered.lastIndex.rawValue - UInt64(known.count))
+        while base + entries.count < last {
+            let next = base + entries.count + 1
+            guard
+                let job = recovered.map.readJob(
+                    from: next, through: last, maximumBytes: 1 << 20),
+                let read = try? WriteAheadLog.read(
+                    job, in: member.disk, identity: founding.identity),
+                !read.isEmpty
+            else { break }
+            entries += read
+        }
+        if base + entries.count == last { entries += known }
+        let (kept, count) = logs.recovered(recovered, entries: entries, by: member.position)
+        if kept < count {
+            mark(.tailLost)
+            recorder?.note(.tailLost, member.id, "\(count - kept) entries lost", at: now)
+        }
+        if kept > 0 { mark(.tailKept) }
+        if let state = recovered.state {
+            mark(.startedFromSnapshot)
+            member.rules.snapshots.trusted(state.snapshot, in: SnapshotFiles(disk: member.disk))
+            if recovered.terms.base == state.snapshot.last { member.ownSnapshots = 0 }
+        }
+        if profile.valueFiles.isEnabled { group.snapshots.manifests.checkFiles(of: member) }
+        if recovered.isWhole { group.losses.noteWhole(member) }
+        trace.add(
+            .recovered, member.id, at: now, recovered.lastIndex.rawValue,
+            recovered.hardState.term.rawValue, recovered.boot)
+    }
+
+    /// A member has heard that it has a new connection to another: of what it sent on the old one nobody
+    /// knows what has come, so a leader takes none of it for delivered.
+    func checkConnection(to peer: MemberID, _ channel: Frame.Channel, _ member: SimulatedMember) {
+        guard channel == .bulk, member.isServing, let glance = member.replica?.glance(),
+            let progress = glance.progress.first(where: { $0.member == peer })
+        else { return }
+        if progress.mode == .replicate {
+            fail(
+                "a leader asks anew where the logs part when a connection is made anew",
+                found:
+                    "\(member.id), leader of term \(glance.hardState.term), continues with entry "
+                    + "\(progress.next) for \(peer)",
+                expected: "a probe that \(peer) accepts or rejects, before further appends")
+        }
+    }
+
+    /// A new leader's clock begins.
+    func checkClockStart(of member: SimulatedMember, in term: Term, _ moment: Moment) {
+        guard let clock = member.replica?.glanceAtClock(at: moment) else { return }
+        var isSet = false
+        switch member.replica?.clockBeginning {
+        case .wallClocks?, .log?:
+            isSet = true
+            mark(.timeSetByWallClocks)
+            if !logs.isElectedByIgnorance(member.id, in: term) {
+                fail(
+                    "wall clocks set the time only where nobody knows it",
+                    found: "\(member.id), leader of term \(term), starts at cluster time \(clock)",
+                    expected: "the cluster time that one of its voters received from a leader")
+            }
+        case .others?: mark(.timeTakenFromVoters)
+        case .own?, nil: break
+        }
+        times.elected(member.id, in: term, clock, isSet: isSet, at: now)
+    }
+
+    /// What a member tells of its clocks.
+    func checkClocks(_ output: ReplicaOutput, _ glance: Replica.Glance) {
+        if glance.hasReadsAwaitingTime { mark(.readAwaitedTick) }
+        for event in output.clockEvents {
+            if case .raised = event { mark(.clockAlarmRaised) }
+        }
+    }
+
+    /// The earliest reading of a leader's clock; nil if nobody leads.
+    var timeFloor: TimeFloor? {
+        var earliest: ClusterTime?
+        for member in members where member.standing?.role == .leader {
+            guard let clock = member.replica?.glanceAtClock(at: member.moment(now)) else {
+                continue
+            }
+            earliest = min(earliest ?? clock, clock)
+        }
+        return earliest.map { TimeFloor(term: times.newestTerm, clock: $0) }
+    }
+
+    /// A linearizable read sees nothing that had expired when it was made: the log was brought so far first.
+    func checkTime(of call: CallJudge.Call, _ member: SimulatedMember) {
+        guard let floor = call.time, floor.term == times.newestTerm,
+            let deadline = machines.nextDeadline(member.position), deadline <= floor.clock
+        else { return }
+        let applied = machines.applied(member.position).time
+        guard applied < floor.clock else { return }
+        fail(
+            "a read sees nothing that had expired when it was made",
+            found:
+                "member \(member.id) has an expiry due at \(deadline), but its applied time is \(applied)",
+            expected: "\(floor.clock), the leader's time when the read started")
+    }
+
+    /// By how much cluster time was wrong so far; what lies between two looks at it included.
+    var timeBounds: TimeBounds {
+        func interval(_ nanoseconds: Int) -> Interval {
+            Interval(nanoseconds: UInt64(nanoseconds) + 20_000_000)
+        }
+        return TimeBounds(early: interval(times.gain), late: interval(times.delay))
+    }
+
+    func judge(
+        _ output: ReplicaOutput, _ member: SimulatedMember, _ moment: Moment
+    ) -> Replica.Glance? {
+        guard let glance = member.replica?.glance() else { return nil }
+        let (hardState, role) = (glance.hardState, glance.role)
+        let leads = role == .leader && member.ledTerm == hardState.term
+        if logs.sees(glance, of: member.position, leads: leads) {
+            mark(.truncated)
+            recorder?.note(.truncation, member.id, "discards conflicting entries", at: now)
+        }
+        for job in output.logJobs { logs.submitted(job, by: member.position) }
+        // It may have led, committed and stepped down in one turn.
+        var terms = member.ledTerm.map { [$0] } ?? []
+        for state in output.roleChanges {
+            trace.add(
+                .role, member.id, at: now, UInt64(state.role.rawValue), state.term.rawValue,
+                UInt64(state.leader?.rawValue ?? 0))
+            guard state.role == .leader else { continue }
+            mark(.elected)
+            recorder?.note(.election, member.id, "leads term \(state.term)", at: now)
+            terms.append(state.term)
+            logs.elected(member.position, in: state.term)
+            checkClockStart(of: member, in: state.term, moment)
+            group.probes.probeOthers(than: member)
+            logs.checkMandate(of: member.position, in: state.term)
+        }
+        for progress in glance.progress {
+            logs.checkMatch(
+                progress.match, of: progress.member, leader: member.position, in: hardState.term)
+            let mark = logs.checkSearch(progress, leader: member.position, in: hardState.term)
+            if let mark { self.mark(mark) }
+        }
+        if role == .leader, let clock = member.replica?.glanceAtClock(at: moment) {
+            times.shows(clock, of: member.id, in: hardState.term, at: now)
+        }
+        checkClocks(output, glance)
+        group.upgrades.checkVersionRise(glance.versionRise, by: member)
+        member.ledTerm = role == .leader ? hardState.term : nil
+        let entries = logs.commits(member.position, through: glance.commitIndex, leading: terms)
+        for entry in entries {
+            if entry.kind == .tick { mark(.ticked) }
+            if entry.kind == .configuration { group.changes.admit(by: entry) }
+            group.upgrades.versionJudge.committed(entry)
+            group.crashes?.committed(entry)
+            do throws(RaftError) {
+                let reference = try machines.commit(entry)
+                group.requests.calls.committed(entry, outputs: reference.outputs)
+                group.sessions.checkSessions(entry, reference)
+                logs.gives(reference.stateHash, at: entry.index)
+            } catch {
+                fail("what is committed can be applied", found: "\(error)", expected: "an output")
+            }
+        }
+        if leads, logs.ghosts[member.position].isReconfigured, let core = member.replica?.core {
+            memberships.appended(by: core, at: moment.monotonic)
+        }
+        if !output.logJobs.isEmpty {
+            logs.checkCommitsWritten(by: member.position, jobs: output.logJobs.count)
+        }
+        return glance
+    }
+}

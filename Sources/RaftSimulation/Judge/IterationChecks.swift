@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Checks what must hold for a member after each iteration: leases, bounds and deadlines.
+final class IterationChecks: GroupPart {
+    /// A member's core is sound after a turn, and what waits in it is within its limits.
+    func checkBounds(of member: SimulatedMember, _ glance: Replica.Glance) {
+        if let violation = member.replica?.glanceAtInvariants() {
+            fail(
+                "what a member's core knows fits together", found: "\(member.id): \(violation)",
+                expected: "all invariants of the core hold")
+        }
+        guard let queues = member.replica?.glanceAtQueues() else { return }
+        let limits = profile.options.core
+        bound("reads", queues.reads, limits.waitingReads, member)
+        // One more may tell that it is given up.
+        bound("parts of a snapshot", queues.snapshotParts, 5, member)
+        for place in glance.progress.indices {
+            bound("appends", glance.progress[place].inflightCount, limits.inflightMessages, member)
+        }
+    }
+
+    private func bound(
+        _ what: StaticString, _ count: Int, _ limit: Int, _ member: SimulatedMember
+    ) {
+        guard count > limit else { return }
+        fail(
+            "every queue is within its bound",
+            found: "\(count) \(what) are queued on member \(member.id)",
+            expected: "at most \(limit)")
+    }
+
+    /// As long as a leader takes itself for the only one, a majority has promised to vote for nobody else. A broken promise
+    /// does harm only when somebody is elected at that moment; it is noticed when it is made.
+    func checkLease(
+        of leader: SimulatedMember, _ glance: Replica.Glance, at moment: Moment
+    ) {
+        guard profile.options.core.usesLeases, glance.role == .leader,
+            let (end, voters) = leader.replica?.glanceAtLease(at: moment)
+        else { return }
+        if end <= moment.monotonic {
+            return fail(
+                "a lease is not used after its end",
+                found: "\(leader.id) holds a lease at \(moment.monotonic.nanoseconds) ns",
+                expected: "no lease from \(end.nanoseconds) ns on")
+        }
+        leader.rules.holdsLease(until: end, among: voters)
+        let ends = leader.worldTime(end)
+        // No promise holds against a successor, however late the order reaches it.
+        if group.checks.logs.ghosts[leader.position].toldSuccessorIn == glance.hardState.term {
+            fail(
+                "a leader that has told a successor to campaign has no lease",
+                found: "\(leader.id) holds a lease until \(ends.nanoseconds) ns",
+                expected: "no lease in term \(glance.hardState.term)")
+            return
+        }
+        func keeps(_ voter: MemberID) -> Bool {
+            // Who does not run promises anew when it comes back.
+            guard voter != leader.id,
+                let promise = members.first(where: { $0.id == voter })?.promisedUntil
+            else { return true }
+            return promise >= ends
+        }
+        guard !voters.quorumSatisfies(keeps) else { return }
+        fail(
+            "a lease rests on the promises of a majority",
+            found: "\(leader.id) holds a lease until \(ends.nanoseconds) ns, with the promises of "
+                + "\(voters.members.map(\.id).filter(keeps))",
+            expected: "a majority of \(voters)")
+    }
+
+    /// A leader whose disk hangs, while those of a majority go on, hands over.
+    func checkDiskStall(of member: SimulatedMember, _ glance: Replica.Glance) {
+        let isCommitting = glance.commitIndex > max(member.silentCommit, glance.durableIndex)
+        guard glance.role == .leader, member.isDiskSilent, !glance.isHandingOver else {
+            member.silentCommits = 0
+            return
+        }
+        member.silentCommit = glance.commitIndex
+        if isCommitting { member.silentCommits += 1 }
+        guard member.silentCommits > 24 else { return }
+        fail(
+            "a leader whose disk hangs hands over",
+            found: "\(member.id) still leads, although entries were committed without its disk in "
+                + "\(member.silentCommits) event-loop iterations",
+            expected: "another leader")
+    }
+
+    /// A loop whose deadline has passed after it has looked at it would spin.
+    func checkRest(
+        _ member: SimulatedMember, _ moment: Moment, _ deadline: MonotonicTime?, hadInputs: Bool
+    ) {
+        guard let deadline, deadline <= moment.monotonic, !hadInputs else {
+            member.idleTurns = 0
+            return
+        }
+        member.idleTurns += 1
+        guard member.idleTurns > 3, let core = member.replica?.core else { return }
+        fail(
+            "a turn leaves no deadline in the past",
+            found: "member \(member.id), \(core.role) in term \(core.term), leader "
+                + "\(core.leader.map { "\($0)" } ?? "unknown"): its deadline passed "
+                + "\((moment.monotonic - deadline).nanoseconds) ns ago, after "
+                + "\(member.idleTurns) iterations without input",
+            expected: "a deadline in the future: the loop would spin")
+    }
+}
+
+extension SimulatedMember {
+    /// Until when it votes for nobody but its leader, in the world's time; nil if it does not run.
+    fileprivate var promisedUntil: MonotonicTime? {
+        (replica?.glanceAtPromise()).map(worldTime)
+    }
+}

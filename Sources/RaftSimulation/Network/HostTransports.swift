@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Connects the members of the primary group to the network.
+final class HostTransports: GroupPart {
+    func send(_ frame: Frame, from member: SimulatedMember) {
+        member.host.sentFrames += 1
+        if world.network.profile.isOrdered {
+            return world.network.send(frame, from: member.position, at: now)
+        }
+        guard let to = ids.firstIndex(of: frame.peer) else { return }
+        world.network.sendUnordered(
+            frame, from: member.position, to: to, at: now, into: &scheduler.heap)
+    }
+
+    /// Writes the frames that a host has queued.
+    func flush(_ host: SimulatedHost) {
+        world.network.flush(host.position, at: now, into: &scheduler.heap)
+    }
+
+    func happen(_ event: NetworkEvent) {
+        world.network.happen(event, at: now, into: &scheduler.heap)
+        takeReports()
+    }
+
+    /// Hands what the transports have reported to their members.
+    func takeReports() {
+        if !world.network.reached.isEmpty {
+            for mark in world.network.reached { self.mark(mark) }
+            world.network.reached.removeAll(keepingCapacity: true)
+        }
+        guard !world.network.reports.isEmpty else { return }
+        // Strangers have nobody to tell.
+        for report in world.network.reports
+        where report.member < members.count && members[report.member].isUp {
+            let member = members[report.member]
+            group.loops.deliver(report.event, sent: report.sent, to: member)
+        }
+        world.network.reports.removeAll(keepingCapacity: true)
+    }
+
+    /// A member's process has started its transport.
+    func startTransport(of member: SimulatedMember, as introduction: Introduction) {
+        guard world.network.profile.isOrdered else {
+            world.network.startUnordered(member.position)
+            for peer in members where peer !== member {
+                planConnect(member, to: peer.position, soon: true)
+            }
+            return
+        }
+        world.network.start(member.position, as: introduction, at: now, into: &scheduler.heap)
+        takeReports()
+    }
+
+    /// A member says from now on that it is of the cluster: its connections are made anew.
+    func introduce(_ member: SimulatedMember, as introduction: Introduction) {
+        guard world.network.profile.isOrdered else {
+            for peer in members where peer !== member {
+                resetUnordered(member.position, peer.position)
+                resetUnordered(peer.position, member.position)
+            }
+            return
+        }
+        world.network.introduce(member.position, as: introduction, at: now, into: &scheduler.heap)
+        takeReports()
+    }
+
+    /// A member's process has ended.
+    /// - Parameter isSilent: Whether its machine is gone as well, and tells nobody.
+    func stopTransport(of member: SimulatedMember, silently isSilent: Bool) {
+        guard world.network.profile.isOrdered else {
+            for peer in world.network.stopUnordered(member.position) {
+                tellDisconnected(at: peer, from: member.position)
+            }
+            for peer in members where peer !== member && peer.isUp {
+                planConnect(peer, to: member.position, soon: false)
+            }
+            return
+        }
+        world.network.stop(member.position, silently: isSilent, at: now, into: &scheduler.heap)
+        takeReports()
+    }
+
+    /// Breaks the connections from one member to another.
+    /// - Returns: False if they are the same.
+    func reset(_ from: Int, _ to: Int) -> Bool {
+        guard from != to else { return false }
+        if world.network.profile.isOrdered {
+            world.network.reset(from, to, at: now, into: &scheduler.heap)
+        } else {
+            resetUnordered(from, to)
+        }
+        return true
+    }
+
+    func connectUnordered(_ member: SimulatedMember, to peer: Int) {
+        guard world.network.connectUnordered(member.position, peer) else {
+            // Dialed twice, or not to be reached yet.
+            let link = world.network.links[world.network.link(member.position, peer)]
+            if !link.isOpen { planConnect(member, to: peer, soon: false) }
+            return
+        }
+        trace.add(.connected, member.id, at: now, UInt64(ids[peer].rawValue))
+        group.copies.learnStart(of: ids[peer], by: member)
+        group.loops.input(.transport(.connected(ids[peer], .control), sent: now), to: member)
+        group.loops.input(.transport(.connected(ids[peer], .bulk), sent: now), to: member)
+    }
+
+    func disconnectUnordered(_ member: SimulatedMember, from peer: Int) {
+        group.loops.deliver(.disconnected(ids[peer]), sent: now, to: member)
+    }
+
+    /// Has a member dial another: at once, or after a back-off.
+    private func planConnect(_ member: SimulatedMember, to peer: Int, soon: Bool) {
+        let longest: UInt64 = soon ? 2_000_000 : 100_000_000
+        let delay = Interval(nanoseconds: 100_000 + world.network.random.next(below: longest))
+        scheduler.heap.push(
+            .connect(from: member.position, to: peer, life: member.life), at: now + delay)
+    }
+
+    private func resetUnordered(_ from: Int, _ to: Int) {
+        guard world.network.closeUnordered(world.network.link(from, to)) else { return }
+        tellDisconnected(at: to, from: from)
+        if members[from].isUp { planConnect(members[from], to: to, soon: true) }
+    }
+
+    private func tellDisconnected(at member: Int, from: Int) {
+        guard members[member].isUp else { return }
+        let delay = Interval(nanoseconds: 50_000 + world.network.random.next(below: 1_000_000))
+        scheduler.heap.push(
+            .disconnected(at: member, from: from, life: members[member].life), at: now + delay)
+    }
+}

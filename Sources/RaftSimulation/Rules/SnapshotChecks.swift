@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Shows the snapshot and manifest checkers what the reader threads do.
+final class SnapshotChecks: GroupPart {
+    lazy var manifests: ManifestChecker = ManifestChecker(docket: docket)
+
+    /// Checks a job that a replica has put into its output.
+    func checkRules(submitting job: LogReader.Job, _ member: SimulatedMember) {
+        if case .snapshot(.write(.begin(let origin, _))) = job {
+            checkCapture(origin, member)
+        } else if case .snapshot(.write(.beginManifest(let origin))) = job {
+            checkCapture(origin, member)
+            manifests.captures[member.id] = machines.capturedState(member.position)
+        } else if case .removeSegments = job, let core = member.replica?.core {
+            let base = core.log.base.index
+            member.rules.snapshots.compacted(through: base, in: SnapshotFiles(disk: member.disk))
+            let index = max(base, member.rules.originIndex)
+            group.checks.memberships.check(
+                core.configurations.step(at: index), at: index, on: member.id)
+        }
+    }
+
+    private func checkCapture(_ origin: Origin, _ member: SimulatedMember) {
+        group.checks.memberships.check(origin.step, at: origin.last.index, on: member.id)
+        group.corruption?.captured(at: origin.last.index, on: member.id)
+        let (index, appliedTime) = machines.applied(member.position)
+        let time: ClusterTime = index == .zero ? group.checks.logs.startTime : appliedTime
+        let last = LogEnd(
+            term: group.checks.logs.committed[Int(index.rawValue)].mark.term, index: index)
+        let version = machines.version(member.position)
+        guard (origin.last, origin.time, origin.versions.machine) != (last, time, version) else {
+            return
+        }
+        fail(
+            "a snapshot's metadata describes the state that it holds",
+            found: "\(member.id) wrote \(origin.last), \(origin.time), \(origin.versions)",
+            expected: "\(last), \(time), machine version \(version)")
+    }
+
+    /// Runs a job of the reader thread, and checks the snapshot files that it leaves.
+    func runChecked(_ job: LogReader.Job, on member: SimulatedMember) -> LogReader.Done? {
+        guard case .snapshot(let snapshotJob) = job else { return member.reader?.run(job) }
+        switch snapshotJob {
+        case .write(.finish), .adopt, .keepOnly, .verify: break
+        case .write, .read, .lend, .receive: return member.reader?.run(job)
+        }
+        let files = SnapshotFiles(disk: member.disk)
+        var earlier = files.indexes
+        let before = profile.valueFiles.isEnabled ? SnapshotFiles(disk: member.disk.clone()) : nil
+        let done = member.reader?.run(job)
+        if let before { checkValueFiles(after: done, on: member, before, &earlier) }
+        if case .snapshotFinished(let snapshot, _)? = done {
+            member.rules.snapshots.added(snapshot, isReceived: false, to: earlier, in: files)
+        } else if case .snapshotAdopted(let snapshot, nil)? = done {
+            member.rules.snapshots.added(snapshot, isReceived: true, to: earlier, in: files)
+            group.corruption?.received(snapshotAt: snapshot.last.index, on: member.id)
+        } else if case .keptOnly(let snapshot, nil)? = done {
+            member.rules.snapshots.trusted(snapshot, in: files)
+        } else if case .verify(let snapshot) = snapshotJob, done == nil {
+            member.rules.snapshots.trusted(snapshot, in: files)
+        }
+        return done
+    }
+
+    /// - Parameter earlier: The snapshots before the job. Those that the member was right to delete are removed.
+    private func checkValueFiles(
+        after done: LogReader.Done?, on member: SimulatedMember, _ before: SnapshotFiles,
+        _ earlier: inout [LogIndex]
+    ) {
+        let files = SnapshotFiles(disk: member.disk)
+        manifests.checkFiles(of: member)
+        if files.valuePaths.count < before.valuePaths.count { mark(.valueFileDeleted) }
+        guard case .snapshotFinished(let snapshot, _)? = done else { return }
+        manifests.finished(snapshot, by: member, machines)
+        member.manifestBytes = snapshot.manifestBytes ?? 0
+        let index = snapshot.last.index
+        guard let manifest = files.manifest(at: index) else { return }
+        mark(.manifestWritten)
+        member.largestContentBytes = max(member.largestContentBytes, snapshot.byteCount)
+        // The previous snapshot may go if it alone keeps more than two small files on the disk.
+        guard files.indexes == [index], let previous = earlier.last(where: { $0 < index }),
+            let smallest = member.values.directory?.options?.fileBytes.lowerBound
+        else { return }
+        let shared = Set(manifest.paths)
+        let own = before.manifest(at: previous)?.paths.filter { !shared.contains($0) }
+        let images = own?.map(before.disk.visibleImage) ?? [before.bytes(at: previous)]
+        let isDamaged = before.bytes(at: previous).map(SnapshotFiles.isIntact) != true
+        guard isDamaged || images.reduce(0, { $0 + ($1?.count ?? 0) }) > 2 * smallest else {
+            return
+        }
+        mark(.previousSnapshotDropped)
+        earlier = []
+        // The snapshot is counted next, unless it replaces one of the same index.
+        member.ownSnapshots = min(member.ownSnapshots, index == member.snapshots.last ? 1 : 0)
+    }
+
+    /// Asks a member for a snapshot, as an operator does.
+    func requestSnapshot(on member: SimulatedMember) {
+        guard member.takesPart, let applied = member.replica?.glance().applied else { return }
+        member.replica?.wantSnapshot()
+        member.rules.snapshots.requested(through: applied)
+    }
+
+    /// Takes a backup of a member's newest snapshot. It reads a copy of the disk, so the member is not affected.
+    func checkBackup(of member: SimulatedMember, _ random: inout SplitMix64) {
+        guard member.isServing, let identity = member.replica?.identity else { return }
+        let files = SnapshotFiles(disk: member.disk.clone())
+        guard let index = files.indexes.last, let size = files.bytes(at: index)?.count else {
+            return
+        }
+        var reader = LogReader(
+            fileSystem: files.disk, identity: identity, options: group.logOptions)
+        let partBytes = 1 + size / 16 + random.below(size + 1)
+        guard files.bytes(at: index).map(ManifestImage.isManifest) == true else {
+            return member.rules.snapshots.checkBackup(
+                of: index, partBytes: partBytes, by: &reader, in: files)
+        }
+        manifests.checkBackup(
+            of: index, partBytes: partBytes, by: &reader, in: files, on: member.id)
+    }
+
+    /// A member has taken a snapshot: its log is kept for those who are behind, but not for ever.
+    func checkCompaction(of member: SimulatedMember, through index: LogIndex, _ byteCount: Int) {
+        member.snapshotBytes = byteCount
+        // One of the same entry takes the other's place, and lets go of nothing.
+        guard index != member.snapshots.last else { return }
+        member.snapshots.append(index)
+        // Manifests are frequent, so the log waits for a follower until it is as long as their content.
+        let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
+        guard let old = member.snapshots.dropLast(count).last,
+            member.replica?.glanceAtSegments(before: old) == true
+        else { return }
+        fail(
+            "the log that snapshots stand for goes",
+            found: "\(member.id) has segments before \(old), \(count) snapshots after that one",
+            expected: "none")
+    }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+// What a script needs beyond the public API.
+extension SimulatedCluster where Machine: ~Copyable {
+    package var scheduler: Scheduler { world.scheduler }
+    package var profile: SimulationProfile { world.profile }
+    package var hosts: [SimulatedHost] { world.hosts }
+    package var hosting: Hosting? { world.hosting }
+    package var scriptedFront: ScriptedFront<Machine>? { machines.front as? ScriptedFront<Machine> }
+
+    /// The group's last committed configuration.
+    package var configuration: Configuration { group.checks.memberships.configuration }
+
+    /// Reads the state after the last committed entry.
+    package func peekAtReference<Value>(_ body: (borrowing Machine) -> Value) -> Value {
+        body(machines.reference.applier.machine)
+    }
+
+    package func status(of id: MemberID) -> NodeStatus {
+        member(id).process.status(
+            appliedIndex: appliedIndex(of: id), stateHash: nil, at: member(id).moment(group.now))
+    }
+
+    /// The generator for a client's next call; nil if a shrunk case allows it no more calls.
+    package func nextCall(of client: Int) -> SplitMix64? { group.clients.takeTicket(of: client) }
+
+    /// Opens a client connection to a member's server.
+    package func connect(to id: MemberID, _ handler: @escaping (UserEvent) -> Void)
+        -> SimulatedSocket
+    {
+        group.connections.openSocket(to: member(id), handler)
+    }
+
+    /// Runs a member of this hosted group in its host's process.
+    /// - Parameter onEnd: Called when the member has stopped, unless the whole process has ended.
+    package func startReplica(
+        _ id: MemberID, on disk: SimulatedDisk, in process: HostProcess,
+        onEnd: @escaping (RaftError?) -> Void
+    ) throws(RaftError) {
+        guard let member = group.members.first(where: { $0.id == id && $0.host === process.host })
+        else {
+            throw RaftError(
+                .invalidConfiguration,
+                "no committed configuration has member \(id) on host \(process.host.id)")
+        }
+        guard member.life == 0 || member.disk === disk else {
+            group.fail(
+                "a member never starts again with a new directory", found: "member \(id) does",
+                expected: "a new member id, because the old member may have voted")
+            throw RaftError(.directoryUnusable, "the directory is new")
+        }
+        member.disk = disk
+        try process.start(member, onEnd: onEnd)
+    }
+
+    package func stopReplica(_ id: MemberID) {
+        guard let process = member(id).host.process else { return }
+        process.after(.milliseconds(0)) { [member = member(id)] in
+            if member.isUp { member.group.supervisor.stop(member) }
+        }
+    }
+
+    /// Runs a closure while the network neither loses nor damages frames.
+    package func withCalmNetwork(_ body: () -> Void) {
+        let wasCalm: Bool = exchange(&world.network.isCalm, with: true)
+        body()
+        world.network.isCalm = wasCalm
+    }
+
+    /// Ends the partitions, and leaves the other faults.
+    package func healNetwork() { world.links.healAll() }
+
+    /// Ends a pause early.
+    package func resume(_ host: MemberID) { world.healer.resume(member(host)) }
+
+    /// Ends all faults for good, and makes members with hidden damage notice it.
+    package func endFaults() {
+        world.isSettling = true
+        world.healer.exposeDamage()
+        world.healer.heal()
+    }
+}

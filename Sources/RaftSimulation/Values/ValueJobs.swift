@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Runs the members' jobs for value files, as `ValueLane` does.
+final class ValueJobs: GroupPart {
+    /// Sends two thirds of the scheduled damage to logs and snapshots into value files, if the member has any.
+    /// - Returns: False if the damage is left to hit its own place.
+    func strikeValues(of member: SimulatedMember, _ damage: DiskDamage) -> Bool {
+        var random: SplitMix64 = SplitMix64(seed: damage.choice).split("values")
+        guard profile.valueFiles.isEnabled, damage.place == .log || damage.place == .snapshot,
+            random.below(3) > 0, group.losses.mayDestroy(member)
+        else { return false }
+        let paths: [String] = member.disk.damageValues(damage.kind, &random)
+        guard !paths.isEmpty else { return false }
+        mark(.valueFileDamaged)
+        member.trouble.damagedValues += paths
+        member.trouble.noteDamage(to: paths)
+        return true
+    }
+
+    /// Whether the member must not apply anything until a job has finished.
+    func waitsForValues(_ member: SimulatedMember) -> Bool {
+        guard member.values.isActive, machines.waitsForValues(member.position) else { return false }
+        if !member.applying.isEmpty, !member.values.jobs.isEmpty {
+            let isLoading: Bool = member.values.jobs.contains { $0.job.loadCount > 0 }
+            mark(isLoading ? .applyAwaitedLoad : .applyAwaitedWrite)
+        }
+        return true
+    }
+
+    /// Does the value files' share of an iteration.
+    func serveValues(_ member: SimulatedMember, _ moment: Moment) {
+        guard member.values.isActive else { return }
+        let work: ValueWork = machines.serveValues(
+            of: &member.process, on: member.position, isBeingRead: member.isBeingRead, at: moment)
+        for job in work.jobs {
+            for part in job.split(into: 1 << member.values.random.below(5)) { begin(part, member) }
+        }
+        member.values.deadline = work.deadline
+        if work.hasMore { group.loops.wake(member) }
+        if member.hasActions { _ = group.actions.carryOut(member, moment) }
+        // A member that takes no part starts no loads. They end with its state or its process.
+        member.nodeCalls?.awaitsValues =
+            work.hasMore || !member.values.jobs.isEmpty
+            || member.values.isActive && !member.takesPart
+    }
+
+    private func begin(_ job: ValueJob, _ member: SimulatedMember) {
+        let delay: Delay = world.isSettling ? ValueFileProfile().delay : profile.valueFiles.delay
+        let due: MonotonicTime =
+            max(now, member.host.stalledUntil)
+            + group.troubles.slowed(delay.draw(&member.values.random), member)
+        let runsNow: Bool = member.values.random.below(2) == 0 && now >= member.host.stalledUntil
+        member.values.jobs.append(
+            ValueThreads.Job(
+                job: job, done: runsNow ? job.run() : nil, stateNumber: member.values.stateNumber,
+                due: due))
+        group.schedule(.valuesDone(member: member.position, life: member.life), at: due)
+        if job.loadCount == 0 { group.troubles.crashWhileWriting(member, before: due) }
+    }
+
+    /// Finishes the first job that is due.
+    func finishValueJob(_ member: SimulatedMember) {
+        guard let position = member.values.jobs.firstIndex(where: { $0.due == now }) else { return }
+        guard now >= member.host.stalledUntil else {
+            return postponeValueJob(position, of: member, until: member.host.stalledUntil)
+        }
+        let job: ValueThreads.Job = member.values.jobs.remove(at: position)
+        let refusals: Int = member.disk.incidents.refusedForSpace
+        let done: ValueJob.Done = job.done ?? job.job.run()
+        if group.troubles.crashBetweenOperations(member) { return }
+        scheduler.events += 1
+        mark(job.job.loadCount > 0 ? .valuesLoaded : .valuesWritten)
+        if member.disk.incidents.refusedForSpace > refusals { mark(.valueWriteRefused) }
+        if job.stateNumber != member.values.stateNumber { mark(.valueJobOutlivedState) }
+        if job.job.loadCount == 0, let budget = member.values.directory?.options?.budget {
+            let compacted: UInt64 = budget.statistics.compactedBytes
+            if compacted > member.values.compactedBytes { mark(.valuesCompacted) }
+            member.values.compactedBytes = compacted
+        }
+        group.loops.input(.values(done), to: member)
+    }
+
+    func postponeValueJob(_ position: Int, of member: SimulatedMember, until time: MonotonicTime) {
+        let due: MonotonicTime =
+            time + Interval(nanoseconds: 1 + member.values.random.next(below: 1000))
+        member.values.jobs[position].due = due
+        group.schedule(.valuesDone(member: member.position, life: member.life), at: due)
+    }
+
+    /// Lets a write do some of its disk operations, in a process that is about to die.
+    func abandonValueJobs(of member: SimulatedMember) {
+        guard
+            let write = member.values.jobs.first(where: { $0.job.loadCount == 0 && $0.done == nil })
+        else { return }
+        mark(.crashedWhileSpilling)
+        member.disk.stop(after: member.disk.operationCount + member.values.random.below(8))
+        _ = write.job.run()
+    }
+
+    /// The member has begun with a new state.
+    func beginValues(_ member: SimulatedMember, at origin: Origin, isRestored: Bool) {
+        guard let directory = member.values.directory else { return }
+        member.values.replaceState(hasValueFiles: machines.hasValueFiles(member.position))
+        member.nodeCalls?.awaitsValues = false
+        if exchange(&member.values.isRepairing, with: false) { mark(.valueDamageRepaired) }
+        guard isRestored, SnapshotFiles(disk: member.disk).manifest(at: origin.last.index) != nil
+        else { return }
+        mark(directory.options == nil ? .manifestReadWithoutBudget : .startedFromManifest)
+    }
+
+    /// Tells the member that it cannot apply an entry or read its state. Only a fault may make a value unreadable.
+    func failState(of member: SimulatedMember, _ error: RaftError) {
+        if member.values.isActive, member.takesPart, machines.stateFailure(member.position) != nil {
+            mark(.valueDamageFound)
+            member.values.isRepairing = true
+            let isDamaged: Bool = member.trouble.damagedValues.contains {
+                error.message.contains($0)
+            }
+            if !isDamaged, error.code != .inputOutput || !member.disk.incidents.isAnythingFailed {
+                fail(
+                    "a value can be read unless its file was damaged",
+                    found: "\(member.id): \(error.message)", expected: "the value")
+            }
+        }
+        member.process.couldNotApply(error)
+    }
+}

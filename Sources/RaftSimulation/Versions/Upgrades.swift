@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Replaces the members' programs, and owns the checker of machine versions.
+final class Upgrades: GroupPart {
+    lazy var versionJudge: VersionJudge = VersionJudge(docket: docket)
+
+    /// What the newest program can run.
+    static func newestProgram(
+        of machine: ClosedRange<MachineVersion>, _ profile: VersionProfile
+    ) -> ClosedRange<MachineVersion> {
+        if profile.endsAtNewest { return machine }
+        let oldest = machine.lowerBound
+        var newest = MachineVersion(oldest.rawValue + UInt32(max(1, profile.count) - 1))
+        if machine.upperBound > oldest { newest = min(newest, machine.upperBound) }
+        return oldest...newest
+    }
+
+    /// The highest machine version of the oldest program.
+    private var oldestProgram: UInt32 {
+        let (lowest, highest): (UInt32, UInt32) = (
+            group.programs.lowerBound.rawValue, group.programs.upperBound.rawValue
+        )
+        return highest - UInt32(min(UInt64(highest - lowest), max(1, profile.versions.count) - 1))
+    }
+
+    /// Gives members their first programs.
+    func installPrograms(_ random: SplitMix64) {
+        var random = random
+        let count = UInt64(group.programs.upperBound.rawValue - oldestProgram) + 1
+        for member in members {
+            let age = profile.versions.isMixed ? random.next(below: count) : 0
+            member.host.program = MachineVersion(oldestProgram + UInt32(age))
+        }
+    }
+
+    /// Replaces a member's program by a newer one, or an older one if `change` is negative.
+    /// - Returns: Whether there is one.
+    func upgrade(_ member: SimulatedMember, by change: Int64, downFor time: Interval) -> Bool {
+        let (lowest, highest) = (oldestProgram, group.programs.upperBound.rawValue)
+        let wanted = Int64(member.host.program.rawValue) + change
+        let program = MachineVersion(
+            UInt32(min(max(wanted, Int64(lowest)), Int64(highest))))
+        guard program != member.host.program else { return false }
+        if program < member.host.program { mark(.downgraded) }
+        install(program, on: member, downFor: time)
+        return true
+    }
+
+    /// Has a member run another program: at once if it does not run, else after a restart.
+    func install(
+        _ program: MachineVersion, on member: SimulatedMember, downFor time: Interval
+    ) {
+        if member.isUp {
+            group.supervisor.crash(member, .kill)
+            group.supervisor.planRestart(member, after: time)
+        }
+        member.host.program = program
+    }
+
+    /// A member stops because its program is too old: whoever looks after it does what it says.
+    func verdictOnVersion(_ member: SimulatedMember) -> LossLedger.Verdict {
+        guard let newest = versionJudge.newest, newest > member.host.program else {
+            return .unexcused
+        }
+        mark(.outdatedStopped)
+        if group.isHosted {
+            member.host.process?.after(.milliseconds(100)) { [self] in
+                world.primary.upgrades.install(
+                    group.programs.upperBound, on: member.primary, downFor: .milliseconds(10))
+            }
+        } else {
+            member.host.program = group.programs.upperBound
+        }
+        return .startAgain(after: group.losses.restartDelay(of: member))
+    }
+
+    /// A member takes part in the cluster.
+    func checkBootstrap(of member: SimulatedMember, at origin: Origin) {
+        let version = origin.versions.machine
+        let isFirst = versionJudge.newest == nil
+        let founders = members.prefix(profile.members)
+        // The program that creates a hosted group chooses its first version.
+        let unable =
+            isFirst && !group.isHosted ? founders.filter { !$0.hasRun(version, since: .zero) } : []
+        versionJudge.founded(in: version, member: member.id, unable: unable.map(\.id))
+        if isFirst { machines.beginReference(at: origin) }
+    }
+
+    /// A member has applied an entry.
+    /// - Parameters:
+    ///   - version: What is in force on it now.
+    ///   - said: What it says is.
+    func checkVersion(
+        of member: SimulatedMember, after entry: LogEntry, in version: MachineVersion,
+        says said: MachineVersion?
+    ) {
+        versionJudge.applied(
+            entry, on: member.id, running: group.versions(of: member), in: version, says: said)
+    }
+
+    /// A leader that raises the version was told by all members that they can, in answer to a question that
+    /// was asked less than an election timeout ago.
+    func checkVersionRise(_ rise: LogIndex?, by leader: SimulatedMember) {
+        guard rise != leader.judgedRise else { return }
+        leader.judgedRise = rise
+        guard let rise, let entry = leader.replica?.window.entry(at: rise),
+            let version = try? entry.versions().machine
+        else { return }
+        // A crystal may be slow by a twentieth.
+        let timeout = profile.options.core.electionTimeoutMaximum.nanoseconds
+        let begin = now.minus(Interval(nanoseconds: timeout + timeout / 10))
+        let known = leader.replica?.core.configuration
+        let unable = members.filter {
+            known?.contains($0.id) == true && !$0.hasRun(version, since: begin)
+        }
+        versionJudge.raised(to: version, by: leader.id, unable: unable.map(\.id))
+        mark(.versionRaised)
+    }
+}
+
+extension SimulatedMember {
+    /// Notes that its process runs from now on.
+    func beginLife() { lives.append(Life(program: host.program, end: nil)) }
+
+    /// Notes that its process has ended.
+    func endLife(at now: MonotonicTime) {
+        guard let last = lives.indices.last, lives[last].end == nil else { return }
+        lives[last].end = now
+    }
+
+    /// Whether it ran, since then, a program that can run a version.
+    func hasRun(_ version: MachineVersion, since begin: MonotonicTime) -> Bool {
+        lives.contains { $0.program >= version && ($0.end.map { $0 >= begin } ?? true) }
+    }
+}

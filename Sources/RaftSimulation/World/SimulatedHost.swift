@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// Owns what all members on one machine share: its clocks, its installed program, and the state of its disk.
+package final class SimulatedHost {
+    package let id: MemberID
+    /// The data directories of the members of hosted groups.
+    package let volume: SimulatedVolume = SimulatedVolume()
+    /// nil while the process is down, and in runs with one group.
+    package internal(set) var process: HostProcess?
+    var clock: SimulatedClock = SimulatedClock()
+    /// The highest machine version that the installed program can run.
+    var program: MachineVersion = .first
+    var pausedUntil: MonotonicTime = .zero
+    var stalledUntil: MonotonicTime = .zero
+    var fullUntil: MonotonicTime = .zero
+    var slowness: (factor: UInt64, until: MonotonicTime) = (1, .zero)
+    /// The number of frames that the host has handed to the network.
+    package internal(set) var sentFrames: Int = 0
+
+    init(
+        _ id: MemberID, _ profile: MemberProfile, at now: MonotonicTime, _ random: inout SplitMix64
+    ) {
+        self.id = id
+        clock.wallOffset =
+            Int64(random.next(below: 2 * profile.clockOffset + 1)) - Int64(profile.clockOffset)
+        clock.bootOffset = random.next(below: 1_000_000_000_000)
+        clock.setDrift(
+            Int64(random.next(below: 2 * profile.clockDrift + 1)) - Int64(profile.clockDrift),
+            at: now)
+    }
+
+    /// The host's position in the network and in the primary group.
+    var position: Int { Int(id.rawValue) - 1 }
+}
