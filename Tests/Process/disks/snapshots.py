@@ -13,7 +13,7 @@ purge, an installation or a start, lose nothing and come back equal. A snapshot 
 # seconds = 60
 # timed = true
 # settings = ["io-threads"]
-# arguments.nightly = "--writes 4000000 --keys 300000 --rounds 6"
+# arguments.nightly = "--writes 4000000 --rounds 6"
 
 import os
 import random
