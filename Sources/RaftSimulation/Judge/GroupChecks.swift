@@ -35,7 +35,7 @@ final class GroupChecks: GroupPart {
         logs.restored(hash, at: index, by: member.position)
     }
 
-    /// Whoever reads a log wants to know of each time a disk hangs, and of its end, once.
+    /// Checks that a member reports the start and the end of each disk stall once.
     func checkStallReport(isSilent: Bool, _ member: SimulatedMember) {
         if member.isDiskSilent == isSilent {
             fail(
