@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The copy of the package that the mutants live in, and its one build."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -10,6 +11,8 @@ import rewrite
 ROOT = Path(__file__).resolve().parents[2]
 #: What the build needs. `Examples` and `Tests` only because the manifest names their folders.
 PARTS = ("Package.swift", "Sources", "Examples", "Tests")
+#: Mutants leave variables unused, so warnings must not be errors.
+ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "SWIFT_RAFT_CI"}
 
 
 class BuildError(Exception):
@@ -37,7 +40,8 @@ def build(folder, product="raftsim"):
     """Builds the copy in release; returns where the program is."""
     command = ["swift", "build", "-c", "release", "--product", product]
     result = subprocess.run(
-        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+        env=ENVIRONMENT)
     if result.returncode:
         errors = [line for line in result.stdout.splitlines() if "error:" in line]
         sys.stderr.write(result.stdout[-8000:])
@@ -51,7 +55,7 @@ def build_tests(folder):
     """Builds the tests of the copy."""
     result = subprocess.run(
         ["swift", "build", "--build-tests"], cwd=folder, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, text=True)
+        stderr=subprocess.STDOUT, text=True, env=ENVIRONMENT)
     if result.returncode:
         sys.stderr.write(result.stdout[-8000:])
         raise BuildError("the mutated package's tests do not build")

@@ -21,9 +21,8 @@ from script import run, say
 
 def body(_: object) -> None:
     scratch = os.environ.get("CI_SCRATCH", ".build")
-    test = subprocess.run(
+    test = subprocess.Popen(
         ["swift", "test", "--no-parallel", "--scratch-path", scratch],
-        check=False,
         cwd=REPOSITORY,
         env=dict(os.environ, KVD_LONG_TESTS="1"),
         stdin=subprocess.DEVNULL,
@@ -31,10 +30,15 @@ def body(_: object) -> None:
         stderr=subprocess.STDOUT,
         text=True,
     )
-    counted = re.search(r"Test run with \d+ tests? in \d+ suites? passed", test.stdout)
-    if test.returncode or counted is None:
-        failures = [line for line in test.stdout.splitlines() if "✘" in line]
-        raise Failure("\n".join(failures[:20]) or test.stdout[-3000:])
+    output = ""
+    # The log shows which test was running if the time runs out.
+    for line in test.stdout or []:
+        print(line, end="", flush=True)
+        output += line
+    counted = re.search(r"Test run with \d+ tests? in \d+ suites? passed", output)
+    if test.wait() or counted is None:
+        failures = [line for line in output.splitlines() if "✘" in line]
+        raise Failure("\n".join(failures[:20]) or output[-3000:])
     say(counted[0])
 
 

@@ -106,7 +106,7 @@ class Suite:
         """Each test that ran, with None if it passed, or else its message."""
         paths = [f"tests/{sub}test_{name}.py" for sub in ("", "test_asyncio/") for name in FILES]
         with tempfile.NamedTemporaryFile() as report:
-            subprocess.run(
+            result = subprocess.run(
                 ["setpriv", "--pdeathsig", "KILL", self.python, "-m", "pytest", "--tb=line"]
                 + ["-p", "no:cacheprovider", "-m", MARKERS, "-k", self.keyword]
                 + [f"--protocol={protocol}", f"--junit-xml={report.name}"]
@@ -114,8 +114,12 @@ class Suite:
                 cwd=self.folder,
                 check=False,
                 env=clean_environment(),
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+            )
+            output = result.stdout.decode(errors="replace")[-4000:]
+            expect(
+                report.read(1), f"pytest ended with {result.returncode} and no report:\n{output}"
             )
             cases = ElementTree.parse(report.name).iter("testcase")
         results = {}
