@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVStateMachine
 package import Raft
 
 /// Drives the back end of one member, and its front end too if there are no I/O threads.
@@ -67,6 +68,9 @@ package final class Gateway {
 
     /// What this node's replicas of data groups have counted, including those that have stopped.
     package var groupCounters: ReplicaCounters { agent?.switchboard.counters ?? ReplicaCounters() }
+
+    /// The groups whose local replicas have yet to catch up after the start of this process.
+    package var startingGroups: [GroupNumber] { backEnd.member.groups?.startingGroups ?? [] }
 
     /// True while the node refuses data commands because a new or restored cluster is creating its groups.
     package var isCreatingGroups: Bool {

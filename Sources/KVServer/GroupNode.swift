@@ -45,7 +45,7 @@ package protocol GroupNode: AnyObject {
         at position: CommandPosition, completion: @escaping (Result<Void, SkipError>) -> Void)
 
     func changeMembers(
-        _ changes: [MembershipChange],
+        _ changes: [MembershipChange], after index: LogIndex?,
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void)
 }
 

@@ -4,9 +4,11 @@
 ///
 /// It covers only the length and both ends of long input. Its users stay correct when two inputs have the same fingerprint.
 package struct Fingerprint: Hashable, Sendable {
-    private let value: UInt64
+    package let value: UInt64
 
     private static var endBytes: Int { 512 }
+
+    package init(value: UInt64) { self.value = value }
 
     package init(_ bytes: UnsafeRawBufferPointer) {
         var hash = 0xCBF2_9CE4_8422_2325 ^ UInt64(bytes.count)

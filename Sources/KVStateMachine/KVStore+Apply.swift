@@ -5,7 +5,7 @@ public import Raft
 extension KVStore {
     /// The machine versions that this program can run.
     public static var machineVersions: ClosedRange<MachineVersion> {
-        .first...boundedInputVersion
+        .first...selfHealingVersion
     }
 
     /// The machine version that charges commands and scripts for all their work, and that corrects some replies and error texts.

@@ -22,8 +22,12 @@ struct EndpointReport {
 
     /// Whether it answers, knows a leader, and is not halted.
     var isHealthy: Bool {
-        answersPing && leader != nil && !isLoading && HaltedReplica.all(in: self).isEmpty
+        answersPing && leader != nil && !isLoading && startingGroupCount == 0
+            && HaltedReplica.all(in: self).isEmpty
     }
+
+    /// The replicas of data groups that have yet to catch up after the node's start.
+    private var startingGroupCount: Int64 { number("raft_groups_starting") ?? 0 }
 
     /// The leader's id; 0 stands for none.
     var leader: Int64? { number("raft_leader_id").flatMap { $0 == 0 ? nil : $0 } }
@@ -54,6 +58,8 @@ struct EndpointReport {
                 text = "no leader"
             } else if isLoading {
                 text = "still loading its data"
+            } else if startingGroupCount > 0 {
+                text = "replicas are catching up"
             } else {
                 return nil
             }

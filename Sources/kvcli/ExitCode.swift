@@ -51,6 +51,8 @@ struct Complaint: Error {
                 "Use --cacert to name the CA that signed the members' certificates."
             case .cannotConnect:
                 "Check that kvd is running, or set --endpoints HOST:PORT,..."
+            case .outcomeUnknown(_, let reason) where reason.contains("the change is stored"):
+                "Repeat the command to confirm it."
             case .outcomeUnknown: "Check whether it took effect before you repeat it."
             case .notExecuted(_, let message) where message.contains("skip-command"): ""
             case .notExecuted:

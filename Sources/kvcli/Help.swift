@@ -28,16 +28,22 @@ enum Help {
         ("  [--yes]", "Do not ask before sharding the cluster."),
         ("  [--replicas N]", "Set the number of replicas of every group."),
         ("group remove ID", "Move a group's slots away, and delete it."),
+        (
+            "group repair ID [--yes]",
+            "Rebuild a group that has lost its majority, from a surviving replica."
+        ),
+        ("  [--from-backup FILE|--empty]", "Rebuild it from a backup, or without keys."),
+        ("  [--force]", "Accept damaged or unloaded replicas."),
         ("slots move FIRST-LAST --to ID", "Move slots to a group."),
         (
             "drain NODE [--undo]",
             "Move all replicas off a node. With --undo, let it take replicas again."
         ),
-        ("rebalance [--replicas N]", "Spread slots, replicas and leaders evenly."),
+        ("rebalance [--replicas N]", "Spread data, load and replicas evenly."),
         ("  [--cancel]", "Stop the plan that is in progress."),
         (
             "  [--dry-run]",
-            "Only show the plan. Also for group add, group remove, slots move and drain."
+            "Only show the plan. Also for group add, remove and repair, slots move and drain."
         ),
         ("  [--no-wait]", "Do not wait until the plan is done."),
         ("snapshot save FILE", "Back up all data to a file."),

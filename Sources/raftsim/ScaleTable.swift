@@ -38,6 +38,11 @@ enum ScaleTable {
                 return 1
             }
         }
+        guard let milliseconds = run.loseZone() else {
+            write("FAILED after the loss of a zone: \(run.failureText)")
+            return 1
+        }
+        write("\nThe loss of a zone is healed after \(milliseconds) ms, with --replace-after 5s.")
         return 0
     }
 

@@ -97,7 +97,7 @@ final class FakeNode: GroupNode {
     }
 
     func changeMembers(
-        _ changes: [MembershipChange],
+        _ changes: [MembershipChange], after index: LogIndex?,
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
     ) {
         memberChanges.append(MemberChange(changes: changes, finish: completion))

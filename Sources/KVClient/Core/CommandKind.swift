@@ -94,7 +94,10 @@ enum CommandKind: Sendable, Equatable {
         "CLIENT": [
             "GETNAME", "HELP", "ID", "INFO", "LIST", "NO-EVICT", "NO-TOUCH", "SETINFO", "SETNAME",
         ],
-        "CLUSTER": ["HELP", "INFO", "KEYSLOT", "MYID", "NODES", "SHARDS", "SLOTS"],
+        "CLUSTER": [
+            "HELP", "INFO", "KEYSLOT", "LINKS", "MYID", "MYSHARDID", "NODES", "REPLICAS", "SHARDS",
+            "SLAVES", "SLOTS",
+        ],
         "COMMANDLOG": ["GET", "HELP", "LEN"],
         "CONFIG": ["GET", "HELP"],
         "LATENCY": ["DOCTOR", "GRAPH", "HELP", "HISTOGRAM", "HISTORY", "LATEST"],

@@ -19,7 +19,7 @@ package final class BackEnd {
     let pubSub: PubSub
     let watchers: Watchers
     let blocked: BlockedClients
-    private let tracking: KeyTracking
+    let tracking: KeyTracking
     private let operations: OperatorRequests
     private let admin: AdminRequests
     private let exports: Exports
@@ -160,12 +160,10 @@ package final class BackEnd {
     /// So a client that gets a message can read what was written before it from this member.
     package func applied(_ store: borrowing KVStore, at index: LogIndex) {
         if member.isHalted { member.setHaltError(nil, hasServed: hasServed) }
-        member.learn(store.users)
+        member.learnUsers(of: store)
         dataLimit.learn(from: store)
         if dataLimit.policy.usesRecency { store.recordReads(true) }
-        for (user, refusal) in store.news.takeRefusals() {
-            admin.logRefusal(refusal, .script, user: user, client: "")
-        }
+        for (user, refusal) in store.news.takeRefusals() { logScriptRefusal(refusal, of: user) }
         operations.applied(store.news.operations)
         // Nothing is applied during a read, so the state of a long read has been replaced.
         reads.answerer.abandonLongRead()
@@ -184,12 +182,17 @@ package final class BackEnd {
             watchers.record(changes, at: index)
             tracking.record(changes)
             pubSub.publishKeyEvents(changes.bytes)
-            service?.relayKeyEvents(changes.bytes)
+            service?.responder.relayKeyEvents(changes.bytes)
         }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.
         if isInParts { blocked.checkAllKeys(of: store) }
         pubSub.publish(messages)
+    }
+
+    func logScriptRefusal(_ refusal: Refusal, of user: [UInt8]) {
+        if let service, service.group != .directory { return service.relay(refusal, of: user) }
+        admin.logRefusal(refusal, .script, user: user, client: "")
     }
 
     private func restartEvents(from store: borrowing KVStore) {
@@ -228,9 +231,9 @@ package final class BackEnd {
     /// The approximate memory that is held for clients.
     package var heldBytes: Int { memory.heldBytes }
     /// The cluster's limit on data in bytes; nil if there is none.
-    package var datasetLimit: Int? { dataLimit.effective }
+    package var datasetLimit: Int? { dataLimit.configured }
     /// The cluster's limit on the memory of keys in bytes; nil if there is none.
-    package var keyLimit: Int? { dataLimit.keys.effective }
+    package var keyLimit: Int? { dataLimit.keys.configured }
     /// True if no request is waiting or in flight.
     package var isIdle: Bool { clients.all.allSatisfy(\.isIdle) && blocked.count == 0 }
     /// True from the arrival of a client's blocking command until its outcome.
@@ -239,6 +242,7 @@ package final class BackEnd {
     var inFlightBytes: Int { inFlight.bytes }
     var collectedBytes: Int { memory.collectedBytes }
     var view: MemberView { member.view }
+    var saves: SaveRequests { operations.saves }
 
     // MARK: One iteration
 
@@ -298,12 +302,14 @@ package final class BackEnd {
                 pubSub.removeFromShardChannels(client)
             }
             operations.monitors.remove(client)
+            pubSub.forwardingClients.remove(client.id)
             exports.cancel(client)
             memory.forget(client)
             clients.remove(client)
         case .backlog(let backlog): client.learn(backlog)
         case .wantsMemory(let bytes): memory.reserveInput(bytes, for: client)
         case .loanReturned(let loan): memory.loans.end(loan, of: client)
+        case .forwards: pubSub.forwardingClients.insert(client.id)
         case .subscribed(let topic, let names): pubSub.list(client, in: topic, names)
         case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
         case .stoppedWatching: watchers.remove(client)

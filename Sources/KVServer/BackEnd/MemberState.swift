@@ -72,6 +72,16 @@ final class MemberState {
         if users !== view.users { changeView { $0.users = users } }
     }
 
+    /// In a sharded cluster, the users never go back to an older version.
+    @inline(__always)
+    func learnUsers(of store: borrowing KVStore) {
+        let (users, version): (UserTable, UInt64) = (store.users, store.definitionsVersion)
+        if version == view.usersVersion { learn(users) }
+        if version > view.usersVersion {
+            changeView { ($0.users, $0.usersVersion) = (users, version) }
+        }
+    }
+
     func learn(_ status: NodeStatus) {
         self.status = status
         let version = max(status.machineVersion ?? .first, options.machineVersion)
@@ -110,6 +120,11 @@ final class MemberState {
     /// The role that a connection sees.
     func replicationRole(for client: ClientView) -> ReplicationRole {
         let offset = appliedIndex.rawValue
+        if let table = view.routing {
+            return client.isClusterClient
+                ? ClusterTopology(table).role(offset: offset)
+                : .master(offset: offset, replicas: [])
+        }
         if let status, status.role == .leader {
             let others = topology(ledBy: status.member).members.filter { $0.id != status.member }
             let replicas = others.filter { !$0.isDown }.map { replica in

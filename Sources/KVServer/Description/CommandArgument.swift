@@ -32,8 +32,9 @@ struct CommandArgument: Sendable {
                 let count: Int = alternatives[0].count - 1
                 argument = group(Array(parts[(index - count)..<index]))
                 argument.flags = ["multiple"]
-                argument.token = list[list.count - count].token
-                list.removeLast(count)
+                let repeated: Int = min(list.count, Self.list(alternatives[0]).count)
+                argument.token = list.suffix(repeated).first?.token
+                list.removeLast(repeated)
             } else if let keyword = list.last, keyword.kind == .token, keyword.flags.isEmpty,
                 argument.token == nil, argument.flags.isEmpty
             {

@@ -32,6 +32,9 @@ struct MemberView {
     /// Both are nil unless the cluster is sharded.
     var routing: RoutingTable?
     var definitions: Definitions?
+    /// The version of the definitions that ``users`` belong to. A data group may have supplied newer ones than the directory.
+    var usersVersion: UInt64 = 0
+    var ledSlots: LedSlots = LedSlots()
 
     /// The user of connections that have not authenticated; nil if they have to.
     var anonymousUser: User? {

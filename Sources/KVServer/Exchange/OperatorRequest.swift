@@ -13,6 +13,8 @@ enum OperatorRequest {
     case save
     /// Like `save`, and replies with the snapshot's index.
     case saveForDownload(isStale: Bool)
+    /// Replies when a snapshot that has begun is on disk.
+    case awaitSnapshot(index: UInt64)
     /// Starts a snapshot, and replies with this status at once.
     case saveInBackground(reply: String)
     case lastSave

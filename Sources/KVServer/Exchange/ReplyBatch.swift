@@ -67,6 +67,17 @@ enum Reply {
     case revisions([UInt64])
     /// The group does not serve the request's route, and has not executed it. A blocking read comes back as it has waited.
     case redirected([UInt8])
+
+    /// The output of a log command that has succeeded; nil for all other replies.
+    var success: KVReply? {
+        switch self {
+        case .short(.ok): .ok
+        case .short(.integer(let value)): .integer(value)
+        case .output(.error), .short, .buffer, .lent, .failed, .refused, .revisions, .redirected:
+            nil
+        case .output(let output): output
+        }
+    }
 }
 
 /// A string value that is sent straight from the store.

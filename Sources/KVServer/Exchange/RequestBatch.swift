@@ -65,6 +65,8 @@ enum Notice {
     case wantsMemory(Int)
     /// The front end has finished sending a ``LentBytes``.
     case loanReturned(UInt64)
+    /// The client knows nothing of slots, so it wants the keyspace events of all groups.
+    case forwards
     /// Lists a subscription whose messages come from a group.
     case subscribed(Topic, [[UInt8]])
     case unsubscribed(Topic, [[UInt8]])

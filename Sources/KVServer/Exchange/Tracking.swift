@@ -31,7 +31,7 @@ struct TrackingSettings {
 /// What the back end has to know about one request of a tracking connection. It travels in the same batch as the request.
 struct TrackedRequest {
     /// The number of the request's reply.
-    let reply: UInt32
+    var reply: UInt32
     /// The keys that the request reads.
     var keys: [[UInt8]] = []
     /// Set if the back end has to find the request in the ``CommandTrace`` of its log entry.
@@ -55,7 +55,9 @@ enum Invalidation {
 }
 
 /// A ``Notice`` about client-side caching.
-enum TrackingNotice {
+enum TrackingNotice: Sendable {
+    /// On a link: turns tracking on, or changes its settings. The directory's back end does the redirecting.
+    case started(TrackingSettings)
     case request(TrackedRequest)
     /// The invalidation no longer has to wait for a reply, and can go to the client that receives the connection's
     /// invalidations.

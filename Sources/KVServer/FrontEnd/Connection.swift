@@ -143,11 +143,25 @@ final class Connection {
     private func route(
         _ request: Request, _ details: RequestDetails?, through router: ConnectionRouter
     ) {
+        if case .definitions(let scope) = router.next.target {
+            router.next.target = .directory
+            expect(request.reply, .publish(scope))
+            guard let details else { return context.outbox.send(request, slot: id.index) }
+            return context.outbox.send(.request(slot: id.index, request, details))
+        }
         let bytes: [UInt8] = Array(context.outbox.payload.bytes[request.bytes])
         if bytes.count > RequestHistory.longestRequest {
             context.outbox.payload.bytes.removeSubrange(request.bytes)
         }
         router.send(request, details, bytes)
+    }
+
+    /// Has the back end send a reply again, once the change of definitions that it confirms has spread.
+    func publish(_ output: KVReply, to scope: DefinitionScope, as number: UInt32) {
+        expect(number, .changeLoad)
+        let request: Request = Request(reply: number, version: version, bytes: 0..<0, body: .other)
+        context.outbox.send(
+            .request(slot: id.index, request, .other(.admin(.groups(.publish(scope, output))))))
     }
 
     /// Sends a request without payload.

@@ -166,6 +166,8 @@ struct AwaitedReply {
         case export
         /// A change of the ``MemberLoad`` or of the connections, which later commands have to see.
         case changeLoad
+        /// A change of users, functions or scripts in a sharded cluster, which has to spread before the client is told.
+        case publish(DefinitionScope)
         /// A blocking command, with the approximate size of its keys in the back end.
         case blocking(byteCount: Int)
 
@@ -178,7 +180,7 @@ struct AwaitedReply {
             case .blocking(let byteCount): byteCount
             case .track(let settings): settings.byteCount
             case .watchKeys(let keys, _): keys.reduce(0) { $0 + $1.count }
-            case .export: 0
+            case .export, .publish: 0
             case .insertIntoTransaction, .select, .confirmSubscriptions, .watchChanges, .changeLoad:
                 0
             }

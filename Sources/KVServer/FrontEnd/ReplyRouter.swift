@@ -41,6 +41,13 @@ struct ReplyRouter {
         switch message {
         case .reply(let id, let number, let reply):
             guard let connection = connections[id] else { return }
+            if connection.awaited?.number == number,
+                case .publish(let scope) = connection.awaited?.effect,
+                let output = reply.success
+            {
+                _ = connection.takeAwaited()
+                return connection.publish(output, to: scope, as: number)
+            }
             meter.finish(number, on: connection)
             connection.scheduleFlush()
             if connection.awaited?.number == number, let awaited = connection.takeAwaited() {
@@ -151,7 +158,7 @@ struct ReplyRouter {
             let isRefused = if case .short = reply { false } else { true }
             connection.subscriptions.watchConfirmed(!isRefused)
         case .track(let settings): if case .short = reply { connection.startTracking(settings) }
-        case .blocking, .changeLoad, .export: break
+        case .blocking, .changeLoad, .export, .publish: break
         }
         unsafe complete(number, with: reply, payload, on: connection)
     }
@@ -199,8 +206,8 @@ struct ReplyRouter {
                 for connection in connections.all { connection.calls.needsObserver = true }
             }
             AccessControl.review(connections, from: old, to: view)
-            if let table = view.routing, old.routing?.routesLike(table) != true {
-                context.links?.routesChanged()
+            if let table = view.routing {
+                context.links?.viewChanged(from: old, to: table)
                 // Their databases, transactions and subscriptions belong to an unsharded cluster.
                 if old.routing == nil {
                     for connection in connections.all { connection.beginClosing() }

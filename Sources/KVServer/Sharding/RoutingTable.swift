@@ -23,11 +23,20 @@ package final class RoutingTable: Sendable {
     /// The directory first, then the data groups that can have slots, by number.
     package let groups: [Group]
     let cluster: ClusterID?
+    /// True once the directory has ``KVStore/selfHealingVersion``.
+    package let supportsHealing: Bool
+    /// The groups whose local replicas know a leader.
+    private let ledGroups: [GroupNumber]
     /// The index in `groups` for each group number.
     private let indexes: [Int?]
 
     /// - Parameter reports: From the replicas on this node, the directory's included.
-    init(node: MemberID, map: ClusterMap, places: [MemberPlace], reports: [GroupReport]) {
+    init(
+        node: MemberID, map: ClusterMap, places: [MemberPlace], reports: [GroupReport],
+        supportsHealing: Bool = false
+    ) {
+        self.supportsHealing = supportsHealing
+        ledGroups = reports.filter { $0.leader != nil }.map(\.group)
         self.node = node
         self.map = map
         self.places = places
@@ -42,14 +51,17 @@ package final class RoutingTable: Sendable {
                 id: .directory, leader: reports.first?.leader, replicas: [node],
                 digest: digest(.directory))
         ]
-        for group in map.groups where group.leader != nil {
+        let offline: Set<MemberID> = Set(map.nodes.filter { $0.isOffline == true }.map(\.id))
+        for group in map.groups where group.leader != nil || owning.contains(group.id) {
             let own: GroupReport? = reports.first { $0.group == group.id && $0.isServing }
             var nodes: [MemberID] = group.replicas.filter {
-                $0.state == .created && ($0.node == node ? own != nil : reachable.contains($0.node))
+                group.leader != nil && $0.state == .created
+                    && ($0.node == node ? own != nil : reachable.contains($0.node))
             }.map(\.node)
             // A replica learns of an election before the directory does.
             let leader: MemberID? =
                 nodes.contains(node) ? own?.leader ?? group.leader : group.leader
+            nodes = nodes.filter { !offline.contains($0) } + nodes.filter(offline.contains)
             for best in [leader, node] {
                 if let index = nodes.firstIndex(where: { $0 == best }) {
                     nodes.insert(nodes.remove(at: index), at: 0)
@@ -70,11 +82,33 @@ package final class RoutingTable: Sendable {
 
     package func place(of node: MemberID?) -> MemberPlace? { places.first { $0.id == node } }
 
+    /// A node's place if cluster clients may be sent there: it is reachable, and neither starting nor stopping.
+    func announcedPlace(of id: MemberID?) -> MemberPlace? {
+        guard let place = place(of: id), !place.isDown, let node = map.node(place.id),
+            node.isOffline != true
+        else { return nil }
+        return place
+    }
+
+    /// False if this node knows that a data group cannot serve.
+    package func isServing(_ group: Group) -> Bool {
+        guard let record = map.group(group.id) else { return group.leader != nil }
+        let down: [MemberID] = record.replicas.map(\.node).filter { place(of: $0)?.isDown != false }
+        return !group.replicas.isEmpty && record.hasMajority(without: Set(down))
+            && (record.hasMajority(
+                without: Set(down + map.nodes.filter { $0.isOffline == true }.map(\.id)))
+                || ledGroups.contains(group.id))
+    }
+
     /// The node that a group's slots are listed under: its leader or, while that is down, a node that can serve them.
     ///
     /// It is nil only if no node's address is known.
     func master(of group: GroupNumber) -> MemberPlace? {
         let entry: Group? = self[group]
+        if let leader = announcedPlace(of: entry?.leader) { return leader }
+        if let other = entry?.replicas.sorted().lazy.compactMap(announcedPlace).first {
+            return other
+        }
         if let leader = place(of: entry?.leader), !leader.isDown { return leader }
         return place(of: entry?.replicas.min()) ?? place(of: entry?.leader) ?? place(of: node)
     }
@@ -82,7 +116,7 @@ package final class RoutingTable: Sendable {
     /// The node that a cluster client has to be sent to; nil if this node serves the request.
     @inline(__always)
     func redirection(for group: Group) -> MemberPlace? {
-        guard group.leader != node, let leader = place(of: group.leader), !leader.isDown else {
+        guard group.leader != node, let leader = announcedPlace(of: group.leader) else {
             return nil
         }
         // A cluster that has shrunk to one group serves on all of its replicas again.

@@ -89,10 +89,10 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
     }
 
     func changeMembers(
-        _ changes: [MembershipChange],
+        _ changes: [MembershipChange], after index: LogIndex?,
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
     ) {
-        node.changeMembers(changes, completion: announcing(completion))
+        node.changeMembers(changes, after: index, completion: announcing(completion))
     }
 
     private func announcing<Value>(_ callback: @escaping (Value) -> Void) -> (Value) -> Void {

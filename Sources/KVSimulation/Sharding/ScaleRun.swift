@@ -34,6 +34,7 @@ package final class ScaleRun {
     package init() {
         var settings: ClusterSettings = ClusterSettings()
         (settings.groupCount, settings.zoneCount) = (8, 3)
+        settings.replaceAfter = .seconds(5)
         var profile: SimulationProfile = SimulationProfile()
         (profile.spares, profile.eventLimit) = (45, .max)
         cluster = ShardedCluster(settings, profile)
@@ -73,6 +74,16 @@ package final class ScaleRun {
                 "a rebalance keeps all keys", found: "\(kept)", expected: "1000")
         }
         return failureText.isEmpty ? row : nil
+    }
+
+    /// Kills the nodes of one zone for good. They count as dead after 5 seconds.
+    /// - Returns: The virtual milliseconds until all groups had their replicas again; nil if they did not get them.
+    package func loseZone() -> Int? {
+        let dead: [MemberID] = (cluster.groups.map?.nodes ?? []).filter { $0.zone == "zone-1" }.map(
+            \.id)
+        return DeadNodeDrill(cluster: cluster).run(killing: dead).map {
+            Int($0.nanoseconds / 1_000_000)
+        }
     }
 
     private func checkBalance(_ map: ClusterMap) {

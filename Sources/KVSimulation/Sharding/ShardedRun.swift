@@ -27,21 +27,24 @@ package final class ShardedRun {
     private let cluster: ShardedCluster
     private let profile: SimulationProfile
     private let schedule: [DatedFault]
+    private let isCalm: Bool
     private let workloads: ShardedWorkloads
     private let admin: ClusterOperator
     private let aimedFaults: AimedFaults
     private let lateSteps: LateSteps
     private let volumes: VolumeMistakes
     private var random: SplitMix64
-    private lazy var clients: [FeatureClient] = Feature.allCases.filter(profile.has).compactMap(
-        makeClient)
+    private lazy var clients: [FeatureClient] =
+        Feature.allCases.filter(profile.has).compactMap(makeClient)
+        + (profile.has(.backups)
+            ? [BarrierWorkload(cluster, longestPause: 800, random: random.split("barriers"))] : [])
 
     private init(on hosts: SimulatedCluster<KVStore>, _ schedule: [DatedFault]) {
         self.schedule = schedule
         profile = hosts.profile
         random = SplitMix64(seed: hosts.seed).split("sharded")
         cluster = ShardedCluster(on: hosts, .draw(random.split("settings"), profile))
-        let isCalm: Bool =
+        isCalm =
             schedule.isEmpty && profile.network == NetworkProfile()
             && ![Hazard.aimedFaults, .carelessOperator, .unmountedVolumes].contains(
                 where: profile.has)
@@ -57,14 +60,15 @@ package final class ShardedRun {
         let random: SplitMix64 = random.split(feature.rawValue)
         switch feature {
         case .sharding, .coldValues, .fieldTTLs: return nil
-        case .scripts: return FunctionWorkload(cluster, longestPause: 400, random: random)
+        case .scripts:
+            let functions: FunctionWorkload = FunctionWorkload(
+                cluster, longestPause: 400, random: random)
+            functions.areNodesReachable = isCalm
+            return functions
         case .users: return PermissionWorkload(cluster, longestPause: 400, random: random)
         case .tracking: return TrackingWorkload(cluster, longestPause: 200, random: random)
         case .backups: return BackupWorkload(cluster, longestPause: 1500, random: random)
-        case .eviction:
-            let cache: CacheWorkload = CacheWorkload(cluster, longestPause: 80, random: random)
-            cluster.onCommit = { cache.observe($1, of: $0) }
-            return cache
+        case .eviction: return CacheWorkload(cluster, longestPause: 80, random: random)
         }
     }
 
@@ -75,13 +79,18 @@ package final class ShardedRun {
             if random.isOne(in: 2) { workloads.interruptWatcher() }
         }
         if !cluster.scheduler.isOver { heal() }
+        if cluster.replication.hasOverspentBudget { cluster.findings.endRun() }
         if SettlementChecker(cluster: cluster).settle(
             within: profile.settlingTime)
         {
             if profile.has(.eviction) { liftMemoryLimit() }
             for client in clients { client.finish() }
             workloads.finish()
-            if profile.has(.smallDisks) { FullDiskDrill(cluster: cluster).run() }
+            if profile.has(.smallDisks) {
+                FullDiskDrill(cluster: cluster).run()
+            } else if profile.has(.selfHealing) {
+                DeadNodeDrill(cluster: cluster).run(killing: [random.one(of: cluster.nodeIDs)])
+            }
         }
         return result
     }
@@ -100,6 +109,9 @@ package final class ShardedRun {
         }
         cluster.directory.startClients()
         cluster.directory.plan(schedule)
+        cluster.onCommit = { [clients] group, store in
+            for client in clients { client.observe(store, of: group) }
+        }
         for client in clients { client.start() }
         admin.start()
         if profile.has(.unmountedVolumes) { volumes.start() }

@@ -203,7 +203,7 @@ extension CommandSpec {
         gateway(
             .snapshot, "kv.snapshot", -1, [.noscript, .loading, .admin], .server, since: "1.0.0",
             "Start a snapshot on this member, or read a part of one",
-            syntax: "[SAVE | READ index offset count]",
+            syntax: "[SAVE | WAIT index | READ index offset count]",
             complexity: subcommand),
         gateway(
             .moveLeader, "kv.moveleader", -1, [.noscript, .admin], .server, since: "1.0.0",
@@ -234,6 +234,9 @@ extension CommandSpec {
                 DRAIN node [DRYRUN]
                 UNDRAIN node [DRYRUN]
                 CANCEL
+                REPAIR group [EMPTY] [FROM token slots ...] [FORCE] [CONFIRM] [DRYRUN]
+                UPLOAD token offset bytes
+                SNAPSHOT milliseconds node [node ...]
                 PAUSE milliseconds
                 SELECT group
                 """,

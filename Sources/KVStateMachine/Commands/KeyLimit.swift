@@ -82,7 +82,7 @@ extension KVStore {
 }
 
 extension Shards {
-    fileprivate var keyBytes: Int {
+    var keyBytes: Int {
         var sum: Int = 0
         for shard in indices {
             sum += self[shard].keyBytes + KeyCost.perKey * self[shard].table.count

@@ -29,8 +29,8 @@ package struct MemberLimits: Equatable, Sendable {
         }
 
         /// The smallest limit in bytes; nil if there is none.
-        package func smallest(excluding member: MemberID? = nil) -> Int? {
-            limits.lazy.filter { $0.member != member }.map(\.bytes).min()
+        package func smallest(excluding members: [MemberID] = []) -> Int? {
+            limits.lazy.filter { !members.contains($0.member) }.map(\.bytes).min()
         }
 
         fileprivate var digest: UInt64 {

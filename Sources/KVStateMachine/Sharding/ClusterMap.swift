@@ -13,6 +13,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         /// Empty if the node has none.
         package var zone: String
         package var isDraining: Bool = false
+        /// True while the node is stopping, down or starting, so that clients are not sent to it. Otherwise nil.
+        package var isOffline: Bool?
     }
 
     /// A group's member on one node.
@@ -24,7 +26,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
             case created
             /// The member is about to be removed, and gets no new requests.
             case leaving
-            /// The directory is missing or damaged.
+            /// The directory is missing, or the member cannot start. It runs again if that changes.
             case lost
         }
 
@@ -36,6 +38,11 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         /// The encoded `Invitation`; empty for an initial member, and once the directory exists.
         package var invitation: [UInt8]
         package var state: State = .planned
+        /// True once the group's leader has reported that the member votes. Otherwise nil.
+        var hasVote: Bool?
+
+        /// False if the member may still be catching up as a learner.
+        package var isKnownVoter: Bool { addedAt == 0 || hasVote == true }
 
         package init(node: MemberID, member: MemberID, addedAt: UInt64, invitation: [UInt8]) {
             self.node = node
@@ -74,6 +81,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var isRestored: Bool = false
         /// The directory's cluster time in milliseconds when it planned the group. The group's clock starts there.
         package var createdAt: Int64 = 0
+        /// Set in a group that replaces a lost one, until it has a ``leader``.
+        package var repair: GroupRepair?
 
         package var id: GroupNumber { placement.group }
 
@@ -123,6 +132,8 @@ package struct ClusterMap: Codable, Equatable, Sendable {
     package var pausedUntil: Int64 = 0
     /// The upper half of the id of the cluster that the nodes belong to. A restored cluster has another id.
     package var cluster: UInt64?
+    /// The number of repairs of lost groups; nil before the first.
+    var repairCount: UInt32?
 
     /// The most data groups.
     package static var maximumGroups: Int { 256 }

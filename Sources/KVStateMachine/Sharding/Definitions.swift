@@ -4,7 +4,7 @@ package import Raft
 
 /// The users, functions and scripts of the directory, which hold for all groups. It is immutable.
 ///
-/// A data group copies what it needs into its own log just before it runs a script.
+/// Every data group logs a copy of the users and functions, and of each script just before it runs it.
 package final class Definitions: Sendable {
     /// Grows whenever the users or the functions change, or the scripts are flushed.
     package let version: UInt64
@@ -81,6 +81,26 @@ package final class Definitions: Sendable {
         } catch {
             throw .syntax
         }
+    }
+}
+
+/// The version of the ``Definitions`` by which a front end has authorized a request, shortened to fit into its route.
+package struct DefinitionsStamp: Equatable, Sendable {
+    package let rawValue: UInt16
+
+    /// For a request that is not checked.
+    package static var none: DefinitionsStamp { DefinitionsStamp(rawValue: 0) }
+
+    package init(rawValue: UInt16) { self.rawValue = rawValue }
+
+    package init(version: UInt64) { rawValue = UInt16(version % 65_535) + 1 }
+
+    /// Stamps wrap around. Most differences count as older, because that mistake only delays a request.
+    @inline(__always)
+    package func isOlder(than version: UInt64) -> Bool {
+        let own: DefinitionsStamp = DefinitionsStamp(version: version)
+        guard self != own, self != .none else { return false }
+        return (Int(own.rawValue) - Int(rawValue) + 65_535) % 65_535 < 65_000
     }
 }
 

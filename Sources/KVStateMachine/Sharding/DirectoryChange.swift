@@ -25,6 +25,20 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
     case finishMove(id: UInt32, MoveOutcome)
     /// No move starts before this cluster time.
     case pause(until: Int64)
+    /// The leader of a term reports that a member votes. A leaving or lost member that is running counts again.
+    case replicaVotes(group: GroupNumber, member: MemberID, term: UInt64, plan: UInt64)
+    case nodeOffline(MemberID, Bool)
+    case repair(RepairPlan)
+
+    /// The first machine version that has the change.
+    var version: MachineVersion {
+        switch self {
+        case .enable, .restore, .node, .nodeRemoved, .plan, .replicaAdded, .replicaState,
+            .replicaRemoved, .leader, .groupRemoved, .startMove, .finishMove, .pause:
+            KVStore.shardingVersion
+        case .replicaVotes, .nodeOffline, .repair: KVStore.selfHealingVersion
+        }
+    }
 }
 
 /// How a move has ended.
@@ -57,8 +71,10 @@ package struct ClusterPlan: Codable, Equatable, Sendable {
 extension ClusterMap {
     /// Applies a change at a cluster time, which becomes the start time of the groups that it creates.
     mutating func apply(_ change: DirectoryChange, at now: Int64) -> Bool {
+        let last: GroupNumber = lastGroup
         guard apply(change) else { return false }
-        guard case .plan = change else { return true }
+        let isPlan: Bool = if case .plan = change { true } else { false }
+        guard isPlan || lastGroup > last else { return true }
         for index in groups.indices where groups[index].createdAt == 0 {
             groups[index].createdAt = now
         }
@@ -87,7 +103,7 @@ extension ClusterMap {
         case .leader(let group, let node, let term):
             return self.change(group) {
                 guard term > $0.term else { return false }
-                ($0.leader, $0.term) = (node, term)
+                ($0.leader, $0.term, $0.repair) = (node, term, nil)
                 return true
             }
         case .groupRemoved(let id):
@@ -97,6 +113,13 @@ extension ClusterMap {
         case .startMove(let slots): return startMove(slots)
         case .finishMove(let id, let outcome): return finishMove(id, outcome)
         case .pause(let time): pausedUntil = time
+        case .replicaVotes(let group, let member, let term, let plan):
+            return plan == planNumber
+                && self.change(group) { term >= $0.term && $0.confirm(member) }
+        case .nodeOffline(let id, let isOffline):
+            guard let index = nodes.firstIndex(where: { $0.id == id }) else { return false }
+            nodes[index].isOffline = isOffline ? true : nil
+        case .repair(let plan): return plan.apply(to: &self)
         }
         return true
     }
@@ -195,7 +218,7 @@ extension ClusterMap {
 
 extension ClusterMap.Group {
     /// A new group, whose initial members are on the planned nodes.
-    fileprivate init(_ placement: ClusterMap.Placement, isRestored: Bool) {
+    init(_ placement: ClusterMap.Placement, isRestored: Bool) {
         let nodes: [MemberID] = placement.nodes.sorted()
         let replicas: [ClusterMap.Replica] = nodes.indices.compactMap { index in
             MemberID(UInt64(index + 1)).map {
@@ -215,6 +238,14 @@ extension ClusterMap.Group {
         replicas = (replicas.filter { $0.node != replica.node } + [replica]).sorted {
             $0.node < $1.node
         }
+        return true
+    }
+
+    fileprivate mutating func confirm(_ member: MemberID) -> Bool {
+        guard
+            let index = replicas.firstIndex(where: { $0.member == member && $0.state != .planned })
+        else { return false }
+        (replicas[index].state, replicas[index].hasVote) = (.created, true)
         return true
     }
 

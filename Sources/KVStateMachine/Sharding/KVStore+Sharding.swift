@@ -7,6 +7,11 @@ extension KVStore {
     /// The machine version that adds sharding.
     package static let shardingVersion: MachineVersion = 12
 
+    /// The machine version that adds the repair of a group, backup barriers, stamped routes, and the votes of replicas.
+    ///
+    /// Once the directory has it, all nodes also understand the messages of node protocol 2.
+    package static let selfHealingVersion: MachineVersion = 15
+
     /// The database in which the keys of an incoming move wait. Nothing expires there, and no client can reach it.
     static var stagingDatabase: UInt8 { 1 }
 
@@ -29,11 +34,17 @@ extension KVStore {
     /// The newest entry with a command. Unlike ``index``, it is not raised when slots arrive.
     var logIndex: LogIndex { LogIndex(index.rawValue &- revisionOffset) }
 
+    /// The parts of ``datasetBytes`` and ``keyBytes`` that an incoming move has staged.
+    package var stagedBytes: (data: Int, keys: Int) {
+        guard sharding?.slots.incoming?.isOpen == true else { return (0, 0) }
+        return withDatabase(Self.stagingDatabase) { ($0.shards.datasetBytes, $0.shards.keyBytes) }
+    }
+
     /// True if a read with this route may be answered from this state.
     @inline(__always)
     package func serves(_ route: SlotRoute) -> Bool {
         guard route.isRouted else { return sharding == nil }
-        return sharding?.slots.serves(route) ?? false
+        return sharding?.serves(route) ?? false
     }
 
     /// True if a read names keys, or is about all of them.
@@ -73,7 +84,7 @@ extension KVStore {
     {
         state.term = context.term
         if let envelope = command.envelope {
-            guard state.slots.serves(envelope.route) else { return .redirect }
+            guard state.serves(envelope.route) else { return .redirect }
             command = KVCommand(checked: envelope.contents)
             var digest: UInt64 = 0
             if case .token = envelope.identity { digest = command.digest }

@@ -28,7 +28,23 @@ package enum MoveStep: Codable, Equatable, Sendable {
     /// Target: drops the staged keys of a move that was aborted.
     case discard(id: UInt32)
 
+    /// Any group: sets the barrier of a backup, unless there is one.
+    case hold(BackupBarrier)
+    case resume(barrier: UInt64)
+    /// A group that replaces a lost one: takes over its slots.
+    case adopt(GroupAdoption)
+
+    /// The first machine version that has the step.
+    var version: MachineVersion {
+        switch self {
+        case .initialize, .begin, .freeze, .release, .abort, .copy, .verify, .own, .discard:
+            KVStore.shardingVersion
+        case .hold, .resume, .adopt: KVStore.selfHealingVersion
+        }
+    }
+
     func apply(with chunk: ByteView, to store: inout KVStore) throws(KVError) -> any LongWork {
+        guard version <= max(store.version, KVStore.shardingVersion) else { throw .syntax }
         if case .initialize(let group, let secret) = self, store.sharding == nil {
             guard store.statistics.keys == 0, group != .directory, group != .elsewhere else {
                 throw .outdatedStep
@@ -51,6 +67,11 @@ package enum MoveStep: Codable, Equatable, Sendable {
             try target.verify(id, chunks, digest, in: store)
         case .own(let id, let handover): return try target.own(id, handover, in: &store)
         case .discard(let id): try target.discard(id, from: &store)
+        case .hold(let barrier):
+            guard state.slots.barrier == nil else { throw .outdatedStep }
+            state.slots.barrier = barrier
+        case .resume(let id): if state.slots.barrier?.id == id { state.slots.barrier = nil }
+        case .adopt(let adoption): return try adoption.apply(to: &store, state)
         }
         return FinishedWork(reply: .ok)
     }
@@ -111,7 +132,7 @@ private struct MoveSource {
 }
 
 /// Deletes the keys of released slots. Watchers are not told, because the keys live on in another group.
-private struct SlotDeletion: LongWork {
+struct SlotDeletion: LongWork {
     var slots: Slice<SlotRange>
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

@@ -72,7 +72,7 @@ struct MoveTarget {
         clear(&store)
     }
 
-    private func clear(_ store: inout KVStore) {
+    func clear(_ store: inout KVStore) {
         store.removeAll(in: KVStore.stagingDatabase)
         state.partialRecord = []
         state.incomingRetries = []
@@ -127,7 +127,7 @@ extension Shards {
 }
 
 /// Moves the staged keys into database 0. Each keeps its revision and its expiry time.
-private struct SlotAdoption: LongWork {
+struct SlotAdoption: LongWork {
     var slots: Slice<SlotRange>
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

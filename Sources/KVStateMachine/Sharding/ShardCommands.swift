@@ -91,6 +91,7 @@ extension KVError {
 
 extension KVStore {
     fileprivate mutating func apply(_ change: DirectoryChange) throws(KVError) -> any LongWork {
+        guard change.version <= max(version, Self.shardingVersion) else { throw .syntax }
         if case .enable(let groups, let replicas, let cluster) = change, sharding == nil {
             guard keyspace.allSatisfy({ $0.database == 0 }) else { throw .otherDatabasesInUse }
             guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }

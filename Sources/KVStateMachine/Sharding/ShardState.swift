@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Raft
+package import Raft
 
 /// A group's own record of its slots and of its moves. The names of the properties are part of the snapshot format.
 package struct GroupSlots: Codable, Equatable, Sendable {
@@ -39,6 +39,10 @@ package struct GroupSlots: Codable, Equatable, Sendable {
     package var incoming: Incoming?
     /// The log entry that has last released slots; 0 if none has.
     package var lastRelease: UInt64 = 0
+    /// Set while a backup fixes its point in time.
+    package var barrier: BackupBarrier?
+    /// The epoch of the latest ``GroupAdoption``; nil if there was none.
+    package var adoptedAt: UInt32?
 
     var frozen: SlotRange? { outgoing?.stage == .frozen ? outgoing?.slots : nil }
 
@@ -54,6 +58,18 @@ package struct GroupSlots: Codable, Equatable, Sendable {
         let run: SlotOwners.Run = owners[route.slot]
         return run.group == group && run.epoch == route.epoch
             && frozen?.contains(route.slot) != true
+    }
+}
+
+/// Makes a group's replicas withhold their replies until the snapshots of all groups have begun.
+package struct BackupBarrier: Codable, Equatable, Sendable {
+    package let id: UInt64
+    /// The time after which each replica replies again by itself.
+    package let milliseconds: UInt16
+
+    package init(id: UInt64, milliseconds: UInt16) {
+        self.id = id
+        self.milliseconds = milliseconds
     }
 }
 
@@ -100,6 +116,12 @@ final class ShardState {
     var definitionsDigest: UInt64 = 0
 
     init(_ slots: GroupSlots) { self.slots = slots }
+
+    /// True if the group has the route's slots, and the request was not authorized by outdated users.
+    @inline(__always)
+    func serves(_ route: SlotRoute) -> Bool {
+        slots.serves(route) && !route.definitions.isOlder(than: definitionsVersion)
+    }
 
     func record(_ bytes: ByteView) {
         history = ValueDigest.folded(
@@ -151,13 +173,13 @@ final class ShardState {
 
 extension [UInt8] {
     /// A value as CBOR.
-    static func encoding(_ value: some Encodable) -> [UInt8] {
+    package static func encoding(_ value: some Encodable) -> [UInt8] {
         var writer: ByteWriter = ByteWriter()
         writer.encode(value)
         return writer.bytes
     }
 
-    func decoded<Value: Decodable>() throws(DecodingFailure) -> Value {
+    package func decoded<Value: Decodable>() throws(DecodingFailure) -> Value {
         var reader: ByteReader = ByteReader(self)
         let value: Value = try reader.decode(Value.self)
         try reader.finish()

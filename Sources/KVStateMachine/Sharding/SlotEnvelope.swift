@@ -5,9 +5,10 @@ package import Raft
 /// The log command `KV.SLOT header command`, which carries a client's command in a sharded cluster.
 ///
 /// The header is the slot in 2 bytes, the epoch in 4, and a byte that says what follows: 0 for nothing, 1 for a
-/// `SessionStamp`, 2 for a `CommandToken`.
+/// `SessionStamp`, 2 for a `CommandToken`. From ``KVStore/selfHealingVersion`` on, a ``DefinitionsStamp`` may follow
+/// in 2 bytes.
 package struct SlotEnvelope {
-    let route: SlotRoute
+    private(set) var route: SlotRoute
     let identity: RetryIdentity
     /// Positioned at the command.
     let contents: ByteReader
@@ -25,6 +26,7 @@ package struct SlotEnvelope {
         writer.write(route.slot)
         writer.write(route.epoch)
         identity.write(to: &writer)
+        if route.definitions != .none { writer.write(route.definitions.rawValue) }
         writer.overwrite(UInt32(writer.bytes.count - start - CommandCall.lengthBytes), at: start)
         writer.write(UInt32(commandBytes))
     }
@@ -34,6 +36,9 @@ package struct SlotEnvelope {
         let end: Int = Int(try reader.read(UInt32.self)) + reader.position
         route = SlotRoute(slot: try reader.read(), epoch: try reader.read())
         identity = try RetryIdentity(from: &reader)
+        if reader.position < end {
+            route.definitions = DefinitionsStamp(rawValue: try reader.read())
+        }
         guard reader.position == end, try reader.read(UInt32.self) == reader.remaining else {
             throw DecodingFailure("a slot header and one command", at: end)
         }

@@ -21,11 +21,13 @@ package typealias SlotRange = ClosedRange<UInt16>
 /// were routed by the same map, and a front end can send them again in their order.
 package struct SlotRoute: Equatable, Sendable {
     package let slot: UInt16
+    package var definitions: DefinitionsStamp
     package let epoch: UInt32
 
-    package init(slot: UInt16, epoch: UInt32) {
+    package init(slot: UInt16, epoch: UInt32, definitions: DefinitionsStamp = .none) {
         self.slot = slot
         self.epoch = epoch
+        self.definitions = definitions
     }
 
     /// The route of a request that is for no slot.

@@ -59,6 +59,8 @@ package struct MemberReport: Sendable {
     package var groupCounters = ReplicaCounters()
     /// True while a new cluster is creating its groups.
     package var isCreatingGroups = false
+    /// True while the member accepts data commands.
+    package var isServing: Bool = false
     /// The groups whose local replicas keep the node from being ready.
     package var startingGroups: [GroupNumber] = []
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVServer
-package import KVStateMachine
+internal import KVStateMachine
 internal import Raft
 internal import SwiftRaftJSON
 
@@ -10,15 +10,10 @@ package struct ShardingReport: Sendable {
     let table: RoutingTable
     /// The replicas on this node that have reported a status, the directory's first.
     let replicas: [(report: GroupReport, status: NodeStatus)]
-    private let servingGroups: [GroupNumber]
 
     package init(_ table: RoutingTable, _ reports: [GroupReport]) {
         self.table = table
         replicas = reports.compactMap { report in report.status.map { (report, $0) } }
-        // A group that waits for an operator must not make all of its nodes unready for the other groups.
-        servingGroups = reports.filter {
-            $0.isServing || $0.status?.halt?.resolution.needsIntervention == true
-        }.map(\.group)
     }
 
     /// The replicas of data groups.
@@ -26,11 +21,13 @@ package struct ShardingReport: Sendable {
         replicas.filter { $0.report.group != .directory }
     }
 
-    /// The groups whose replica on this node has not caught up yet.
-    package var startingGroups: [GroupNumber] {
-        table.map.groups.filter {
-            $0.replica(on: table.node)?.state == .created && !servingGroups.contains($0.id)
-        }.map(\.id)
+    /// True if clients can use a data group through this node, which they can without the directory.
+    var servesKeys: Bool {
+        table.groups.contains { group in
+            let own: GroupReport? = replicas.first { $0.report.group == group.id }?.report
+            return group.id != .directory && table.isServing(group)
+                && (own == nil || own?.leader != nil)
+        }
     }
 
     /// The body of `GET /v1/groups`.

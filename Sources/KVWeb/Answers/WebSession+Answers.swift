@@ -43,6 +43,10 @@ extension WebSession {
             ),
             ("disk", !report.isDiskSilent, "the disk is not responding"),
         ]
+        // The groups serve while the directory has no majority.
+        if !report.isReadable, report.isServing, report.sharding?.servesKeys == true {
+            checks.removeFirst(2)
+        }
         if report.isCreatingGroups {
             checks.append(("groups", false, "the cluster is creating its groups"))
         } else if report.sharding != nil {

@@ -116,11 +116,16 @@ export class Cluster extends EventTarget {
     this.dispatchEvent(new Event('change'))
   }
 
+  /** True if the cluster is sharded, and its groups are not known yet. */
+  get lacksMap() {
+    return !this.map && [...this.members.values()].some(m => m.isReached && m.report.replicas)
+  }
+
   /** Asks the member that has applied the most of the directory's log. */
   async #readMap() {
     const sharded = [...this.members.values()].filter(m => m.isReached && m.report.replicas)
     const [member] = sharded.sort((a, b) => b.report.appliedIndex - a.report.appliedIndex)
-    const map = member && await this.#report(member, ROUND, '/v1/groups')
+    const map = member && await this.#report(member, this.map ? ROUND : REQUEST_TIMEOUT_MS, '/v1/groups')
     if (map?.sharded) this.map = map
   }
 

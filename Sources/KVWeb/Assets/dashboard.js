@@ -41,6 +41,7 @@ const AILMENTS = [
 function judge(groups) {
   const members = [...cluster.members.values()]
   if (cluster.needsPassword) return ['Sign in to see this cluster', '', false]
+  if (cluster.lacksMap) return ['Loading the groups', '', false]
   const away = members.filter(m => m.isAway)
   const reached = members.filter(m => m.isReached)
   if (!reached.length) return ['Cannot reach any member', 'This page keeps trying all known members.', true]
@@ -182,8 +183,9 @@ function show() {
   $('verdict').classList.toggle('trouble', isTrouble)
   document.title = `${isTrouble ? '! ' : ''}${verdict} · kvd`
   $('sign-in').hidden = !cluster.needsPassword
-  for (const id of ['score', 'keys', 'changes', 'inspect', 'details']) $(id).hidden = !cluster.members.size
-  if (!cluster.members.size) return
+  const isKnown = cluster.members.size && !cluster.lacksMap
+  for (const id of ['score', 'keys', 'changes', 'inspect', 'details']) $(id).hidden = !isKnown
+  if (!isKnown) return
   const report = cluster.leader ?? [...cluster.members.values()].find(m => m.report)?.report
   write($('origin'), `${report.version} · cluster ${report.clusterId.slice(0, 8)}`)
   $('sharding').hidden = !groups

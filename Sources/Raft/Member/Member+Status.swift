@@ -8,6 +8,11 @@ extension Member {
     package func status(appliedIndex: LogIndex, stateHash: UInt64?, at now: Moment) -> NodeStatus {
         let core = replica?.core
         let id = configuration.member
+        let isLoading: Bool =
+            switch phase {
+            case .loading, .recovering: true
+            case .founding, .mending, .serving, .draining, .closing, .ended: false
+            }
         return NodeStatus(
             member: id, cluster: replica?.cluster, role: core?.role ?? .follower,
             isLearner: core?.configuration.learners.contains(id) ?? false,
@@ -26,6 +31,9 @@ extension Member {
             followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }
                 ?? [], waitingBytes: replica?.outbox.byteCount ?? 0,
             durableIndex: core?.durability.durableIndex ?? .zero, halt: replica?.halt,
-            skippedCommands: replica?.containment.gate.skipCount ?? 0)
+            skippedCommands: replica?.containment.gate.skipCount ?? 0,
+            lastTerm: core?.logEnd.term ?? .zero,
+            pendingSnapshotIndex: replica?.snapshots.local.pendingIndex ?? .zero,
+            isLoading: isLoading)
     }
 }

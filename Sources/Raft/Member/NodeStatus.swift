@@ -73,4 +73,10 @@ public struct NodeStatus: Sendable, Hashable {
     public var halt: Halt?
     /// How many commands this member has skipped since it last loaded its state.
     public var skippedCommands: Int = 0
+    /// The term of the last entry in the member's log.
+    package var lastTerm: Term = .zero
+    /// The last index that the snapshot in progress covers, or else ``snapshotIndex``.
+    package var pendingSnapshotIndex: LogIndex = .zero
+    /// True while the member reads its files after a start.
+    package var isLoading: Bool = false
 }

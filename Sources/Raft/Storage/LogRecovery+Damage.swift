@@ -24,9 +24,10 @@ extension LogRecovery {
 
     /// Makes sure that another member can supply what is missing.
     func requireOthers() throws(RaftError) {
-        guard replay.terms.base.index > origin.last.index, let first = damage?.first else { return }
+        // An earlier finding may be harmless, such as a gap among segments that compaction was deleting.
+        guard replay.terms.base.index > origin.last.index, let last = damage?.last else { return }
         let known = KnownMembers(of: identity, in: fileSystem)
-        if known.newest(since: replay.configurations.newest).count == 1 { throw first }
+        if known.newest(since: replay.configurations.newest).count == 1 { throw last }
     }
 
     mutating func begin(behind error: RaftError, with state: LogState) {

@@ -8,12 +8,8 @@ struct ScriptTally: Sendable {
     /// The number of seeds that have exercised each two features.
     private var pairs: [[Int]]
     private var expectedFailures: [(name: String, seeds: Int, first: UInt64?)]
-    /// The known faults that only thousands of seeds are sure to show.
-    private let rare: [String]
-    private var seeds: Int = 0
 
     init(like result: ScriptResult) {
-        rare = result.expectedFailures.filter(\.isRare).map(\.name)
         points = result.points.map { ($0.name, (0, 0)) }
         totals = result.totals.map { ($0.name, 0) }
         features = result.features.map(\.name)
@@ -22,7 +18,6 @@ struct ScriptTally: Sendable {
     }
 
     mutating func add(_ result: ScriptResult, of seed: UInt64) {
-        seeds += 1
         for (index, total) in result.totals.enumerated() { totals[index].count += total.count }
         for (index, point) in result.points.enumerated() where point.count > 0 {
             points[index].found.count += point.count
@@ -45,7 +40,7 @@ struct ScriptTally: Sendable {
         }
         return points.filter { $0.found.count == 0 }.map(\.name) + missingPairs
             + expectedFailures.filter {
-                $0.first == nil && (seeds >= 2000 || !rare.contains($0.name))
+                $0.first == nil
             }.map { "expected failure \($0.name)" }
     }
 

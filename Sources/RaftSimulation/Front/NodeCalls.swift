@@ -23,7 +23,8 @@ enum AdminCall {
     case takeSnapshot
     case readSnapshot(LogReader.SnapshotJob, ([UInt8]?) -> Void)
     case transfer(MemberID?, (Result<MemberID, TransferError>) -> Void)
-    case changeMembers([MembershipChange], (Result<MembershipOutcome, MembershipError>) -> Void)
+    case changeMembers(
+        [MembershipChange], after: LogIndex?, (Result<MembershipOutcome, MembershipError>) -> Void)
 }
 
 /// Owns the calls of a ``SimulatedNode`` that have not ended, as far as they do not depend on the state machine type.

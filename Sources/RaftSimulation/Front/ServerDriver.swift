@@ -38,9 +38,9 @@ final class ServerDriver: GroupPart {
             } catch {
                 completion(.failure(error))
             }
-        case .changeMembers(let changes, let completion):
+        case .changeMembers(let changes, let index, let completion):
             do throws(MembershipError) {
-                let token = try group.changes.beginChange(changes, asking: member)
+                let token = try group.changes.beginChange(changes, after: index, asking: member)
                 calls.memberships[token] = completion
             } catch {
                 completion(.failure(error))

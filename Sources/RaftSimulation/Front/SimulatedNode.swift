@@ -86,10 +86,10 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
     }
 
     package func changeMembers(
-        _ changes: [MembershipChange],
+        _ changes: [MembershipChange], after index: LogIndex?,
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
     ) {
-        calls.queued.append(.admin(.changeMembers(changes, completion)))
+        calls.queued.append(.admin(.changeMembers(changes, after: index, completion)))
     }
 
     /// Delivers the result of one command of a batch.

@@ -40,7 +40,7 @@ final class MemberActions: GroupPart {
         case .connect(let peers): member.tunnel?.connect(to: peers)
         case .stopTransport where group.isHosted: member.tunnel?.stop()
         case .stopTransport: world.transports.stopTransport(of: member, silently: false)
-        case .send(let frame): send(frame, from: member)
+        case .send(let frame): send([frame], from: member)
         case .refuse(let frame, let why): group.forgeries.refuse(frame, why, by: member)
         case .write(let job):
             // Whoever reads a log knows that the cluster was founded.
@@ -65,20 +65,19 @@ final class MemberActions: GroupPart {
         }
     }
 
-    private func send(_ frame: Frame, from member: SimulatedMember) {
-        recorder?.sent(frame, from: member.id, at: now)
-        member.sentFrames += 1
-        if let drops = world.hosting?.drops,
-            drops(
+    /// A host gets the frames of one output together, as it does from a node.
+    private func send(_ frames: [Frame], from member: SimulatedMember) {
+        let kept: [Frame] = frames.filter { frame in
+            recorder?.sent(frame, from: member.id, at: now)
+            member.sentFrames += 1
+            return world.hosting?.drops?(
                 member.host.id, group.resolve(.member(frame.peer)).host.id,
-                .frame(frame, group.isHosted ? profile.options.group : nil))
-        {
-            return
+                .frame(frame, group.isHosted ? profile.options.group : nil)) != true
         }
         if group.isHosted {
-            member.tunnel?.send([frame])
+            member.tunnel?.send(kept)
         } else {
-            world.transports.send(frame, from: member)
+            for frame in kept { world.transports.send(frame, from: member) }
         }
     }
 
@@ -157,8 +156,8 @@ final class MemberActions: GroupPart {
             {
                 group.checks.checkRules(sending: message, to: frame.peer, member, moment)
             }
-            send(frame, from: member)
         }
+        if !output.frames.isEmpty { send(output.frames, from: member) }
         group.checks.logs.hasSpoken(member.position, takesPart: member.takesPart)
         member.rules.finishedOutput()
         for job in output.logJobs {

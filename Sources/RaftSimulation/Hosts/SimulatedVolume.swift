@@ -59,8 +59,10 @@ package final class SimulatedVolume {
     }
 
     /// Brings the folder back, which hides what was stored in the meantime. Call it only while the process is down.
-    package func mount() {
-        guard let listing = unmounted.take() else { return }
+    /// - Parameter isMoved: Whether the operator first moves such a directory into the folder.
+    package func mount(moving isMoved: (String) -> Bool = { _ in false }) {
+        guard var listing = unmounted.take() else { return }
+        for name in names where isMoved(name) { listing[name] = visible[name] }
         (visible, earlier) = (listing, [])
         for disk in disks { disk.fill(fullness) }
     }

@@ -64,7 +64,7 @@ package struct ScriptResult: Sendable {
     /// Whether each feature has had an effect in the run.
     package var features: [(name: String, isExercised: Bool)] = []
     /// The known faults of the product, each with whether the run has shown it.
-    package var expectedFailures: [(name: String, isSeen: Bool, isRare: Bool)] = []
+    package var expectedFailures: [(name: String, isSeen: Bool)] = []
 
     package init() {}
 }

@@ -81,8 +81,13 @@ final class DirectoryLink {
         return zip(parts, parts.dropFirst()).first { $0.0.text == field }?.1
     }
 
-    /// Tries the endpoints in turn. Every command may be sent twice.
     private func call(_ command: String...) throws -> Value {
+        try send(command) { try $0.checked() }
+    }
+
+    /// Tries the endpoints in turn. Every command may be sent twice.
+    /// - Parameter check: Throws ``ServerLink/Broken`` to try the next endpoint.
+    func send(_ command: [String], check: (Value) throws -> Value = { $0 }) throws -> Value {
         let end: ContinuousClock.Instant = .now + arguments.timeout
         var attempts: Int = 0
         while true {
@@ -90,7 +95,7 @@ final class DirectoryLink {
                 let link: ServerLink =
                     try link ?? ServerLink(server(at: endpoints[0]), timeout: arguments.timeout)
                 self.link = link
-                return try link.call(command.map(\.word)).checked()
+                return try check(link.call(command.map(\.word)))
             } catch let error as ServerLink.Broken {
                 link = nil
                 attempts += 1

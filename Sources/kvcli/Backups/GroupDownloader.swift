@@ -5,6 +5,7 @@ import KVClient
 import KVStateMachine
 import RESP
 import Raft
+import SwiftRaftPlatform
 
 /// Downloads the snapshots of all groups of a sharded cluster, one after another, into one backup file.
 struct GroupDownloader {
@@ -17,7 +18,7 @@ struct GroupDownloader {
     /// The most that a node gives at a time.
     private static let partBytes: Int = 64 << 10
     private static let partsAtOnce: Int = 64
-    /// How often the download may find that slots have moved meanwhile.
+    /// How often the download may lose a node, or find that slots have moved meanwhile.
     private static let attempts: Int = 3
 
     /// Fills the partial file of `destination`, and verifies that it holds every slot once. It does not commit the file.
@@ -44,15 +45,38 @@ struct GroupDownloader {
     private func downloadUntilComplete() throws -> ShardedBackup {
         var attempts: Int = 0
         while true {
-            let backup: ShardedBackup = try downloadAll()
-            guard let problem = backup.problem else { return backup }
+            let problem: String
+            do {
+                let backup: ShardedBackup = try downloadAtOneTime() ?? downloadAll()
+                guard let found = backup.problem else { return backup }
+                problem = "\(found). Try again when no slots are moving"
+            } catch let error as ServerLink.Broken {
+                problem = error.reason
+            }
             attempts += 1
             guard attempts < Self.attempts else {
                 throw Complaint(
-                    "cannot copy all groups: \(problem). Try again when no slots are moving",
+                    "cannot copy all groups: \(problem)",
                     .failure)
             }
         }
+    }
+
+    /// - Returns: nil if the groups have to be copied each at its own moment.
+    private func downloadAtOneTime() throws -> ShardedBackup? {
+        guard arguments.consistency != .stale else { return nil }
+        guard let sources = try PointInTime(directory, arguments).begin() else {
+            Console.complain(
+                "not all nodes are upgraded, so each group is copied at its own moment")
+            return nil
+        }
+        var writer: ShardedBackupWriter = try destination.beginShardedBackup()
+        for source in sources {
+            _ = try source.link.call(["KV.GROUP".word, "SELECT".word, source.group.word]).checked()
+            _ = try source.link.call(["KV.SNAPSHOT".word, "WAIT".word, source.index.word]).checked()
+            try writer.add(try download(source.group, at: source.index, from: source.link))
+        }
+        return try writer.finish()
     }
 
     private func downloadAll() throws -> ShardedBackup {
@@ -108,6 +132,12 @@ struct GroupDownloader {
         if arguments.consistency == .stale { _ = try link.call(["READONLY".word]).checked() }
         _ = try link.call(["KV.GROUP".word, "SELECT".word, group.word]).checked()
         let index: Int64 = try link.call(["KV.SNAPSHOT".word, "SAVE".word]).checked().integer ?? 0
+        return try download(group, at: index, from: link)
+    }
+
+    private func download(_ group: GroupNumber, at index: Int64, from link: ServerLink) throws
+        -> GroupSnapshot
+    {
         let path: String = destination.path + Self.temporaryEnding
         // The writer removes its partial file. The snapshot keeps it open.
         let file: BackupWriter = try BackupWriter(file: path)

@@ -6,6 +6,13 @@ import SwiftRaftSlots
 enum GroupCommand: Equatable {
     case list, status
     case change(Change, replicas: Int?, Flags)
+    case repair(group: Int, from: RepairData, Flags)
+
+    /// What a lost group is rebuilt from.
+    enum RepairData: Equatable {
+        case survivor, nothing
+        case backup(path: String)
+    }
 
     /// A change of the cluster's plan.
     enum Change: Equatable {
@@ -21,14 +28,17 @@ enum GroupCommand: Equatable {
         var isDryRun = false
         var isConfirmed = false
         var waits = true
+        var isForced: Bool = false
     }
 
     /// The options that take no value.
-    static let flags = ["--dry-run", "--no-wait", "--yes", "--cancel", "--undo"]
-    static let options = flags + ["--replicas", "--to"]
+    static let flags = [
+        "--dry-run", "--no-wait", "--yes", "--cancel", "--undo", "--empty", "--force",
+    ]
+    static let options = flags + ["--replicas", "--to", "--from-backup"]
 
     private static let usages: [String: String] = [
-        "group": "group list|status|add [N] [--replicas N] [--yes]|remove ID",
+        "group": "group list|status|add [N] [--replicas N] [--yes]|remove ID|repair ID",
         "slots": "slots move FIRST-LAST --to ID",
         "rebalance": "rebalance [--replicas N|--cancel]",
         "drain": "drain NODE [--undo]",
@@ -56,6 +66,23 @@ enum GroupCommand: Equatable {
             self = change(.add(count: count), replicas: try replicas(), isConfirmed: has("--yes"))
         case ("group", "remove", 3):
             self = change(.remove(group: try Self.number(words[2], "group ID")))
+        case ("group", "repair", 3):
+            guard values["--from-backup"] == nil || values["--empty"] == nil else {
+                throw Arguments.usage("use either --from-backup or --empty")
+            }
+            let data: RepairData =
+                has("--from-backup")
+                ? .backup(path: values["--from-backup"] ?? "")
+                : has("--empty") ? .nothing : .survivor
+            self = .repair(
+                group: try Self.number(words[2], "group ID"), from: data,
+                Flags(
+                    isDryRun: has("--dry-run"), isConfirmed: has("--yes"), waits: !has("--no-wait"),
+                    isForced: has("--force"))
+            )
+        case ("group", "repair", _):
+            throw Arguments.usage(
+                "usage: group repair ID [--from-backup FILE|--empty] [--force] [--yes]")
         case ("slots", "move", 3) where has("--to"):
             let group = try Self.number(values["--to"] ?? "", "group ID")
             self = change(.move(try Self.slots(words[2]), to: group))

@@ -33,6 +33,10 @@ struct GroupRunner: Sendable {
         switch command {
         case .list: try print(try await ask("LIST", GroupList.init).render(arguments.format))
         case .status: try print(try await ask("STATUS", PlanStatus.init).render(arguments.format))
+        case .repair(let group, let data, let flags):
+            let repair: GroupRepairCommand = GroupRepairCommand(
+                group: group, data: data, flags: flags, arguments: arguments)
+            return try await follow(repairOf: group, by: try repair.run(), flags)
         case .change(let change, let replicas, let flags):
             let request = change.request + (replicas.map { ["REPLICAS", "\($0)"] } ?? [])
             if replicas == 1 {
@@ -116,7 +120,11 @@ struct GroupRunner: Sendable {
                 "Ctrl-C only stops waiting. To cancel the plan: kvcli rebalance --cancel\n",
                 to: .standardError)
         }
-        guard let status = try await Interruption.endsOnly({ await waitUntilDone() }).get() else {
+        guard
+            let status = try await Interruption.endsOnly({
+                await waitUntilDone(isCancel: change == .cancel)
+            }).get()
+        else {
             Console.show("The cluster goes on with the plan.\n" + Self.advice, to: .standardError)
             return .interrupted
         }
@@ -132,10 +140,48 @@ struct GroupRunner: Sendable {
         return .success
     }
 
+    /// Waits until the new groups serve. Other groups may still wait for the nodes that are down.
+    private func follow(repairOf lost: Int, by groups: [Int], _ flags: GroupCommand.Flags)
+        async throws(Complaint) -> ExitCode
+    {
+        let names: String =
+            (groups.count == 1 ? "group " : "groups ")
+            + groups.map { "\($0)" }.joined(separator: ", ")
+        var text: String =
+            flags.isDryRun
+            ? "Dry run: nothing was changed.\n" : "Group \(lost) is being rebuilt as \(names).\n"
+        let waits: Bool = flags.waits && !flags.isDryRun
+        if waits {
+            Console.show(
+                text + "Ctrl-C only stops waiting. The nodes log what fails.\n", to: .standardError)
+            let failure: @Sendable (PlanStatus) -> String? = { status in
+                status.warnings.first { text in
+                    groups.contains { text.hasPrefix("the repair has failed for group \($0):") }
+                }
+            }
+            let hasEnded: @Sendable (PlanStatus) -> Bool = {
+                Set($0.nodes.flatMap(\.leads)).isSuperset(of: groups) || failure($0) != nil
+            }
+            guard
+                let status = try await Interruption.endsOnly({ await waitUntilDone(or: hasEnded) })
+                    .get()
+            else { return .interrupted }
+            if let message = failure(status) { throw Complaint(message, .failure) }
+            text =
+                "\n" + (try await ask("LIST", GroupList.init)).render(arguments.format)
+                + "\nGroup \(lost) was rebuilt as \(names).\n"
+        }
+        let json: JSON = [
+            "groups": .integers(groups), "dryRun": .bool(flags.isDryRun), "done": .bool(waits),
+        ]
+        try print(arguments.format == .json ? json.outputLine : text)
+        return .success
+    }
+
     private static func summary(of change: GroupCommand.Change, hasSteps: Bool) -> String {
         switch change {
         case .add, .remove, .move, .rebalance: hasSteps ? "Done.\n" : "Nothing to move.\n"
-        case .cancel: "No change is in progress any more. What has moved stays where it is.\n"
+        case .cancel: "The plan is cancelled. What has moved stays where it is.\n"
         case .drain(let node):
             "Node \(node) is drained. To remove it: kvcli member remove \(node)\n"
         case .undrain(let node):
@@ -144,12 +190,14 @@ struct GroupRunner: Sendable {
     }
 
     /// - Returns: The last status; nil if the task was cancelled.
-    private func waitUntilDone() async -> Result<PlanStatus?, Complaint> {
+    private func waitUntilDone(
+        isCancel: Bool = false, or isEnough: @Sendable (PlanStatus) -> Bool = { _ in false }
+    ) async -> Result<PlanStatus?, Complaint> {
         let isTerminal = FileDescriptor.standardError.isTerminal
         let erase = isTerminal ? "\r".padded(to: 80) + "\r" : ""
         defer { Console.write(erase, to: .standardError) }
         let start = ContinuousClock.now
-        var (progress, lastContact) = (PlanProgress(), start)
+        var (progress, lastContact) = (PlanProgress(isCancel: isCancel), start)
         var shown = (line: "", at: start)
         while !Task.isCancelled {
             let result = await call(["STATUS"])
@@ -157,7 +205,7 @@ struct GroupRunner: Sendable {
             do throws(Complaint) {
                 let status = try parse(result, PlanStatus.init)
                 lastContact = now
-                switch progress.record(status, at: now - start) {
+                switch isEnough(status) ? .done : progress.record(status, at: now - start) {
                 case .done: return .success(status)
                 case .stalled:
                     Console.write(erase, to: .standardError)

@@ -9,6 +9,7 @@ struct PlanProgress {
         case done
     }
 
+    private let isCancel: Bool
     private var last: PlanStatus?
     private var changedAt = Duration.zero
     private var hasWarned = false
@@ -17,11 +18,15 @@ struct PlanProgress {
     private static let leaderTimeout = Duration.seconds(15)
     static let stallSeconds = 30
 
+    /// - Parameter isCancel: True if the plan only cleans up, which may have to wait for nodes that are down.
+    init(isCancel: Bool = false) { self.isCancel = isCancel }
+
     /// - Parameter time: The time since the wait began.
     mutating func record(_ status: PlanStatus, at time: Duration) -> Verdict {
         if status != last { (last, changedAt, hasWarned) = (status, time, false) }
         let idle = time - changedAt
         if status.isDone || status.isSettled && idle >= Self.leaderTimeout { return .done }
+        if isCancel, idle >= .seconds(5) { return .done }
         guard !hasWarned, idle >= .seconds(Self.stallSeconds) else { return .waiting }
         hasWarned = true
         return .stalled

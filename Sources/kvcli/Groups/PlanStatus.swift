@@ -18,7 +18,7 @@ struct PlanStatus: Equatable {
     let isSettled: Bool
     let steps: [String]
     let nodes: [Node]
-    private let warnings: [String]
+    let warnings: [String]
     private let isPaused: Bool
     private let replicas: Int
     private let plannedSlots: Int

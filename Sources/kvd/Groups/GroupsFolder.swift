@@ -15,8 +15,12 @@ struct GroupsFolder: ReplicaFolder, Sendable {
         }
     }
 
-    func open(_ name: String) throws(RaftError) -> any FileSystem {
+    func create() throws(RaftError) {
         try Self.reporting { () throws(SystemError) in try Files.makeDurableDirectory(root) }
+    }
+
+    func open(_ name: String) throws(RaftError) -> any FileSystem {
+        try create()
         return POSIXFileSystem(directory: "\(root)/\(name)")
     }
 

@@ -7,13 +7,16 @@ import Raft
 import SwiftRaftPlatform
 
 /// Runs this node's replicas of data groups for the gateway. Confined to the directory's event loop.
-final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
+final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @unchecked Sendable {
     let host: RaftHost
     let storedReplicas: [ReplicaName]
     private let options: ServerOptions
     private let budget: MemoryBudget?
     private let directories: ReplicaDirectories<GroupsFolder>
     private let restored: RestoredSnapshots
+    private let repairs: RepairFiles
+    /// False if the cluster was created without `--groups`.
+    private let mayCreateGroups: Bool
     private let loop: EventLoop
     private let logger: Log
     private var nodes: [ReplicaName: RaftNode<KVStore>] = [:]
@@ -43,6 +46,17 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
             transport: transport,
             threads: options.sharding.threadCount ?? min(max(2, UsableCores.ofProcess()), 16))
         storedReplicas = try directories.list()
+        repairs = RepairFiles(in: options.dataDirectory, budget: budget)
+        // The folder records that the first start had the option, in case that start is interrupted.
+        if options.sharding.groupCount > 1,
+            !["identity", "backup"].contains(where: {
+                Files.exists("\(options.dataDirectory)/\($0)")
+            })
+        {
+            try StoredMember.checkAccess(to: POSIXFileSystem(directory: options.dataDirectory))
+            try directories.folder.create()
+        }
+        mayCreateGroups = Files.exists(directories.folder.root)
         // A new directory group would give out the same group numbers and member ids again.
         if !storedReplicas.isEmpty,
             try StoredMember.read(from: POSIXFileSystem(directory: options.dataDirectory)) == nil
@@ -73,6 +87,10 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
         settings.zone = options.sharding.zone
         settings.initialGroupCount = options.sharding.groupCount
         settings.replicaCount = options.sharding.replicaCount
+        settings.mayCreateGroups = mayCreateGroups
+        settings.replaceAfter = options.sharding.replaceAfter
+        settings.rebalancesAutomatically = options.sharding.rebalancesAutomatically
+        (settings.folder, settings.repairServices) = (directories.folder.root, self)
         if restored.exist { settings.restoreServices = self }
         gateway.allowSharding(self, settings)
         nonisolated(unsafe) let gateway: Gateway = gateway
@@ -99,6 +117,34 @@ final class ReplicaHost: NodeServices, RestoreServices, @unchecked Sendable {
     func restoreReplica(_ name: ReplicaName, completion: @escaping (RaftError?) -> Void) {
         onWorker(completion) { [directories, restored] () throws(RaftError) in
             try directories.create(name, restoring: restored.path(of: name.group))
+        }
+    }
+
+    func hasReplica(_ name: ReplicaName) -> Bool { Files.exists(directories.path(of: name)) }
+
+    func upload(
+        _ token: UInt64, at offset: Int, _ bytes: [UInt8],
+        completion: @escaping (RaftError?) -> Void
+    ) {
+        onWorker(completion) { [repairs] () throws(RaftError) in
+            try repairs.upload(token, at: offset, bytes)
+        }
+    }
+
+    func restoreReplica(
+        _ name: ReplicaName, fromUpload token: UInt64, completion: @escaping (RaftError?) -> Void
+    ) {
+        onWorker(completion) { [repairs] () throws(RaftError) in
+            try repairs.restore(name, fromUpload: token)
+        }
+    }
+
+    func recoverReplica(
+        _ name: ReplicaName, from survivor: ReplicaName, mayBeDamaged: Bool,
+        completion: @escaping (RaftError?) -> Void
+    ) {
+        onWorker(completion) { [repairs] () throws(RaftError) in
+            try repairs.recover(name, from: survivor, mayBeDamaged: mayBeDamaged)
         }
     }
 

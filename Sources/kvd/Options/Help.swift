@@ -56,6 +56,10 @@ enum Help {
                                       slots, and forward their commands (default: off).
           --group-threads N|auto      Threads that run the groups, at least 2. auto is
                                       the usable cores, at most 16 (default).
+          --replace-after TIME|off    Rebuild the replicas of a node on other nodes
+                                      once it has been down so long (default: 10m).
+          --auto-rebalance on|off     Keep replicas, data and load spread evenly,
+                                      without kvcli rebalance (default: off).
 
         Network options:
           --peer-address HOST:PORT    Listen here for other members (default: this

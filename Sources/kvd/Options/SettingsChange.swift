@@ -38,6 +38,8 @@ struct SettingsChange {
         wait("proxy-address", \.sharding.proxyAddress)
         wait("zone", \.sharding.zone)
         wait("group-threads", \.sharding.threadCount)
+        wait("replace-after", \.sharding.replaceAfter)
+        wait("auto-rebalance", \.sharding.rebalancesAutomatically)
         wait("http-names", \.httpNames)
         wait("cluster-secret-file", \.clusterSecret)
         wait("tls", \.tls)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import Raft
 import SwiftRaftPlatform
 
 /// The settings of a node of a sharded cluster.
@@ -13,8 +14,14 @@ struct ShardingOptions: Equatable {
     var proxyAddress: SocketAddress?
     /// The threads that run the data groups; nil for `auto`.
     var threadCount: Int?
+    /// nil for `off`.
+    var replaceAfter: Interval? = .seconds(600)
+    var rebalancesAutomatically: Bool = false
 
-    static let names: [String] = ["groups", "replicas", "zone", "proxy-address", "group-threads"]
+    static let names: [String] = [
+        "groups", "replicas", "zone", "proxy-address", "group-threads", "replace-after",
+        "auto-rebalance",
+    ]
 }
 
 extension ShardingOptions {
@@ -37,6 +44,12 @@ extension ShardingOptions {
         }
         proxyAddress = try settings["proxy-address"].map(addresses.listening)
         threadCount = try settings["group-threads"]?.integerOrAuto(in: 2...256)
+        if let setting = settings["replace-after"] {
+            replaceAfter =
+                try setting.text().lowercased() == "off"
+                ? nil : setting.duration(in: 1...31_536_000, unit: "s")
+        }
+        rebalancesAutomatically = try settings["auto-rebalance"]?.truth() ?? false
     }
 
     /// Reads `--groups` and `--replicas`.

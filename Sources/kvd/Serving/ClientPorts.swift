@@ -26,8 +26,25 @@ struct ClientPorts {
         sentinel = try SentinelPort(options, client: client.address, loop: loop, log: log)
     }
 
-    /// Begins to accept connections. Call it before the loop runs.
-    func start(_ encryption: Encryption?, servedBy threads: ClientThreads) throws(SystemError) {
+    /// Begins to accept HTTP connections. Call it before the loop runs.
+    func startHTTP(_ encryption: Encryption?, servedBy threads: ClientThreads) throws(SystemError) {
+        try http.start(encryption, hint: Self.webHint) { threads.acceptHTTP($0, from: $1) }
+    }
+
+    /// Begins to accept all other connections. Call it on any thread.
+    func startClients(_ encryption: Encryption?, servedBy threads: ClientThreads) {
+        nonisolated(unsafe) let ports: ClientPorts = self
+        nonisolated(unsafe) let threads: ClientThreads = threads
+        threads.acceptLoop.perform {
+            do throws(SystemError) { try ports.start(encryption, servedBy: threads) } catch {
+                KVD.fail(.failure, "\(error)")
+            }
+        }
+    }
+
+    private func start(_ encryption: Encryption?, servedBy threads: ClientThreads)
+        throws(SystemError)
+    {
         try client.start(encryption, hint: Self.clientHint) {
             threads.accept($0, from: $1, as: .client)
         }
@@ -37,7 +54,6 @@ struct ClientPorts {
         try proxy?.start(encryption, hint: Self.clientHint) {
             threads.accept($0, from: $1, as: .proxy)
         }
-        try http.start(encryption, hint: Self.webHint) { threads.acceptHTTP($0, from: $1) }
     }
 
     /// Closes the ports. Call it on their loop.

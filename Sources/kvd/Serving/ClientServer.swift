@@ -42,6 +42,8 @@ final class ClientServer: @unchecked Sendable {
 
     /// A successor normally takes over within milliseconds.
     private static let handOverNanoseconds: UInt64 = 200_000_000
+    /// Cluster clients get `MOVED` during this time, and so learn the new masters before their connections close.
+    private static let redirectNanoseconds: UInt64 = 1_000_000_000
     /// A client that sends one command after another has had a reply by then.
     private static let retireNanoseconds: UInt64 = 100_000_000
     /// Longer than the node waits for the outcome of any command.
@@ -114,22 +116,29 @@ final class ClientServer: @unchecked Sendable {
         report.sharding = gateway.routing.map { ShardingReport($0, gateway.groupReports) }
         report.groupCounters = gateway.groupCounters
         report.isCreatingGroups = gateway.isCreatingGroups
+        report.startingGroups = gateway.startingGroups
+        report.isServing = backEnd.isServing
     }
 
-    /// Waits briefly for ``retire()``, then finishes the pending commands and closes every connection, within a few seconds.
+    /// Waits briefly for ``handedOver()``, then finishes the pending commands and closes every connection, within a few seconds.
     /// - Parameters:
     ///   - onRetire: Called before the first connection is closed. It has to stop accepting clients.
     ///   - done: Called when all connections are closed.
     func stop(onRetire: @escaping () -> Void, _ done: @escaping () -> Void) {
         guard shutdown == nil else { return }
+        let extra: UInt64 =
+            gateway.routing != nil && backEnd.connectionCount > 0 ? Self.redirectNanoseconds : 0
         shutdown = Shutdown(
-            stageEnd: loop.now + Self.handOverNanoseconds,
-            deadline: loop.now + Self.shutdownNanoseconds, onRetire: onRetire, done: done)
+            stageEnd: loop.now + extra + Self.handOverNanoseconds,
+            deadline: loop.now + extra + Self.shutdownNanoseconds, onRetire: onRetire, done: done)
         loop.wake()
     }
 
+    /// Call it when the member no longer leads. A node of a sharded cluster still waits for its groups and clients.
+    func handedOver() { if gateway.routing == nil { retire() } }
+
     /// Begins to close connections, after ``stop(onRetire:_:)``.
-    func retire() {
+    private func retire() {
         guard let shutdown, shutdown.stage == .handingOver else { return }
         self.shutdown?.stage = .retiring
         self.shutdown?.stageEnd = loop.now + Self.retireNanoseconds

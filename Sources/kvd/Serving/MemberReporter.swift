@@ -22,8 +22,6 @@ final class MemberReporter: @unchecked Sendable {
     var encryption: Encryption?
     /// How often another leader was heard of.
     var leaderChanges: UInt64 = 0
-    /// True once the node has been ready. Replicas that it gets later do not make it unready while they catch up.
-    private var hasBeenReady = false
 
     /// For so long a read may take that shows that this member can answer.
     static let readTimeout = Interval.seconds(1)
@@ -79,6 +77,9 @@ final class MemberReporter: @unchecked Sendable {
                     }
                 }
             }
+        case .readiness where clients.gateway.routing.map { $0.groups[0].leader == nil } == true:
+            // The node may be ready all the same, and a probe would time out while the read waits.
+            report { body.take($0) }
         case .readiness:
             node.read(.linearizable, timeout: Self.readTimeout) { [self] _, _ in
                 report { [self] in body.take(readiness($0, isReadable: true)) }
@@ -91,9 +92,6 @@ final class MemberReporter: @unchecked Sendable {
     private func readiness(_ report: MemberReport, isReadable: Bool) -> MemberReport {
         var report: MemberReport = report
         report.isReadable = isReadable
-        guard !hasBeenReady else { return report }
-        report.startingGroups = report.sharding?.startingGroups ?? []
-        hasBeenReady = isReadable && !report.isCreatingGroups && report.startingGroups.isEmpty
         return report
     }
 

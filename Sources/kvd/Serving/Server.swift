@@ -30,6 +30,7 @@ final class Server: @unchecked Sendable {
     private var reporter: MemberReporter?
     private var stallWatch: DiskStallWatch?
     private var progress: ProgressLog?
+    private var admission: ClientAdmission?
     private var hasStarted = false
     private var leader: MemberID?
     private var isStopping = false
@@ -183,7 +184,12 @@ final class Server: @unchecked Sendable {
         clients.start()
         threads.attach(clients.gateway, reporter: reporter, httpNames: options.httpNames)
         do throws(SystemError) {
-            try ports.start(encryption, servedBy: threads)
+            try ports.startHTTP(encryption, servedBy: threads)
+            admission = ClientAdmission(
+                on: loop, waits: !replicas.storedReplicas.isEmpty, until: clients.backEnd
+            ) { [self] in
+                if !isStopping { ports.startClients(encryption, servedBy: threads) }
+            }
             _ = try loop.register(
                 signals, interest: .read, handler: EventHandler { [self] in readSignals() })
         } catch {
@@ -371,10 +377,10 @@ final class Server: @unchecked Sendable {
         clients?.gateway.retireGroups()
         node.status { [self] status in
             guard status.role == .leader, status.voters.count > 1 else {
-                clients?.retire()
+                clients?.handedOver()
                 return
             }
-            node.transferLeadership { [self] _ in clients?.retire() }
+            node.transferLeadership { [self] _ in clients?.handedOver() }
         }
     }
 

@@ -86,11 +86,11 @@ final class TimedNode: GroupNode, @unchecked Sendable {
     }
 
     func changeMembers(
-        _ changes: [MembershipChange],
+        _ changes: [MembershipChange], after index: LogIndex?,
         completion: @escaping (Result<MembershipOutcome, MembershipError>) -> Void
     ) {
         nonisolated(unsafe) let completion = completion
-        node.changeMembers(changes) { completion($0) }
+        node.changeMembers(changes, after: index) { completion($0) }
     }
 
     private static func time(since start: UInt64) -> Interval {

@@ -6,80 +6,6 @@ import Testing
 @testable import KVServer
 @testable import KVStateMachine
 
-private func id(_ number: Int) -> MemberID {
-    guard let id = MemberID(UInt64(number)) else { preconditionFailure("member \(number)") }
-    return id
-}
-
-extension ClusterMap {
-    /// A map with one node for each zone, and no groups.
-    fileprivate init(zones: [String], replicas: Int = 3) {
-        self.init(replicaCount: replicas, initialGroupCount: 1)
-        for (index, zone) in zones.enumerated() { _ = apply(.node(id(index + 1), zone: zone)) }
-    }
-
-    fileprivate init(nodes: Int, replicas: Int = 3) {
-        self.init(zones: Array(repeating: "", count: nodes), replicas: replicas)
-    }
-
-    /// A map with two groups whose replicas all exist.
-    fileprivate init(runningOn nodes: Int) throws {
-        self.init(nodes: nodes)
-        try plan { try $0.addGroups(2) }
-        for group in groups {
-            for replica in group.replicas {
-                try require(.replicaState(group: group.id, member: replica.member, .created))
-            }
-        }
-    }
-
-    fileprivate mutating func require(_ change: DirectoryChange) throws {
-        let isApplied: Bool = apply(change)
-        try #require(isApplied, "\(change)")
-    }
-
-    fileprivate func refuses(_ change: DirectoryChange) -> Bool {
-        var copy: ClusterMap = self
-        return !copy.apply(change) && copy == self
-    }
-
-    /// Adopts a plan, and gives new groups a leader.
-    fileprivate mutating func plan(_ change: (inout ClusterPlanner) throws -> Void) throws {
-        var planner: ClusterPlanner = ClusterPlanner(self)
-        try change(&planner)
-        try require(.plan(planner.plan))
-        for group in groups {
-            _ = apply(.leader(group: group.id, node: group.initialNodes[0], term: 1))
-        }
-    }
-
-    /// Carries out all moves of the plan.
-    /// - Returns: The number of slots that have moved.
-    @discardableResult
-    fileprivate mutating func moveSlots() throws -> Int {
-        let count: Int = remainingSlotCount
-        for (slots, _, _) in owners.differences(from: goal) {
-            try require(.startMove(slots))
-            try require(.finishMove(id: lastMove, .moved(slots)))
-        }
-        return count
-    }
-
-    fileprivate var slotCounts: [Int] { groups.map { owners.count(of: $0.id) } }
-    fileprivate var placements: [[MemberID]] { groups.map(\.placement.nodes) }
-    fileprivate var replicaCounts: [Int] {
-        nodes.map { node in placements.count { $0.contains(node.id) } }
-    }
-    fileprivate var leaderCounts: [Int] {
-        nodes.map { node in placements.count { $0[0] == node.id } }
-    }
-
-    /// The replicas that the plan has in addition to an earlier one.
-    fileprivate func addedReplicas(since old: ClusterMap) -> Int {
-        zip(placements, old.placements).reduce(0) { $0 + Set($1.0).subtracting($1.1).count }
-    }
-}
-
 @Suite struct `Changes of the cluster map` {
     private var map: ClusterMap = ClusterMap(nodes: 4)
 
@@ -122,10 +48,10 @@ extension ClusterMap {
     @Test func `a plan that is stale or unsound is refused`() {
         let changes: [(inout ClusterPlan) -> Void] = [
             { $0.placements.removeLast() }, { $0.placements.reverse() },
-            { $0.placements[0].nodes = [] }, { $0.placements[0].nodes = [id(1), id(1)] },
+            { $0.placements[0].nodes = [] }, { $0.placements[0].nodes = [nodeID(1), nodeID(1)] },
             { $0.goal.assign(0...1, to: 9) }, { $0.goal.assign(16_000...17_000, to: 1) },
             { $0.replicaCount = 0 }, { $0 = ClusterPlan(of: ClusterMap(nodes: 4)) },
-            { $0.placements.append(ClusterMap.Placement(group: .max, nodes: [id(1)])) },
+            { $0.placements.append(ClusterMap.Placement(group: .max, nodes: [nodeID(1)])) },
         ]
         #expect(!map.refuses(.plan(ClusterPlan(of: map))))
         for (number, change) in changes.enumerated() {
@@ -136,16 +62,17 @@ extension ClusterMap {
     }
 
     @Test mutating func `late reports bring back neither a replica nor a leader`() throws {
-        let replica = ClusterMap.Replica(node: id(4), member: id(4), addedAt: 9, invitation: [1])
+        let replica = ClusterMap.Replica(
+            node: nodeID(4), member: nodeID(4), addedAt: 9, invitation: [1])
         try map.require(.replicaAdded(group: 1, replica))
-        try map.require(.replicaState(group: 1, member: id(4), .created))
-        #expect(map.group(1)?.replica(on: id(4))?.invitation == [])
-        try map.require(.replicaState(group: 1, member: id(4), .leaving))
-        #expect(map.refuses(.replicaState(group: 1, member: id(4), .created)))
-        try map.require(.replicaRemoved(group: 1, member: id(4)))
+        try map.require(.replicaState(group: 1, member: nodeID(4), .created))
+        #expect(map.group(1)?.replica(on: nodeID(4))?.invitation == [])
+        try map.require(.replicaState(group: 1, member: nodeID(4), .leaving))
+        #expect(map.refuses(.replicaState(group: 1, member: nodeID(4), .created)))
+        try map.require(.replicaRemoved(group: 1, member: nodeID(4)))
         #expect(map.refuses(.replicaAdded(group: 1, replica)))
-        try map.require(.leader(group: 1, node: id(2), term: 5))
-        #expect(map.refuses(.leader(group: 1, node: id(3), term: 4)))
+        try map.require(.leader(group: 1, node: nodeID(2), term: 5))
+        #expect(map.refuses(.leader(group: 1, node: nodeID(3), term: 4)))
     }
 
     @Test mutating func `a group is removed once it is empty, and its number is not reused`() throws
@@ -162,11 +89,11 @@ extension ClusterMap {
     @Test func `the directory's store keeps the map, and starts no move during a pause`() throws {
         let directory: GroupBench = try .directory()
         directory.disturbance = .restore
-        try directory.require(KVCommand(DirectoryChange.node(id(1), zone: "a")))
+        try directory.require(KVCommand(DirectoryChange.node(nodeID(1), zone: "a")))
         var planner: ClusterPlanner = ClusterPlanner(try #require(directory.map))
         try planner.addGroups(1)
         let changes: [DirectoryChange] = [
-            .plan(planner.plan), .leader(group: 1, node: id(1), term: 1),
+            .plan(planner.plan), .leader(group: 1, node: nodeID(1), term: 1),
             .pause(until: directory.leader.now + 1000),
         ]
         for change in changes { try directory.require(KVCommand(change)) }
@@ -214,7 +141,7 @@ extension ClusterMap {
         var labelled: ClusterMap = ClusterMap(nodes: zones.count)
         try labelled.plan { try $0.addGroups(6) }
         for (index, zone) in zones.enumerated() {
-            try labelled.require(.node(id(index + 1), zone: zone))
+            try labelled.require(.node(nodeID(index + 1), zone: zone))
         }
         try labelled.plan { try $0.rebalance() }
         for nodes in fresh.placements + labelled.placements {
@@ -226,14 +153,14 @@ extension ClusterMap {
     @Test func `moves only the replicas that new nodes take, or that a drained node has`() throws {
         var map: ClusterMap = ClusterMap(nodes: 3)
         try map.plan { try $0.addGroups(8) }
-        for number in 4...6 { try map.require(.node(id(number), zone: "")) }
+        for number in 4...6 { try map.require(.node(nodeID(number), zone: "")) }
         var old: ClusterMap = map
         try map.plan { try $0.rebalance() }
         #expect(map.replicaCounts == [4, 4, 4, 4, 4, 4] && map.addedReplicas(since: old) == 12)
         old = map
         try map.plan { try $0.rebalance() }
         #expect(map.placements == old.placements)
-        try map.plan { try $0.drain(id(2), true) }
+        try map.plan { try $0.drain(nodeID(2), true) }
         #expect(map.replicaCounts[1] == 0 && map.addedReplicas(since: old) == 4)
         try map.plan { try $0.rebalance() }
         #expect(map.replicaCounts[1] == 0)
@@ -242,22 +169,26 @@ extension ClusterMap {
     @Test func `undoing a drain keeps the replicas that are still on the node`() throws {
         var map: ClusterMap = try ClusterMap(runningOn: 4)
         let old: [Set<MemberID>] = map.placements.map(Set.init)
-        try map.plan { try $0.drain(id(2), true) }
+        try map.plan { try $0.drain(nodeID(2), true) }
         #expect(map.replicaCounts[1] == 0)
-        try map.plan { try $0.drain(id(2), false) }
+        try map.plan { try $0.drain(nodeID(2), false) }
         #expect(map.placements.map(Set.init) == old)
     }
 
     @Test func `warns of unreachable nodes, lost majorities and missing replicas`() throws {
         var map: ClusterMap = try ClusterMap(runningOn: 3)
-        #expect(map.warnings(downNodes: []).isEmpty)
-        #expect(map.warnings(downNodes: [id(3)]) == ["node 3 is unreachable"])
+        #expect(ClusterWarnings(map: map, downNodes: []).all.isEmpty)
         #expect(
-            map.warnings(downNodes: [id(2), id(3)]).last
+            ClusterWarnings(map: map, downNodes: [nodeID(3)]).all == [
+                "node 3 is unreachable",
+                "no other node can take the replicas of node 3: restart it, or add a node",
+            ])
+        #expect(
+            ClusterWarnings(map: map, downNodes: [nodeID(2), nodeID(3)]).all.dropLast().last
                 == "group 2 has no majority: 1 of 3 replicas are reachable")
         map = try ClusterMap(runningOn: 2)
         #expect(
-            map.warnings(downNodes: []).first
+            ClusterWarnings(map: map, downNodes: []).all.first
                 == "group 1 has nodes for only 2 of 3 replicas: add a node")
     }
 
@@ -270,9 +201,9 @@ extension ClusterMap {
             return isChanged
         }
         #expect(try repair() == false)
-        for number in 3...4 { try map.require(.node(id(number), zone: "")) }
+        for number in 3...4 { try map.require(.node(nodeID(number), zone: "")) }
         #expect(try repair() && map.placements.allSatisfy { $0.count == 3 })
-        try map.require(.nodeRemoved(id(1)))
+        try map.require(.nodeRemoved(nodeID(1)))
         #expect(try repair() && map.replicaCounts == [2, 2, 2])
     }
 
@@ -281,10 +212,10 @@ extension ClusterMap {
         try map.plan { try $0.addGroups(2) }
         try map.plan { try $0.remove(2) }
         let cases: [(String, (inout ClusterPlanner) throws -> Void)] = [
-            ("need 3 nodes, but only 2", { try $0.drain(id(1), true) }),
+            ("need 3 nodes, but only 2", { try $0.drain(nodeID(1), true) }),
             ("need 4 nodes, but only 3", { try $0.setReplicaCount(4) }),
             ("expected 1 to 7", { try $0.setReplicaCount(0) }),
-            ("no node 9", { try $0.drain(id(9), true) }), ("no group 7", { try $0.remove(7) }),
+            ("no node 9", { try $0.drain(nodeID(9), true) }), ("no group 7", { try $0.remove(7) }),
             ("the last group", { try $0.remove(1) }),
             ("is being removed", { try $0.move(0...1, to: 2) }),
             ("cannot add 255 groups", { try $0.addGroups(255) }),

@@ -40,7 +40,34 @@ enum ShardedLog: String, CaseIterable {
         try write(to: group, from: 3)
         try MoveBench(0...8000, from: group, to: other, id: 4).finish()
         try write(to: group, from: 5)
+        try repair(group, in: directory)
         return self == .directory ? directory.log : group.log
+    }
+
+    private func repair(_ group: GroupBench, in directory: GroupBench) throws {
+        try group.require(KVCommand(MoveStep.hold(BackupBarrier(id: 7, milliseconds: 250))))
+        try group.require(KVCommand(MoveStep.resume(barrier: 7)))
+        for version in [0, group.leader.store.definitionsVersion] {
+            var route: SlotRoute = group.route("a".slot)
+            route.definitions = DefinitionsStamp(version: version)
+            try group.apply(KVCommand("INCR", "a").routed(route))
+        }
+        guard let map = directory.map else { throw KVError("there is no map") }
+        let survivor = RepairSource.Survivor(node: nodeID(2), group: 1, member: nodeID(2))
+        let parts = zip(
+            [.survivors([survivor]), .upload(9), .nothing], [[], [0...9000], [9001...9999]]
+        ).map(RepairPlan.Part.init)
+        let changes: [DirectoryChange] = [
+            .replicaVotes(group: 1, member: nodeID(2), term: 2, plan: map.planNumber),
+            .nodeOffline(nodeID(1), true),
+            .repair(RepairPlan(for: map.groups[0], in: map, on: [nodeID(2)], parts: parts)),
+        ]
+        for change in changes { try directory.require(KVCommand(change)) }
+        guard let adoption = directory.map?.groups[0].repair?.adoption else {
+            throw KVError("there is no repair")
+        }
+        try group.require(KVCommand(MoveStep.adopt(adoption)))
+        try write(to: group, from: 7)
     }
 
     private func plan(in directory: GroupBench) throws {

@@ -8,7 +8,7 @@ struct ScriptTallyTests {
     private func result(_ exercised: String..., showsFault: Bool = false) -> ScriptResult {
         var result = ScriptResult()
         result.features = ["a", "b", "c"].map { ($0, exercised.contains($0)) }
-        result.expectedFailures = [("leak", showsFault, false), ("rare leak", false, true)]
+        result.expectedFailures = [("leak", showsFault)]
         return result
     }
 

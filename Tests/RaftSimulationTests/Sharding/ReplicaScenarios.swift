@@ -9,7 +9,9 @@ import Testing
 @testable import KVSimulation
 
 struct ReplicaScenarios {
-    @Test("a replica that was reported lost is replaced even if its directory comes back first")
+    @Test(
+        "a replica that was reported lost settles if its directory comes back before the group knows"
+    )
     func lostReplicaComesBack() throws {
         let script = try MoveScript()
         let cluster = script.cluster
@@ -33,13 +35,96 @@ struct ReplicaScenarios {
         cluster.directory.hosting?.drops = { _, to, message in
             if case .frame(_, nil) = message { nodes.contains(to) } else { false }
         }
-        restart(after: host.volume.mount)
+        restart { host.volume.mount() }
         try script.run { cluster.processes[node]?.replica(of: script.source)?.status.leader != nil }
         script.run(milliseconds: 100)
         try script.settle()
         #expect(
             cluster.processes[node]?.replica(of: script.source)?.query(0, ["GET", "k{a}"]).outline
                 == "x")
+    }
+
+    @Test("a group serves again with its old members when a majority's volumes come back")
+    func missingVolumes() throws {
+        let script = try MoveScript()
+        let cluster = script.cluster
+        script.call("SET k{a} x")
+        let hosts = try script.followers(of: script.source).compactMap(cluster.host)
+        cluster.replication.hidden = Set(hosts.flatMap(\.volume.names))
+        func restart(after change: (SimulatedVolume) -> Void) {
+            for host in hosts {
+                cluster.directory.inject(.crash(.member(host.id), .kill, downFor: .milliseconds(1)))
+                change(host.volume)
+            }
+        }
+        restart { $0.unmount() }
+        try script.run {
+            cluster.groups.map?.group(script.source)?.replicas.count { $0.state == .lost } == 2
+        }
+        restart { $0.mount() }
+        try script.settle()
+        #expect(script.call("GET k{a}") == ["x"])
+    }
+
+    @Test("nodes that are cut off from the directory refuse a deleted user, and serve the others")
+    func revokedUser() throws {
+        let script = try MoveScript()
+        let cluster = script.cluster
+        let (near, far) = (
+            script.nodes(of: script.target)[0], try script.followers(of: script.source)
+        )
+        cluster.directory.inject(.transfer(asking: .leader, to: .member(near)))
+        try script.run { cluster.directory.leader == near }
+        script.call("ACL SETUSER app on >secret ~* +@all", "SET k{a} x")
+        let user = script.connect(to: far[0])
+        #expect(script.call("AUTH app secret", on: user) == ["OK"])
+        cluster.directory.hosting?.drops = { _, to, message in
+            if case .frame(_, nil) = message { far.contains(to) } else { false }
+        }
+        let version = try #require(cluster.group(script.source)).peekAtReference {
+            $0.definitionsVersion
+        }
+        let deletion = script.send("ACL DELUSER app", on: script.connect(to: near))
+        try script.run {
+            cluster.group(script.source)?.peekAtReference { $0.definitionsVersion } != version
+        }
+        #expect(try script.send("SET k{a} y", on: user)().contains("NOPERM"))
+        #expect(try deletion() == "1")
+        let replies = script.call("AUTH app secret", "GET k{a}", on: script.connect(to: far[1]))
+        #expect(replies[0].contains("WRONGPASS") && replies[1] == "x")
+    }
+
+    @Test("the barrier of a backup that has died delays replies, and then ends by itself")
+    func abandonedBarrier() throws {
+        let script = try MoveScript()
+        let cluster = script.cluster
+        let hold = KVCommand(MoveStep.hold(BackupBarrier(id: 1, milliseconds: 300)))
+        let start = cluster.scheduler.now
+        cluster.leader(of: script.source)?.propose([hold]) { _ in }
+        try script.run { cluster.groups.slots[script.source]?.barrier != nil }
+        let connection = script.connect(to: try script.followers(of: script.source)[0])
+        #expect(script.call("SET k{a} x", on: connection) == ["OK"])
+        #expect(cluster.scheduler.now - start >= .milliseconds(300))
+        try script.run { cluster.groups.slots[script.source]?.barrier == nil }
+    }
+
+    @Test("a dead node's replicas are rebuilt, two at a time")
+    func boundedHealing() throws {
+        var (settings, profile) = (ClusterSettings(), SimulationProfile())
+        (profile.members, settings.zoneCount, settings.groupCount) = (4, 3, 6)
+        settings.replaceAfter = .milliseconds(300)
+        let cluster = ShardedCluster(settings, profile)
+        cluster.directory.start()
+        try #require(SettlementChecker(cluster: cluster).settle())
+        var most = 0
+        cluster.onCommit = { [unowned cluster] _, _ in
+            let copying = cluster.groups.map?.groups.count { group in
+                group.placement.nodes.contains { group.replica(on: $0)?.isKnownVoter != true }
+            }
+            most = max(most, copying ?? 0)
+        }
+        #expect(DeadNodeDrill(cluster: cluster).run(killing: [cluster.nodeIDs[0]]) != nil)
+        #expect(most == 2 && cluster.directory.failure == nil)
     }
 
     @Test("a run of whole nodes frees its cluster")

@@ -55,14 +55,17 @@ final class AdminRequests {
             }
             groups.start(request, ticket)
         case .changeMembers(let changes):
-            if let error = member.groups?.refusal(of: changes) { return ticket.refuse(error) }
-            cluster.changeMembers(member.groups?.adjusted(changes) ?? changes, ticket)
+            if let groups = member.groups, groups.map != nil {
+                return NodeChange(changes: changes, ticket: ticket).start(groups)
+            }
+            member.node.changeMembers(changes, after: nil) { ClusterRequests.answer($0, ticket) }
         case .transferLeadership(let successor): cluster.transferLeadership(to: successor, ticket)
         case .skipCommand(let position): cluster.skipCommand(at: position, ticket)
         case .takeSnapshot:
             member.node.takeSnapshot()
             ticket.send(.output(.ok))
         case .readSnapshot(let index, let offset, let count):
+            operations.saves.release(index)
             member.node.readSnapshot(at: index, from: offset, count: count) { bytes in
                 guard let bytes else { return ticket.refuse(ErrorText.noSnapshot) }
                 ticket.answer(byteCount: bytes.count + 16) { $0.bulk(bytes, to: &$1) }
@@ -176,7 +179,7 @@ final class AdminRequests {
         case .save: ""
         case .databases: String(member.view.routing == nil ? KVStore.databaseCount : 1)
         case .maximumClients: String(member.view.maximumClients)
-        case .maximumMemory: String(dataLimit.effective ?? 0)
+        case .maximumMemory: String(dataLimit.configured ?? 0)
         case .clientMemory: String(member.options.clientMemory)
         case .evictionPolicy: dataLimit.policy.rawValue
         case .residentMemory: String(member.options.process.residentMemory?.limit ?? 0)

@@ -84,20 +84,18 @@ struct ClusterRequests {
     }
 
     /// Replies with the index of the entry that starts the change, and the id and invitation of each new member.
-    func changeMembers(_ changes: [MembershipChange], _ ticket: Ticket) {
-        member.node.changeMembers(changes) { result in
-            switch result {
-            case .failure(let error): ticket.refuse("\(error.code) \(error)")
-            case .success(let outcome):
-                ticket.answer { writer, out in
-                    writer.beginArray(1 + 2 * outcome.invitations.count, to: &out)
-                    writer.integer(Int64(outcome.index.rawValue), to: &out)
-                    for invitation in outcome.invitations {
-                        var bytes = ByteWriter()
-                        invitation.write(to: &bytes)
-                        writer.integer(Int64(invitation.member.rawValue), to: &out)
-                        writer.bulk(bytes.bytes, to: &out)
-                    }
+    static func answer(_ result: Result<MembershipOutcome, MembershipError>, _ ticket: Ticket) {
+        switch result {
+        case .failure(let error): ticket.refuse(error.replyText)
+        case .success(let outcome):
+            ticket.answer { writer, out in
+                writer.beginArray(1 + 2 * outcome.invitations.count, to: &out)
+                writer.integer(Int64(outcome.index.rawValue), to: &out)
+                for invitation in outcome.invitations {
+                    var bytes = ByteWriter()
+                    invitation.write(to: &bytes)
+                    writer.integer(Int64(invitation.member.rawValue), to: &out)
+                    writer.bulk(bytes.bytes, to: &out)
                 }
             }
         }
@@ -136,6 +134,8 @@ struct ClusterRequests {
 }
 
 extension MembershipError {
+    var replyText: String { "\(code) \(self)" }
+
     fileprivate var code: String {
         switch self {
         case .outcomeUnknown: "INDOUBT"

@@ -66,7 +66,11 @@ struct InfoReport {
         case .keyspace: keyspaceLines(store)
         case .raft:
             raftLines(clusterTime: store.clusterTime)
-                + (store.isSharded ? [("raft_sharded", "1")] : [])
+                + (store.isSharded
+                    ? [
+                        ("raft_sharded", "1"),
+                        ("raft_groups_starting", String(member.groups?.startingGroups.count ?? 0)),
+                    ] : [])
         }
     }
 
@@ -111,12 +115,12 @@ struct InfoReport {
         _ store: KVStore.Statistics
     ) -> [(name: String, value: String)] {
         let report = MemoryReport(
-            store, member.options.process, clients: memory.heldBytes, limit: dataLimit.effective)
+            store, member.options.process, clients: memory.heldBytes, limit: dataLimit.configured)
         return report.infoLines + [
             ("used_memory_store", String(store.allocatedBytes)),
             // What counts against the limit. It is the same on all members.
             ("used_memory_dataset", String(store.datasetBytes)),
-            ("maxmemory", String(dataLimit.effective ?? 0)),
+            ("maxmemory", String(dataLimit.configured ?? 0)),
             ("maxmemory_member", String(dataLimit.own ?? 0)),
             ("maxmemory_policy", dataLimit.policy.rawValue),
             ("mem_clients_normal", String(memory.heldBytes)),
@@ -132,7 +136,7 @@ struct InfoReport {
         return [
             ("resident_memory_limit", String(resident?.limit ?? 0)),
             ("resident_key_bytes", String(keyBytes)),
-            ("resident_key_limit", String(dataLimit.keys.effective ?? 0)),
+            ("resident_key_limit", String(dataLimit.keys.configured ?? 0)),
             ("resident_value_bytes", String(values.usage.cachedBytes)),
             ("cold_value_bytes", String(values.usage.coldBytes)),
             ("value_file_bytes", String(values.fileBytes)),

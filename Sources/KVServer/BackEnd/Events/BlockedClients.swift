@@ -162,8 +162,11 @@ final class BlockedClients {
     private func redirectWaiting() {
         haveSlotsChanged = false
         member.node.withStore { store in
-            for blocked in timeouts where isLeaving || !store.serves(blocked.ticket.route) {
-                redirect(blocked)
+            for blocked in timeouts {
+                // A redirection starts the timeout again. The users are checked when the command wakes.
+                var route: SlotRoute = blocked.ticket.route
+                route.definitions = .none
+                if isLeaving || !store.serves(route) { redirect(blocked) }
             }
         }
     }

@@ -10,6 +10,8 @@ internal import Raft
 final class PubSub {
     /// The value of `notify-keyspace-events`; nil until a client sets it.
     var keyEvents: KeyEvents?
+    /// The ids of the subscribers that have sent ``Notice/forwards``. Only looked up.
+    var forwardingClients: Set<UInt64> = []
     private(set) var subscribers = Topics(
         channels: SubscriberIndex(of: .channel), patterns: SubscriberIndex(of: .pattern),
         shardChannels: SubscriberIndex(of: .shardChannel))
@@ -112,19 +114,21 @@ final class PubSub {
     /// client that has set it on another member misses nothing here, and one that listens to `*` gets nothing unexpected.
     func publishKeyEvents(_ changes: [UInt8]) {
         guard wantsKeyEvents else { return }
+        for event in KeyEvent.all(in: changes) { publish(event, to: nil) }
+    }
+
+    /// - Parameter audience: Whether a subscriber gets the event; nil if all do.
+    func publish(_ event: KeyEvent, to audience: ((Client) -> Bool)?) {
         let wanted = keyEvents ?? .all
+        guard wanted.contains(event.type) else { return }
         let isForAll = keyEvents != nil
         let includes: ([UInt8]) -> Bool = { isForAll || KeyEvents.areMeant(by: $0) }
-        Change.visit(changes) { change in
-            for (name, type) in change.events where wanted.contains(type) {
-                let (event, database) = (Array(name.utf8), "@\(change.database)__:")
-                if wanted.contains(.byKey) {
-                    send(event, to: Array("__keyspace\(database)".utf8) + change.key, includes)
-                }
-                if wanted.contains(.byEvent) {
-                    send(change.key, to: Array("__keyevent\(database)".utf8) + event, includes)
-                }
-            }
+        let (name, database) = (Array(event.name.utf8), "@\(event.database)__:")
+        if wanted.contains(.byKey) {
+            send(name, to: Array("__keyspace\(database)".utf8) + event.key, includes, audience)
+        }
+        if wanted.contains(.byEvent) {
+            send(event.key, to: Array("__keyevent\(database)".utf8) + name, includes, audience)
         }
     }
 
@@ -150,12 +154,18 @@ final class PubSub {
     /// - Returns: The number of receivers, counting a client once for each of its patterns.
     @discardableResult
     private func send(
-        _ text: [UInt8], to channel: [UInt8], _ includes: ([UInt8]) -> Bool = { _ in true }
+        _ text: [UInt8], to channel: [UInt8], _ includes: ([UInt8]) -> Bool = { _ in true },
+        _ audience: ((Client) -> Bool)? = nil
     ) -> Int64 {
-        var count = push([Array("message".utf8), channel, text], to: subscribers.channels[channel])
+        func chosen(_ clients: [Client]) -> [Client] {
+            audience.map { clients.filter($0) } ?? clients
+        }
+        var count = push(
+            [Array("message".utf8), channel, text], to: chosen(subscribers.channels[channel]))
         for pattern in subscribers.patterns.patterns(matching: channel) where includes(pattern) {
             count += push(
-                [Array("pmessage".utf8), pattern, channel, text], to: subscribers.patterns[pattern])
+                [Array("pmessage".utf8), pattern, channel, text],
+                to: chosen(subscribers.patterns[pattern]))
         }
         return count
     }

@@ -61,6 +61,7 @@ final class OperatorRequests {
             reads.add(for: ticket, .linearizable) { [saves] _ in
                 saves.begin(ticket, repliesWithIndex: true)
             }
+        case .awaitSnapshot(let index): saves.begin(ticket, through: LogIndex(index))
         case .saveInBackground(let reply):
             saves.begin(nil)
             ticket.answer { $0.simpleString(reply, to: &$1) }
@@ -90,7 +91,7 @@ final class OperatorRequests {
         var report: MemoryReport {
             MemoryReport(
                 member.node.inspect { $0.statistics }, member.options.process,
-                clients: memory.heldBytes, limit: dataLimit.effective)
+                clients: memory.heldBytes, limit: dataLimit.configured)
         }
         switch question {
         case .stats: ticket.answer { report.appendStatistics(with: $0, to: &$1) }

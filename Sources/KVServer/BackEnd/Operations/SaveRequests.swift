@@ -24,6 +24,8 @@ final class SaveRequests {
     private var requests: [Request] = []
     private var snapshotIndex: LogIndex?
     private var hasFailed = false
+    /// The snapshots that a backup has yet to download, each with the cluster time until which it may still do so.
+    private var kept: [(index: LogIndex, until: () -> Int64)] = []
 
     /// A member gives up a snapshot if its disk is full, or if the data changes faster than it is written.
     private static var maximumAttempts: Int { 5 }
@@ -45,18 +47,33 @@ final class SaveRequests {
         ]
     }
 
-    /// Has a snapshot taken of everything that the member has applied.
+    /// Has a snapshot taken of everything that the member has applied, or waits for one that covers an earlier index.
     /// - Parameter ticket: Gets its reply when the snapshot is durable.
-    func begin(_ ticket: Ticket?, repliesWithIndex: Bool = false) {
+    func begin(_ ticket: Ticket?, repliesWithIndex: Bool = false, through index: LogIndex? = nil) {
         if ticket == nil { requests.removeAll { $0.ticket == nil } }
         requests.append(
-            Request(index: member.appliedIndex, ticket: ticket, repliesWithIndex: repliesWithIndex))
+            Request(
+                index: min(index ?? member.appliedIndex, member.appliedIndex), ticket: ticket,
+                repliesWithIndex: repliesWithIndex))
         member.node.status { [self] in observe($0) }
     }
+
+    /// Keeps a snapshot readable although newer ones replace it.
+    func keep(_ index: LogIndex, until: @escaping () -> Int64) {
+        kept = kept.suffix(2) + [(index, until)]
+    }
+
+    /// From its first read on, the download itself keeps the snapshot.
+    func release(_ index: LogIndex) { kept.removeAll { $0.index == index } }
 
     func observe(_ status: NodeStatus) {
         if status.snapshotIndex != snapshotIndex, member.view.isServing {
             snapshotIndex = status.snapshotIndex
+            kept.removeAll { $0.index < status.snapshotIndex && $0.until() < member.clusterTime }
+            // The node keeps a file that has been read since the previous snapshot.
+            for (index, _) in kept where index <= status.snapshotIndex {
+                member.node.readSnapshot(at: index, from: 0, count: 1) { _ in }
+            }
             noteSave()
         }
         guard !requests.isEmpty else { return }

@@ -52,6 +52,11 @@ final class KeyTracking {
         guard settings.redirect == nil || target != nil else {
             return ticket.refuse("ERR The client ID you want redirect to does not exist")
         }
+        start(settings, for: client, target: target)
+        ticket.answer { $0.ok(to: &$1) }
+    }
+
+    private func start(_ settings: TrackingSettings, for client: Client, target: Client?) {
         if trackers.isEmpty { contact.start() }
         let tracker = trackers[client.id] ?? Tracker(client, TrackingSettings())
         for prefix in tracker.settings.prefixes { prefixes.remove(prefix, client: client.id) }
@@ -60,7 +65,6 @@ final class KeyTracking {
         tracker.target = target
         trackers[client.id] = tracker
         finishStep()
-        ticket.answer { $0.ok(to: &$1) }
     }
 
     func remove(_ client: Client) {
@@ -75,14 +79,18 @@ final class KeyTracking {
     }
 
     func receive(_ notice: TrackingNotice, from client: Client) {
-        guard let tracker = trackers[client.id] else { return }
         switch notice {
+        case .started(let settings): start(settings, for: client, target: nil)
         case .request(let request):
+            guard let tracker = trackers[client.id] else { return }
+            // The front end of a link does not see this member's view.
+            if client.outbox.isLink, member.view.isCutOff { send(.all, to: tracker) }
             settleTracedEntry()
             track(request.keys, for: tracker)
             if request.fingerprint != nil { trace(request, of: tracker) }
             finishStep()
-        case .redirect(let invalidation): tracker.redirect(invalidation, memory, member.options)
+        case .redirect(let invalidation):
+            trackers[client.id]?.redirect(invalidation, memory, member.options)
         case .stopped: remove(client)
         }
     }
@@ -226,7 +234,7 @@ final class KeyTracking {
         tracker.invalidate(key)
     }
 
-    private func flushAll() {
+    func flushAll() {
         table = TrackingTable()
         for tracker in trackers.values.sorted(by: { $0.client.id < $1.client.id }) {
             send(.all, to: tracker)

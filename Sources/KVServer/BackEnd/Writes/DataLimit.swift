@@ -15,9 +15,18 @@ final class DataLimit {
     }
 
     var keys: KeyLimit
+    /// A data group's members whose nodes are down or starting. What they have logged is out of date.
+    var absentMembers: [MemberID] = [] {
+        didSet { if absentMembers != oldValue { findOthers() } }
+    }
 
     private let member: MemberState
     private let writes: WriteBatcher
+    /// nil unless the cluster is sharded and the node has a limit.
+    private var share: MemoryShare?
+    /// True in a data group, where ``own`` follows from the share.
+    private var logsShare: Bool = false
+    private var allowance: Allowance = Allowance()
     /// The smallest limit of the other members.
     private var others: Int?
     /// What `others` was computed from.
@@ -41,9 +50,11 @@ final class DataLimit {
     /// The cluster's limit in bytes; nil if there is none.
     @inline(__always)
     var effective: Int? {
-        guard let others else { return own }
-        return min(others, own ?? others)
+        allowance.limit(own: own, others: others)
     }
+
+    /// True if the limits follow the node's free memory.
+    var isShared: Bool { share != nil }
 
     var isExceeded: Bool {
         guard let limit = effective else { return false }
@@ -54,15 +65,39 @@ final class DataLimit {
     @inline(__always)
     func learn(from store: borrowing KVStore) {
         learn(store.memberLimits)
+        if share != nil {
+            share?.measure(store, at: member.now)
+            updateShare()
+        }
         if keys.effective != nil { keys.usedBytes = store.keyBytes }
     }
 
-    /// Takes this replica's share of its node's limits.
-    func take(_ share: DatasetOptions) {
-        (own, policy) = (share.maximumBytes, share.evictionPolicy)
-        keys.own = share.maximumKeyBytes
-        keys.usedBytes = member.node.inspect { $0.keyBytes }
+    /// Takes the limits of the node, which all of its replicas share.
+    func share(_ limits: DatasetOptions, of node: NodeMemory, among count: Int, isDirectory: Bool) {
+        share = share ?? MemoryShare(of: node)
+        share?.limits = limits
+        share?.replicaCount = count
+        logsShare = !isDirectory
+        if policy != limits.evictionPolicy { policy = limits.evictionPolicy }
+        member.node.withStore { learn(from: $0) }
     }
+
+    /// Looks at what the node's other replicas have left free.
+    func updateShare() {
+        guard let share else { return }
+        allowance = Allowance(room: share.dataRoom ?? .max, exempt: share.exempt.data)
+        keys.allowance = Allowance(room: share.keyRoom ?? .max, exempt: share.exempt.keys)
+        if logsShare { (own, keys.own) = share.loggedLimits }
+    }
+
+    /// Call it when the replica stops.
+    func leaveNode() {
+        share?.withdraw()
+        share = nil
+    }
+
+    /// The limit that `CONFIG GET` shows.
+    var configured: Int? { Allowance().limit(own: own, others: others) }
 
     @inline(__always)
     private func learn(_ limits: MemberLimits) {
@@ -70,8 +105,13 @@ final class DataLimit {
         let id = member.status?.member
         guard limits != source.limits || id != source.member else { return }
         source = (limits, id)
-        others = limits.data.smallest(excluding: id)
-        keys.others = limits.keys.smallest(excluding: id)
+        findOthers()
+    }
+
+    private func findOthers() {
+        let ignored: [MemberID] = absentMembers + [source.member].compactMap { $0 }
+        others = source.limits.data.smallest(excluding: ignored)
+        keys.others = source.limits.keys.smallest(excluding: ignored)
     }
 
     /// Proposes this member's limit unless the store has it. Call it before a command whose growth only the store can check.
@@ -94,10 +134,10 @@ final class DataLimit {
         else { return }
         let limits: MemberLimits = source.limits
         let (limit, keyLimit): (Int, Int) = (own ?? 0, keys.own ?? 0)
-        let removed: [MemberID] = Self.removedMembers(in: limits.data, status)
+        let removed: [MemberID] = removedMembers(in: limits.data, status)
         var keyChanges: [(member: MemberID, bytes: Int)] = []
         if member.view.supports(KVStore.keyLimitVersion) {
-            keyChanges = Self.removedMembers(in: limits.keys, status).map { ($0, 0) }
+            keyChanges = removedMembers(in: limits.keys, status).map { ($0, 0) }
             if limits.keys[id] != keyLimit { keyChanges.append((id, keyLimit)) }
         }
         guard !removed.isEmpty || !keyChanges.isEmpty || !isRecorded(limit) else { return }
@@ -113,11 +153,18 @@ final class DataLimit {
     }
 
     /// A member that was removed cannot withdraw its limit, so the leader does.
-    private static func removedMembers(in limits: MemberLimits.Table, _ status: NodeStatus)
+    ///
+    /// A data group's member that is down cannot raise its limit either. It logs it again when it returns.
+    private func removedMembers(in limits: MemberLimits.Table, _ status: NodeStatus)
         -> [MemberID]
     {
         guard status.role == .leader, let members = status.configuration?.members else { return [] }
-        return limits.members.filter { id in !members.contains { $0.id == id } }
+        let silent: [FollowerStatus] = status.followers.filter {
+            logsShare && $0.silence > member.options.process.downAfter
+        }
+        return limits.members.filter { id in
+            !members.contains { $0.id == id } || silent.contains { $0.member == id }
+        }
     }
 
     /// The member under which this limit is recorded; nil while the machine version has a single limit for all members.
@@ -141,5 +188,20 @@ final class DataLimit {
             preconditionFailure("there is no '\(name)'")
         }
         writes.append(own: command)
+    }
+}
+
+/// How the other replicas of a node, and moves, change a limit of one replica.
+struct Allowance {
+    /// What the other replicas have left.
+    var room: Int = .max
+    /// The bytes that do not count.
+    var exempt: Int = 0
+
+    /// The limit that applies; nil if no member has one.
+    @inline(__always)
+    func limit(own: Int?, others: Int?) -> Int? {
+        guard own != nil || others != nil else { return nil }
+        return min(own ?? .max, others ?? .max, room, .max - exempt) + exempt
     }
 }

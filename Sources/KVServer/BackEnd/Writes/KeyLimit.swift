@@ -17,6 +17,7 @@ struct KeyLimit {
     var own: Int?
     /// The smallest limit of the other members.
     var others: Int?
+    var allowance: Allowance = Allowance()
     /// The store's `keyBytes` after the latest entry. It is current only while there is a limit.
     var usedBytes: Int = 0
 
@@ -26,9 +27,11 @@ struct KeyLimit {
     /// The cluster's limit in bytes; nil if there is none.
     @inline(__always)
     var effective: Int? {
-        guard let others else { return own }
-        return min(others, own ?? others)
+        allowance.limit(own: own, others: others)
     }
+
+    /// The limit that `INFO` shows.
+    var configured: Int? { Allowance().limit(own: own, others: others) }
 
     /// What happens to a command that makes the data grow.
     @inline(__always)

@@ -144,6 +144,8 @@ final class WriteBatcher {
         _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity?,
         for route: SlotRoute
     ) {
+        var route: SlotRoute = route
+        if !member.view.supports(KVStore.selfHealingVersion) { route.definitions = .none }
         batch.append { writer in
             SlotEnvelope.writeHead(
                 route, identity?.retryIdentity ?? .none, commandBytes: bytes.count, to: &writer)

@@ -97,6 +97,10 @@ enum ACLCommands {
         guard context.view.supports(KVStore.userVersion) else {
             return connection.refuse(ErrorText.notInForce("acl", KVStore.userVersion))
         }
+        if let router = connection.router {
+            guard router.isIdle else { return .wait }
+            router.next.target = .definitions(.groups)
+        }
         var encoded = ByteWriter()
         do throws(KVError) {
             _ = try KVCommand.encode(id, words, at: context.clusterTime, to: &encoded)

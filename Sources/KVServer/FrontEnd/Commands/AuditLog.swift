@@ -38,6 +38,7 @@ enum AuditLog {
         case ("acl", _): word == "setuser" || word == "deluser"
         case ("config", _): word == "set"
         case ("kv.member", _): word != "list"
+        case ("kv.group", "upload"): arguments.count == 5 && arguments.matches(4, "")
         case ("kv.group", _): !["list", "status", "select"].contains(word)
         // A backup is read in many parts.
         case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")

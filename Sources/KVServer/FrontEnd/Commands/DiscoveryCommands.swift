@@ -59,11 +59,24 @@ enum DiscoveryCommands {
         if !connection.info.view.isClusterClient, !arguments.matches(1, "KEYSLOT") {
             return connection.refuse("ERR This instance has cluster support disabled")
         }
-        switch (arguments.string(at: 1).lowercased(), arguments.count) {
-        case ("slots", 2):
-            return connection.answer { $0.append(ClusterTopology(table).slots, to: &$1) }
-        case ("shards", 2):
-            return connection.answer { $0.append(ClusterTopology(table).shards, to: &$1) }
+        func answer(_ reply: (ClusterTopology) -> KVReply) -> Step {
+            let reply: KVReply = reply(ClusterTopology(table))
+            if case .error(let error) = reply { return connection.refuse(error) }
+            return connection.answer { $0.append(reply, to: &$1) }
+        }
+        let word: String = arguments.string(at: 1).lowercased()
+        if ["slots", "shards", "nodes"].contains(word) {
+            router.layout.noteTopology(connection.context.view.ledSlots)
+        }
+        switch (word, arguments.count) {
+        case ("slots", 2): return answer(\.slots)
+        case ("shards", 2): return answer(\.shards)
+        case ("myshardid", 2): return answer(\.shardID)
+        case ("links", 2): return answer(\.links)
+        case ("replicas", 3), ("slaves", 3):
+            return answer { $0.replicaLines(of: arguments.string(at: 2)) }
+        case ("count-failure-reports", 3):
+            return answer { $0.failureReports(about: arguments.string(at: 2)) }
         case ("nodes", 2):
             return connection.answer { $0.verbatim(ClusterTopology(table).lines, to: &$1) }
         case ("info", 2):

@@ -52,7 +52,7 @@ enum MemberCommands {
         return connection.ask(.transferLeadership(to: successor))
     }
 
-    /// `KV.SNAPSHOT [SAVE | READ index offset count]`
+    /// `KV.SNAPSHOT [SAVE | WAIT index | READ index offset count]`
     static func snapshot(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let view = connection.context.view
         // A member serves backups even without a majority. The client may have logged in before the member had read its
@@ -68,6 +68,15 @@ enum MemberCommands {
             guard connection.replies.isSettled else { return .wait }
             return connection.ask(
                 .operations(.saveForDownload(isStale: connection.consistency == .stale)))
+        }
+        if arguments.matches(1, "WAIT") {
+            guard arguments.count == 3 else {
+                return connection.refuse(ErrorText.wrongArity("kv.snapshot|wait"))
+            }
+            guard let index = arguments.unsigned(at: 2) else {
+                return connection.refuse(.notAnInteger)
+            }
+            return connection.ask(.operations(.awaitSnapshot(index: index)))
         }
         guard arguments.matches(1, "READ") else {
             return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.SNAPSHOT"))

@@ -17,6 +17,7 @@ enum PubSubCommands {
         let (added, reply) = connection.subscriptions.add(
             arguments.all(from: 1), to: topic, ReplyWriter(version: connection.version))
         connection.updateUsage()
+        if connection.router?.forwards == true { connection.notify(.forwards) }
         // The directory's back end counts the subscribers of all groups for `PUBSUB`.
         if case .slot = connection.router?.next.target {
             connection.notify(.subscribed(topic, added))

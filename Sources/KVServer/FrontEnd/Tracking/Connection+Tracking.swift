@@ -9,6 +9,10 @@ extension Connection {
         tracking.settings = settings
         tracking.isRedirectBroken = false
         modes.tracking = tracking
+        guard let router else { return }
+        let groups: GroupTracking = router.tracking ?? GroupTracking(router)
+        router.tracking = groups
+        groups.start(settings)
     }
 
     func stopTracking() {

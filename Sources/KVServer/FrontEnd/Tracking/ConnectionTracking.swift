@@ -66,7 +66,10 @@ final class ConnectionTracking {
             request.tracksScriptReads = reads.hasScripts
         }
         let isWrite = connection.replies.slot(reply).kind == .write
-        if isWrite, request.tracksScriptReads || settings.ignoresOwnWrites {
+        let isTraced: Bool = isWrite && (request.tracksScriptReads || settings.ignoresOwnWrites)
+        // The directory's own commands touch no keys.
+        if let router = connection.router { return router.track(request, isTraced: isTraced) }
+        if isTraced {
             let start = command.payloadStart + LogCommand.headerBytes
             request.fingerprint = unsafe context.outbox.payload.bytes.withUnsafeBytes {
                 unsafe Fingerprint(UnsafeRawBufferPointer(rebasing: $0[start...]))

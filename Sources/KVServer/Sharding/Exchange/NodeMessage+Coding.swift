@@ -3,8 +3,8 @@
 internal import KVStateMachine
 internal import Raft
 
-// The encoding of messages between nodes. Each enum is a byte for its case, followed by its values. A change needs a new
-// version of `PeerChannel`.
+// The encoding of messages between nodes. Each enum is a byte for its case, followed by its values. Node protocol 2 only
+// adds cases, and a node sends them only once the directory has `KVStore.selfHealingVersion`.
 extension NodeMessage {
     func write(to writer: inout ByteWriter) {
         switch self {
@@ -18,6 +18,11 @@ extension NodeMessage {
         case .broken(let link, let wasRefused): writer.write(tag: 4, link, wasRefused)
         case .call(let id, let group, let command): writer.write(tag: 5, id, group, command)
         case .result(let id, let reply): writer.write(tag: 6, id, reply)
+        case .question(let id, let group, let question):
+            writer.write(tag: 7, id, group)
+            writer.write(counted: [UInt8].encoding(question))
+        case .keyEvents(let events, let group, let node):
+            writer.write(tag: 8, events, group, node.rawValue)
         }
     }
 
@@ -30,6 +35,10 @@ extension NodeMessage {
         case 4: self = .broken(try reader.next(), wasRefused: try reader.next())
         case 5: self = .call(try reader.next(), try reader.next(), try reader.next())
         case 6: self = .result(try reader.next(), try reader.next())
+        case 7:
+            self = .question(
+                try reader.next(), try reader.next(), try reader.readCounted().decoded())
+        case 8: self = .keyEvents(try reader.next(), of: try reader.next(), from: try reader.node())
         case _: throw reader.invalid("message between nodes")
         }
         try reader.finish()
@@ -104,5 +113,19 @@ extension GroupCallID: WireCodable {
         writer.write(node.rawValue)
         writer.write(caller)
         writer.write(number)
+    }
+}
+
+extension KeyEvent: WireCodable {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            name: try reader.next(), type: KeyEvents(rawValue: try reader.read()),
+            key: try reader.readCounted(), database: 0)
+    }
+
+    func write(to writer: inout ByteWriter) {
+        name.write(to: &writer)
+        writer.write(type.rawValue)
+        writer.write(counted: key)
     }
 }

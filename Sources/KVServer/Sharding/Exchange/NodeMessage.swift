@@ -33,6 +33,10 @@ enum NodeMessage: @unchecked Sendable {
     case call(GroupCallID, GroupNumber, KVCommand?)
     /// nil if the command has failed, or its outcome is unknown.
     case result(GroupCallID, KVReply?)
+    /// It gets a `result`.
+    case question(GroupCallID, GroupNumber, GroupQuestion)
+    /// See ``GroupQuestion/keyEvents``.
+    case keyEvents([KeyEvent], of: GroupNumber, from: MemberID)
 }
 
 /// What a front end of a sharded cluster receives besides the batches of the directory's back end.
@@ -48,11 +52,12 @@ enum GroupMessage: @unchecked Sendable {
     case requests(LinkID, RequestBatch)
     case close(LinkID)
     case call(GroupCallID, KVCommand?)
+    case question(GroupCallID, GroupQuestion)
     case result(GroupCallID, KVReply?)
     case nodeLost(MemberID)
     case table(RoutingTable)
-    /// This replica's share of the node's limits on data and on keys.
-    case limit(DatasetOptions)
+    /// The node's limits, which it repeats when its free memory has changed.
+    case limit(DatasetOptions, replicaCount: Int)
     /// The process is shutting down.
     case retire
 }
@@ -65,5 +70,7 @@ enum AgentMessage: Sendable {
     case replicaChanged
     case replicaStopped(ReplicaName, RaftError?)
     /// The changes of an entry, for the keyspace notifications of this node's clients.
-    case keyEvents([UInt8])
+    case keyEvents([KeyEvent], of: GroupNumber, from: MemberID, isLed: Bool)
+    /// A script has been denied a command, for `ACL LOG`.
+    case denied(user: [UInt8], Refusal)
 }

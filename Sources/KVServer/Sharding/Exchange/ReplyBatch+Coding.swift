@@ -101,6 +101,9 @@ extension ByteWriter {
             change.deadline.write(to: &self)
         case .close: write(tag: 2, id.index, id.generation, UInt8(2))
         case .evict: write(tag: 2, id.index, id.generation, UInt8(3))
+        case .tracking(.invalidate(.keys(let keys))):
+            write(tag: 2, id.index, id.generation, UInt8(4), keys)
+        case .tracking(.invalidate(.all)): write(tag: 2, id.index, id.generation, UInt8(5))
         case .tracking, .raw, .pause, .monitorLine, .memoryGranted: break
         }
     }
@@ -145,6 +148,8 @@ extension ByteReader {
             return .change(event)
         case 2: return .close
         case 3: return .evict
+        case 4: return .tracking(.invalidate(.keys(try next())))
+        case 5: return .tracking(.invalidate(.all))
         case _: throw invalid("event")
         }
     }

@@ -36,11 +36,12 @@ extension RequestBatch {
         while reader.remaining > 0 {
             let (tag, slot): (UInt8, UInt32) = (try reader.read(), try reader.read())
             guard slot < 1 << 24 else { throw reader.invalid("connection") }
-            guard tag == 0 else {
+            guard tag == 0 || tag == Request.stampedTag else {
                 batch.add(.notice(slot: slot, try Notice(tag: tag, from: &reader)))
                 continue
             }
-            let (request, details) = try Request.read(from: &reader, payload: batch.payload.bytes)
+            let (request, details) = try Request.read(
+                from: &reader, isStamped: tag != 0, payload: batch.payload.bytes)
             if let details {
                 batch.add(.request(slot: slot, request, details))
             } else {
@@ -67,7 +68,8 @@ extension Notice {
         case .unsubscribed(_, let names): writer.write(tag: 5, slot, names)
         case .stoppedWatching: writer.write(tag: 6, slot)
         case .permissionsChanged: writer.write(tag: 7, slot)
-        case .wantsMemory, .loanReturned, .tracking, .denied, .audit, .monitored,
+        case .tracking(let notice): writer.write(tag: 9, slot, notice)
+        case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
             .stoppedMonitoring,
             .subscribed:
             preconditionFailure("a notice for the directory on a link")
@@ -86,19 +88,24 @@ extension Notice {
         case 6: self = .stoppedWatching
         // The user stays on its node, so all of its waiting requests are refused.
         case 7: self = .permissionsChanged(nil)
+        case 9: self = .tracking(try reader.next())
         case _: throw reader.invalid("notice")
         }
     }
 }
 
 extension Request {
+    /// Marks a request whose route ends with a `DefinitionsStamp`.
+    fileprivate static var stampedTag: UInt8 { 8 }
+
     fileprivate func write(_ details: RequestDetails?, slot: UInt32, to writer: inout ByteWriter) {
-        writer.write(UInt8(0))
+        writer.write(route.definitions == .none ? 0 : Self.stampedTag)
         writer.write(slot)
         writer.write(reply)
         (version == .resp3).write(to: &writer)
         writer.write(route.slot)
         writer.write(route.epoch)
+        if route.definitions != .none { writer.write(route.definitions.rawValue) }
         writer.write(range: bytes)
         switch (body, details) {
         case (.read(let command, let consistency), _):
@@ -124,15 +131,19 @@ extension Request {
             case .now: "now".write(to: &writer)
             case .after(_, let text): text.write(to: &writer)
             }
+        case (.other, .other(.admin(.operations(.wait(let wait))))):
+            writer.write(tag: 7, wait.needsOwnDisk, wait.otherMembers, wait.milliseconds)
         case (.other, _): preconditionFailure("a request for the local node on a link to another")
         }
     }
 
-    fileprivate static func read(from reader: inout ByteReader, payload: [UInt8])
+    fileprivate static func read(from reader: inout ByteReader, isStamped: Bool, payload: [UInt8])
         throws(DecodingFailure) -> (Request, RequestDetails?)
     {
         let (reply, isRESP3): (UInt32, Bool) = (try reader.read(), try reader.next())
-        let route: SlotRoute = SlotRoute(slot: try reader.read(), epoch: try reader.read())
+        let route: SlotRoute = SlotRoute(
+            slot: try reader.read(), epoch: try reader.read(),
+            definitions: isStamped ? DefinitionsStamp(rawValue: try reader.read()) : .none)
         let range: Range<Int> = try reader.range(upTo: payload.count)
         var (body, details): (Body, RequestDetails?) = (.other, nil)
         switch try reader.read(UInt8.self) {
@@ -172,6 +183,11 @@ extension Request {
                 ChangePosition(text).map { .after($0, text: text) }
                 ?? (text.isEmpty ? .beginning : .now)
             details = .other(.watchChanges(WatchRequest(database: 0, prefix: prefix, start: start)))
+        case 7:
+            let wait: DurabilityRequest = DurabilityRequest(
+                needsOwnDisk: try reader.next(), otherMembers: try reader.read(),
+                milliseconds: (try reader.next() as UInt64?).map { min($0, .max / 2) })
+            details = .other(.admin(.operations(.wait(wait))))
         case _: throw reader.invalid("request")
         }
         let request: Request = Request(

@@ -14,13 +14,15 @@ package struct GroupReport: Sendable {
     package var statistics: KVStore.Statistics = KVStore.Statistics()
     /// The clients that wait in a blocking command at this replica.
     var blockedCount: Int = 0
+    /// The group's copy of the users, and the version of its definitions.
+    var users: (table: UserTable, version: UInt64) = (.empty, 0)
     /// What the group's back end has counted, such as keyspace hits and rounds of writes.
     package var requests: GatewayStatistics = GatewayStatistics()
     /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
     package var moves: MoveStatistics = MoveStatistics()
     /// The keys that clients can read. ``statistics`` also counts those that a move has staged.
     package var keyCount: Int = 0
-    /// The group's share of `--max-memory` in bytes; nil if there is no limit.
+    /// The size in bytes to which `--max-memory` lets the group grow now; nil if there is no limit.
     package var datasetLimit: Int?
     package var writeTimes: DurationHistogram = DurationHistogram()
     package var readTimes: DurationHistogram = DurationHistogram()
@@ -33,6 +35,11 @@ final class Switchboard: Sendable {
     let agent: Inbox<AgentMessage>
     /// True while clients of this node listen to keyspace notifications.
     let wantsKeyEvents: Atomic<Bool> = Atomic(false)
+    /// True while some of them want those of all groups.
+    let wantsAllKeyEvents: Atomic<Bool> = Atomic(false)
+    let memory: NodeMemory = NodeMemory()
+    /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.
+    let reportedReturn: Atomic<UInt32> = Atomic(0)
     /// The directory's log index up to which ``definitions`` are current.
     let directoryIndex: Atomic<UInt64> = Atomic(0)
     let definitions: Mutex<Definitions?> = Mutex(nil)
@@ -128,6 +135,10 @@ final class Switchboard: Sendable {
         case .call(let id, let group, let command):
             if !tell(group, .call(id, command)) { send(.result(id, nil), to: id.node) }
         case .result(let id, let reply): tell(id.caller, .result(id, reply))
+        case .question(let id, let group, let question):
+            if !tell(group, .question(id, question)) { send(.result(id, nil), to: id.node) }
+        case .keyEvents(let events, let group, let node):
+            agent.add(.keyEvents(events, of: group, from: node, isLed: false))
         }
     }
 

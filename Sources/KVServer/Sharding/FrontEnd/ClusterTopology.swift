@@ -10,7 +10,7 @@ internal import Raft
 /// other node is listed as the replica of a master.
 struct ClusterTopology {
     private struct Node {
-        let place: MemberPlace
+        var place: MemberPlace
         var slots: [SlotRange] = []
         var master: MemberID?
     }
@@ -33,6 +33,13 @@ struct ClusterTopology {
                 nodes[index].slots.last.map { $0.upperBound + 1 } == run.slots.lowerBound
             let first: UInt16 = (continues ? nodes[index].slots.removeLast() : run.slots).lowerBound
             nodes[index].slots.append(first...run.slots.upperBound)
+        }
+        // Clients connect to every node that is listed as healthy.
+        nodes.removeAll {
+            $0.slots.isEmpty && $0.place.id != table.node && table.map.node($0.place.id) == nil
+        }
+        for index in nodes.indices where nodes[index].slots.isEmpty {
+            nodes[index].place.isDown = table.announcedPlace(of: nodes[index].place.id) == nil
         }
         let anyMaster: MemberID? = nodes.first { !$0.slots.isEmpty }?.place.id
         for index in nodes.indices where nodes[index].slots.isEmpty {
@@ -80,24 +87,84 @@ struct ClusterTopology {
     }
 
     /// `CLUSTER NODES`
-    var lines: String {
-        nodes.map { node in
-            var flags: [String] = node.place.id == table.node ? ["myself"] : []
-            flags.append(node.master == nil ? "master" : "slave")
-            if node.place.isDown { flags.append("fail") }
-            let words: [String] = [
-                name(node.place.id), node.place.clientAddress.name + "@0",
-                flags.joined(separator: ","),
-                node.master.map(name) ?? "-", "0 0 \(table.map.lastMove)",
-                node.place.isDown ? "disconnected" : "connected",
-            ]
-            return (words + node.slots.map(\.text)).joined(separator: " ") + "\n"
-        }.joined()
+    var lines: String { nodes.map { line(of: $0) + "\n" }.joined() }
+
+    /// `CLUSTER REPLICAS`
+    func replicaLines(of name: String) -> KVReply {
+        guard let master = nodes.first(where: { self.name($0.place.id) == name }) else {
+            return Self.unknown(name)
+        }
+        guard master.master == nil else {
+            return .error(KVError("ERR The specified node is not a master"))
+        }
+        return .array(replicas(of: master).map { .text(line(of: $0)) })
+    }
+
+    /// `CLUSTER COUNT-FAILURE-REPORTS`
+    func failureReports(about name: String) -> KVReply {
+        nodes.first { self.name($0.place.id) == name }.map { .number($0.place.isDown ? 1 : 0) }
+            ?? Self.unknown(name)
+    }
+
+    /// `CLUSTER MYSHARDID`. A master and the nodes that are listed as its replicas have the same one.
+    var shardID: KVReply {
+        .text(name(nodes.first { $0.place.id == table.node }?.master ?? table.node))
+    }
+
+    /// `CLUSTER LINKS`. kvd has no figures on the age and the buffers of a connection.
+    var links: KVReply {
+        .array(
+            table.places.filter { $0.id != table.node && !$0.isDown }.flatMap { place in
+                ["to", "from"].map { direction -> KVReply in
+                    .map([
+                        "direction": .text(direction), "node": .text(name(place.id)),
+                        "create-time": .integer(0),
+                        "events": .text("r"), "send-buffer-allocated": .integer(0),
+                        "send-buffer-used": .integer(0),
+                    ])
+                }
+            })
+    }
+
+    /// `ROLE` and `INFO replication`. Clients `WAIT` for the listed replicas, so there are no more than a group has.
+    func role(offset: UInt64) -> ReplicationRole {
+        guard let own = nodes.first(where: { $0.place.id == table.node }) else {
+            return .master(offset: offset, replicas: [])
+        }
+        if let master = table.place(of: own.master) {
+            return .replica(
+                offset: offset, master: master.clientAddress, isConnected: !master.isDown)
+        }
+        let listed: ArraySlice<Node> = replicas(of: own).filter { !$0.place.isDown }.prefix(
+            table.map.replicaCount - 1)
+        return .master(
+            offset: offset,
+            replicas: listed.map {
+                ReplicationRole.Replica(address: $0.place.clientAddress, offset: offset)
+            })
+    }
+
+    private static func unknown(_ name: String) -> KVReply {
+        .error(
+            KVError("ERR Unknown node \(name.prefix(128).filter { $0.isLetter || $0.isNumber })"))
+    }
+
+    private func line(of node: Node) -> String {
+        var flags: [String] = node.place.id == table.node ? ["myself"] : []
+        flags.append(node.master == nil ? "master" : "slave")
+        if node.place.isDown { flags.append("fail") }
+        let words: [String] = [
+            name(node.place.id), node.place.clientAddress.name + "@0",
+            flags.joined(separator: ","),
+            node.master.map(name) ?? "-", "0 0 \(table.map.lastMove)",
+            node.place.isDown ? "disconnected" : "connected",
+        ]
+        return (words + node.slots.map(\.text)).joined(separator: " ")
     }
 
     /// `CLUSTER INFO`
     var info: String {
-        let lost: Int = table.groups.filter(\.replicas.isEmpty).reduce(0) {
+        let lost: Int = table.groups.filter { !table.isServing($0) }.reduce(0) {
             $0 + table.map.owners.count(of: $1.id)
         }
         // Clients refuse a cluster in the state `fail` altogether, but the other groups still serve.

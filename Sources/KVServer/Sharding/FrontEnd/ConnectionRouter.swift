@@ -4,41 +4,6 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// A request that is on its way to a group, kept so that it can be sent again.
-final class RoutedRequest {
-    /// The number of the reply in the connection's ``ReplyQueue``.
-    let reply: UInt32
-    let version: ProtocolVersion
-    let body: Request.Body
-    var details: RequestDetails?
-    var bytes: [UInt8]
-    let target: ConnectionRouter.Target
-    /// True if the client is never sent to another node for it.
-    var isForwarded: Bool
-    /// Set for one group's part of a request for all keys.
-    var fanOut: FanOut?
-    fileprivate var link: GroupLink?
-    /// When it is given up, in milliseconds; set when it is first redirected.
-    fileprivate var deadline: UInt64 = .max
-    /// When it was last sent again.
-    fileprivate var sentAt: UInt64 = 0
-
-    init(
-        reply: UInt32, version: ProtocolVersion, body: Request.Body, details: RequestDetails?,
-        bytes: [UInt8], target: ConnectionRouter.Target, isForwarded: Bool
-    ) {
-        self.reply = reply
-        self.version = version
-        self.body = body
-        self.details = details
-        self.bytes = bytes
-        self.target = target
-        self.isForwarded = isForwarded
-    }
-
-    fileprivate var byteCount: Int { bytes.count + 128 }
-}
-
 /// Owns one connection's requests to the groups of a sharded cluster, and sends a request again when its slot has moved.
 ///
 /// The commands for one slot take effect in order. All requests in flight were routed in the same way, so a group that
@@ -48,9 +13,13 @@ final class ConnectionRouter {
     enum Target: Equatable {
         /// To this node's back end of the directory, as in an unsharded cluster.
         case directory
+        /// The same, for a change of users, functions or scripts. Its reply waits until the change has spread.
+        case definitions(DefinitionScope)
         case slot(UInt16)
         /// To all groups, or for a cluster client to those that this node leads.
         case allGroups
+        /// To the groups that the connection has written to.
+        case writtenGroups
         /// To this node's replica of a group.
         case replica(GroupNumber)
     }
@@ -66,6 +35,10 @@ final class ConnectionRouter {
     /// True if the script of the waiting command has been sent to the directory.
     var hasRegisteredScript: Bool = false
     var watch: MergedWatch?
+    /// nil while `CLIENT TRACKING` is off.
+    var tracking: GroupTracking?
+    var subscriptions: ShardSubscriptions = ShardSubscriptions()
+    var layout: KnownLayout
     var lastWatchRequest: UInt32 = 0
     /// The approximate memory of the kept requests.
     private(set) var byteCount: Int = 0
@@ -73,6 +46,7 @@ final class ConnectionRouter {
     let links: GroupLinks
     /// The links whose back ends know the connection, and the backlog that each was last told.
     private var attachments: [(link: GroupLink, backlog: Int)] = []
+    private var writtenGroups: [GroupNumber] = []
     /// By request number, from `firstNumber` on; nil once answered.
     private var inFlight: Queue<RoutedRequest?> = Queue()
     private var firstNumber: UInt32 = 0
@@ -80,8 +54,6 @@ final class ConnectionRouter {
     /// True if the routes have changed since the requests in flight were sent.
     private var isOutdated: Bool = false
     private var isRetryScheduled: Bool = false
-    /// The group and link of each slot in which the connection has subscribed to a shard channel.
-    private var subscribedSlots: [UInt16: (group: GroupNumber, link: GroupLink?)] = [:]
 
     /// Request numbers leave the top bit to the ``MergedWatch``.
     static var numberMask: UInt32 { .max >> 1 }
@@ -93,6 +65,7 @@ final class ConnectionRouter {
         self.connection = connection
         self.links = links
         self.forwards = forwards
+        layout = KnownLayout(connection.context.view.ledSlots)
     }
 
     var isIdle: Bool { inFlight.isEmpty && redirected.isEmpty }
@@ -117,7 +90,7 @@ final class ConnectionRouter {
         guard let table = connection.context.view.routing else { return }
         if inFlight.isEmpty { isOutdated = false }
         switch request.target {
-        case .directory: preconditionFailure("a request for the directory was routed")
+        case .directory, .definitions: preconditionFailure("a request for the directory was routed")
         case .replica(let group): send(request, .none, on: links.link(to: group, on: table.node))
         case .slot(let slot):
             let run: SlotOwners.Run = table.map.owners[slot]
@@ -126,28 +99,58 @@ final class ConnectionRouter {
             }
             guard let link = table[run.group].flatMap(links.link) else { return }
             if case .other(.subscribe) = request.details {
-                noteSubscription(in: slot, run.group, link)
+                subscriptions.add(slot, run.group, link)
             }
             send(request, SlotRoute(slot: slot, epoch: run.epoch), on: link)
-        case .allGroups:
-            let groups: [RoutingTable.Group] = table.groupsWithKeys(
-                isForwarded: request.isForwarded)
-            if let lost = groups.first(where: \.replicas.isEmpty) {
-                return fail(request, ErrorText.unreachable(lost.id))
-            }
-            let fanOut: FanOut = FanOut(request, partCount: groups.count)
-            if groups.isEmpty { finish(fanOut) }
-            for group in groups {
-                guard let link = links.link(to: group), let digest = group.digest else { continue }
-                send(
-                    fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: digest),
-                    on: link)
-            }
+        case .allGroups: placeInAllGroups(request, table)
+        case .writtenGroups: spread(request, over: groupsToWaitFor(table), table)
+        }
+    }
+
+    /// The groups that `WAIT` asks: those that the connection has written to, or else any one.
+    func groupsToWaitFor(_ table: RoutingTable) -> [RoutingTable.Group] {
+        let written: [RoutingTable.Group] = writtenGroups.compactMap { table[$0] }
+        return written.isEmpty
+            ? [table.groups.last(where: table.isServing) ?? table.groups[0]] : written
+    }
+
+    private func placeInAllGroups(_ request: RoutedRequest, _ table: RoutingTable) {
+        let generation: UInt32 = connection.context.view.ledSlots.generation
+        guard
+            request.isForwarded
+                || exchange(&request.generation, with: generation) ?? generation == generation
+        else { return fail(request, ErrorText.layoutChanged) }
+        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: request.isForwarded)
+        guard !request.isRead else { return spread(request, over: groups, table) }
+        request.flush = request.flush ?? FlushProgress(groups.map(\.id), in: table.map)
+        guard let next = request.flush?.nextGroups(in: table.map) else {
+            return fail(request, ErrorText.notServed(.allGroups))
+        }
+        spread(request, over: table.groups.filter { next.contains($0.id) }, table)
+    }
+
+    private func spread(
+        _ request: RoutedRequest, over groups: [RoutingTable.Group], _ table: RoutingTable
+    ) {
+        if let lost = groups.first(where: \.replicas.isEmpty) {
+            return fail(request, ErrorText.unreachable(lost.id))
+        }
+        let fanOut: FanOut = FanOut(request, partCount: groups.count, table.map.owners)
+        if groups.isEmpty { finish(fanOut) }
+        for group in groups {
+            guard let link = links.link(to: group) else { continue }
+            send(
+                fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: group.digest ?? 0),
+                on: link)
         }
     }
 
     private func send(_ request: RoutedRequest, _ route: SlotRoute, on link: GroupLink) {
         let number: UInt32 = (firstNumber &+ UInt32(inFlight.count)) & Self.numberMask
+        var route: SlotRoute = route
+        route.definitions = links.stamp
+        if request.isWrite, !writtenGroups.contains(link.group) { writtenGroups.append(link.group) }
+        tracking?.prepare(request, number: number, on: link)
         request.link = link
         inFlight.append(request)
         byteCount += request.byteCount
@@ -160,16 +163,39 @@ final class ConnectionRouter {
             on: link)
     }
 
+    /// Tells a group what the request that has just been sent reads.
+    func track(_ tracked: TrackedRequest, isTraced: Bool) {
+        guard !inFlight.isEmpty, let request = inFlight[inFlight.count - 1],
+            request.reply == tracked.reply,
+            let link = request.link
+        else { return }
+        request.tracked = tracked
+        if isTraced {
+            request.tracked?.fingerprint = Fingerprint(
+                Array(request.bytes.dropFirst(LogCommand.headerBytes)))
+        }
+        tracking?.prepare(
+            request, number: (firstNumber &+ UInt32(inFlight.count - 1)) & Self.numberMask, on: link
+        )
+    }
+
+    func notify(_ notice: Notice, on link: GroupLink) {
+        attach(link)
+        link.outbox.send(.notice(slot: connection.id.index, notice))
+    }
+
+    private func attach(_ link: GroupLink) {
+        guard !attachments.contains(where: { $0.link === link }) else { return }
+        attachments.append((link, 0))
+        link.connections.insert(connection.id.index)
+        notify(
+            .connected(generation: connection.id.generation, clientID: connection.info.id), on: link
+        )
+    }
+
     func send(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
         let id: ConnectionID = connection.id
-        if !attachments.contains(where: { $0.link === link }) {
-            attachments.append((link, 0))
-            link.connections.insert(id.index)
-            link.outbox.send(
-                .notice(
-                    slot: id.index,
-                    .connected(generation: id.generation, clientID: connection.info.id)))
-        }
+        attach(link)
         if let details {
             link.outbox.send(.request(slot: id.index, request, details))
         } else {
@@ -180,13 +206,21 @@ final class ConnectionRouter {
     /// Repeats a notice to the groups, if it concerns them.
     func repeatToGroups(_ notice: Notice) {
         switch notice {
-        case .closing, .permissionsChanged: break
+        case .closing: break
+        case .permissionsChanged(let user):
+            for request in redirected + (0..<inFlight.count).compactMap({ inFlight[$0] }) {
+                (request.fanOut?.request ?? request).recheck(as: user)
+            }
+        case .tracking(.stopped): tracking = nil
         case .stoppedWatching: watch.take()?.stop()
         case .unsubscribed(.shardChannel, _):
-            if connection.subscriptions.count(of: .shardChannel) == 0 { subscribedSlots = [:] }
+            if connection.subscriptions.count(of: .shardChannel) == 0 {
+                subscriptions = ShardSubscriptions()
+            }
         case .disconnected:
             for (link, _) in attachments { link.connections.remove(connection.id.index) }
-        case .connected, .backlog, .wantsMemory, .loanReturned, .subscribed, .unsubscribed,
+        case .connected, .forwards, .backlog, .wantsMemory, .loanReturned, .subscribed,
+            .unsubscribed,
             .tracking,
             .denied, .audit, .monitored, .stoppedMonitoring:
             return
@@ -227,7 +261,9 @@ final class ConnectionRouter {
             firstNumber &+= 1
         }
         if let fanOut = request.fanOut {
-            if unsafe fanOut.add(reply, payload) { finish(fanOut) }
+            if unsafe fanOut.add(reply, payload, from: request.link?.group ?? .directory) {
+                finish(fanOut)
+            }
         } else if case .redirected(let bytes) = reply {
             if !bytes.isEmpty { request.continueWaiting(as: bytes) }
             redirect(request)
@@ -240,7 +276,8 @@ final class ConnectionRouter {
 
     private func finish(_ fanOut: FanOut) {
         guard let reply = fanOut.reply(choosingBy: connection.info.commandCount) else {
-            return redirect(fanOut.request)
+            return fanOut.isRedirected || !fanOut.request.isPermitted
+                ? redirect(fanOut.request) : place(fanOut.request)
         }
         complete(fanOut.request.reply, with: reply)
     }
@@ -264,6 +301,7 @@ final class ConnectionRouter {
     func retry() {
         isRetryScheduled = false
         watch?.connect()
+        tracking?.connect()
         guard inFlight.isEmpty, !redirected.isEmpty else { return }
         let last: UInt32 = connection.replies.lastNumber
         let requests: [RoutedRequest] = redirected.sorted { last &- $0.reply > last &- $1.reply }
@@ -271,6 +309,8 @@ final class ConnectionRouter {
         for request in requests {
             if connection.isClosing, case .other(.blocking) = request.details {
                 complete(request.reply, with: .short(.encoded(0..<0)))
+            } else if !request.isPermitted {
+                fail(request, ErrorText.permissionsChanged)
             } else if connection.context.now >= request.deadline {
                 fail(request, ErrorText.notServed(request.target))
             } else {
@@ -286,8 +326,7 @@ final class ConnectionRouter {
     }
 
     private func fail(_ request: RoutedRequest, _ text: String) {
-        // The first attempt of a redirected flush may have emptied the other groups.
-        if request.target == .allGroups, request.deadline != .max, !request.isRead {
+        if request.flush?.hasBegun == true {
             return complete(request.reply, with: .failed(.outcomeUnknown))
         }
         complete(request.reply, with: .refused(Array(text.utf8)))
@@ -298,19 +337,14 @@ final class ConnectionRouter {
     func routesChanged() {
         isOutdated = true
         watch?.connect()
+        tracking?.connect()
         guard let owners = connection.context.view.routing?.map.owners else { return }
-        if subscribedSlots.contains(where: { owners[$0.key].group != $0.value.group }) {
-            connection.beginClosing()
-        }
-    }
-
-    /// Has the connection closed when the slot moves, so that its client subscribes again at the new owner.
-    func noteSubscription(in slot: UInt16, _ group: GroupNumber, _ link: GroupLink?) {
-        subscribedSlots[slot] = (group, link)
+        ShardSubscriptions.end(
+            subscriptions.removeMoved(by: owners), on: connection, forwards: forwards)
     }
 
     func messagesLost(on link: GroupLink) {
-        if subscribedSlots.contains(where: { $0.value.link === link }) { connection.beginClosing() }
+        if subscriptions.uses(link) { connection.beginClosing() }
     }
 
     /// - Parameter wasRefused: True if none of the link's requests was executed.
@@ -318,6 +352,7 @@ final class ConnectionRouter {
         attachments.removeAll { $0.link === link }
         if !wasRefused { messagesLost(on: link) }
         watch?.closed(link)
+        tracking?.closed(link, wasRefused: wasRefused)
         let numbers: [UInt32] = (0..<inFlight.count).filter { inFlight[$0]?.link === link }.map {
             (firstNumber &+ UInt32($0)) & Self.numberMask
         }
@@ -326,28 +361,5 @@ final class ConnectionRouter {
                 wasRefused ? .redirected([]) : .failed(.outcomeUnknown),
                 UnsafeRawBufferPointer(start: nil, count: 0), number: number)
         }
-    }
-}
-
-extension RoutedRequest {
-    fileprivate var isRead: Bool {
-        if case .read = body { true } else { false }
-    }
-
-    /// True if the request is a blocking command.
-    fileprivate var isWaiting: Bool {
-        if case .other(.blocking) = details { true } else { false }
-    }
-
-    /// Takes an `XREAD` whose `$` the first group has resolved. The client would send `$` again, and miss entries.
-    fileprivate func continueWaiting(as resolved: [UInt8]) {
-        guard resolved != bytes,
-            case .other(.blocking(let command, let extra, _, let isStale)) = details,
-            let wait = try? BlockingRequest(
-                command.id, Array(resolved.dropFirst(LogCommand.headerBytes)))
-        else { return }
-        bytes = resolved
-        details = .other(.blocking(command, extra, wait, isStale: isStale))
-        isForwarded = true
     }
 }

@@ -4,16 +4,20 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// Owns the replies of several groups to `DBSIZE`, `KEYS`, `RANDOMKEY` or a flush, and combines them.
+/// Owns the replies of several groups to `DBSIZE`, `KEYS`, `RANDOMKEY`, `WAIT` or a flush, and combines them.
 final class FanOut {
     let request: RoutedRequest
     private var missingCount: Int
     /// The encoded replies to a read.
     private var parts: [[UInt8]] = []
+    /// The smallest numbers in the replies to `WAIT` or `WAITAOF`.
+    private var durable: KVReply?
+    private let owners: SlotOwners
     private var failure: Reply?
-    private var isRedirected: Bool = false
+    private(set) var isRedirected: Bool = false
 
-    init(_ request: RoutedRequest, partCount: Int) {
+    init(_ request: RoutedRequest, partCount: Int, _ owners: SlotOwners) {
+        self.owners = owners
         self.request = request
         missingCount = partCount
     }
@@ -21,36 +25,49 @@ final class FanOut {
     func makePart() -> RoutedRequest {
         // A flush has no slot whose retry records could move with it, so it has no identity.
         let part: RoutedRequest = RoutedRequest(
-            reply: request.reply, version: request.version, body: request.body, details: nil,
+            reply: request.reply, version: request.version, body: request.body,
+            details: request.target == .writtenGroups ? request.details : nil,
             bytes: request.bytes, target: request.target, isForwarded: true)
         part.fanOut = self
         return part
     }
 
     /// - Returns: True if that was the last reply.
-    func add(_ reply: Reply, _ payload: UnsafeRawBufferPointer) -> Bool {
+    func add(_ reply: Reply, _ payload: UnsafeRawBufferPointer, from group: GroupNumber) -> Bool {
         switch reply {
         case .short(.encoded(let range)): parts.append(unsafe Array(payload[range]))
         case .buffer(let bytes): parts.append(bytes)
-        case .short: parts.append([])
+        case .short: request.flush?.finish(group, owners)
+        case .output(let output) where request.target == .writtenGroups:
+            durable = Self.smaller(durable ?? output, output)
         case .redirected: isRedirected = true
-        case .lent, .output, .failed, .refused, .revisions: failure = reply
+        case .lent, .output, .failed, .refused, .revisions:
+            if case .failed(.outcomeUnknown) = failure { break }
+            failure = reply
         }
         missingCount -= 1
         return missingCount == 0
     }
 
-    /// The combined reply; nil if the request has to be sent again because slots have moved.
+    /// The combined reply; nil if the request has to be sent again, or to further groups.
     /// - Parameter number: Any number, which chooses among the replies to `RANDOMKEY`.
     func reply(choosingBy number: UInt64) -> Reply? {
         guard case .read(let command, _) = request.body else {
-            guard failure != nil else { return isRedirected ? nil : .short(.ok) }
-            // Some groups may have been flushed.
-            return parts.isEmpty ? failure : .failed(.outcomeUnknown)
+            guard let flush = request.flush else {
+                return failure ?? (isRedirected ? nil : durable.map(Reply.output))
+            }
+            guard failure != nil else { return flush.isComplete ? .short(.ok) : nil }
+            return flush.hasBegun ? .failed(.outcomeUnknown) : failure
         }
         if failure != nil || isRedirected { return failure }
         return .buffer(
             Self.combine(parts, of: command, version: request.version, choosingBy: number))
+    }
+
+    private static func smaller(_ a: KVReply, _ b: KVReply) -> KVReply {
+        if case (.integer(let a), .integer(let b)) = (a, b) { return .integer(min(a, b)) }
+        if case (.array(let a), .array(let b)) = (a, b) { return .array(zip(a, b).map(smaller)) }
+        return b
     }
 
     static func combine(

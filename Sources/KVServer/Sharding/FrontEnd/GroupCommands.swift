@@ -5,7 +5,7 @@ internal import RESP
 internal import Raft
 internal import SwiftRaftSlots
 
-/// A subcommand of `KV.GROUP` that the ``GroupAdmin`` answers.
+/// A request that the ``GroupAdmin`` answers. Most are subcommands of `KV.GROUP`.
 enum GroupRequest {
     /// A change of the plan.
     enum Change {
@@ -15,6 +15,13 @@ enum GroupRequest {
         case rebalance
         case drain(MemberID, Bool)
         case cancel
+
+        var balancesSlots: Bool {
+            switch self {
+            case .add, .remove, .rebalance: true
+            case .move, .drain, .cancel: false
+            }
+        }
     }
 
     struct Options {
@@ -26,6 +33,11 @@ enum GroupRequest {
     case list, status
     case change(Change, Options)
     case pause(milliseconds: Int64)
+    case snapshot(milliseconds: UInt16, nodes: [MemberID])
+    case repair(RepairRequest)
+    case upload(token: UInt64, offset: Int, [UInt8])
+    /// Sends the reply of a command that has changed the definitions, once the change has spread.
+    case publish(DefinitionScope, KVReply)
 }
 
 /// Validates `KV.GROUP` and answers `KV.FORWARD`. It owns nothing.
@@ -45,6 +57,7 @@ enum GroupCommands {
     static func group(_ arguments: RequestArguments, on connection: Connection) -> Step {
         let word: String = arguments.string(at: 1).lowercased()
         if word == "skip" { return skip(arguments, on: connection) }
+        if let step = RecoveryCommands.run(word, arguments, on: connection) { return step }
         let counts: [String: Int] = [
             "list": 0, "status": 0, "add": 1, "remove": 1, "move": 3, "rebalance": 0, "drain": 1,
             "undrain": 1, "cancel": 0, "pause": 1, "select": 1,

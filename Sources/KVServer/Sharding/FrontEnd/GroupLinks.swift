@@ -25,7 +25,9 @@ final class GroupLink {
 final class GroupLinks {
     private unowned let context: FrontEndContext
     private unowned let connections: ConnectionTable
-    private let switchboard: Switchboard
+    let switchboard: Switchboard
+    /// What requests carry to show by which users they were authorized.
+    private(set) var stamp: DefinitionsStamp = .none
     private let frontEnd: UInt16
     private var lastNumber: UInt64
     private var links: [GroupLink] = []
@@ -106,8 +108,13 @@ final class GroupLinks {
 
     // MARK: One iteration
 
-    /// Takes a table that routes differently.
-    func routesChanged() {
+    /// Takes a view that may route or authorize differently.
+    func viewChanged(from old: MemberView, to table: RoutingTable) {
+        let new: DefinitionsStamp =
+            table.supportsHealing ? DefinitionsStamp(version: context.view.usersVersion) : .none
+        guard exchange(&stamp, with: new) != new || old.routing?.routesLike(table) != true else {
+            return
+        }
         refusals = [:]
         for connection in connections.all { connection.router?.routesChanged() }
         if !waiting.isEmpty { nextRetry = 0 }

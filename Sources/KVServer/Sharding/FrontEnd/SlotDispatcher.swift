@@ -68,7 +68,9 @@ private struct Command {
             // It would change the definitions of one group only.
             return id.isScripting && !id.isScript
                 ? reject(ErrorText.notInShardedTransaction(id)) : nil
-        case .none: return routeToDirectory()
+        case .none:
+            if let scope = definitionScope(arguments) { router.next.target = .definitions(scope) }
+            return routeToDirectory()
         case .refused(let error): return TransactionCommands.reject(id, error.text, on: connection)
         case .readsAll, .flushes:
             if connection.transaction.isQueuing {
@@ -94,14 +96,25 @@ private struct Command {
                 return reject(KVError.crossSlot.message)
             }
             guard table.map.owners[slot].group == .directory else { return route(to: slot) }
-            router.noteSubscription(in: slot, .directory, nil)
+            router.subscriptions.add(slot, .directory, nil)
             return nil
         case .select where arguments.integer(at: 1) != 0:
             return reject(KVError.onlyDatabase0.message)
         case .client
         where arguments.count > 2 && arguments.matches(1, "TRACKING") && arguments.matches(2, "ON"):
-            return reject(ErrorText.notWhenSharded("CLIENT TRACKING"))
-        case .sentinel, .operations(.wait), .operations(.waitForDisks):
+            return table.supportsHealing
+                ? nil : reject(ErrorText.notInForce("client tracking", KVStore.selfHealingVersion))
+        case .operations(.wait), .operations(.waitForDisks):
+            guard table.supportsHealing else {
+                return reject(ErrorText.notInForce(id.name, KVStore.selfHealingVersion))
+            }
+            guard connection.replies.isSettled else { return .wait }
+            if let lost = router.groupsToWaitFor(table).first(where: \.replicas.isEmpty) {
+                return reject(ErrorText.unreachable(lost.id))
+            }
+            router.next.target = .writtenGroups
+            return nil
+        case .sentinel:
             return reject(ErrorText.notWhenSharded(id.name.uppercased()))
         case .sync where router.selectedGroup == nil:
             return reject(ErrorText.notWhenSharded("SYNC") + "; use kvcli export")
@@ -152,6 +165,17 @@ private struct Command {
         return nil
     }
 
+    /// nil unless the command changes functions or scripts.
+    private func definitionScope(_ arguments: RequestArguments) -> DefinitionScope? {
+        guard id.isScripting, !id.isScript, arguments.count > 1 else { return nil }
+        if arguments.matches(1, "LOAD") { return id.name == "script" ? .nodes : .groups }
+        return arguments.matches(1, "FLUSH") || arguments.matches(1, "DELETE")
+            || arguments.matches(1, "RESTORE") ? .groups : nil
+    }
+
+    /// True if the client asks every master for its own keys.
+    private var asksEachMaster: Bool { !router.forwards && table.map.groups.count != 1 }
+
     private var mayRoute: Bool {
         if router.hasDirectoryCommand, connection.replies.isSettled {
             router.hasDirectoryCommand = false
@@ -173,6 +197,16 @@ private struct Command {
 
     private func routeToAllGroups(isRead: Bool) -> Step? {
         guard connection.replies.isSettled else { return .wait }
+        if asksEachMaster, id.name != "randomkey" {
+            let (led, now): (LedSlots, UInt64) = (
+                connection.context.view.ledSlots, connection.context.now
+            )
+            guard
+                isRead
+                    ? router.layout.admitsRead(led, at: now)
+                    : router.layout.admitsFlush(led, at: now, router.links.switchboard)
+            else { return reject(ErrorText.layoutChanged) }
+        }
         let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: router.forwards)
         if let lost = groups.first(where: \.replicas.isEmpty) {
             return reject(ErrorText.unreachable(lost.id))
@@ -196,11 +230,16 @@ private struct Command {
             return reject("ERR invalid cursor")
         }
         router.next.isForwarded = true
-        let own: SlotOwners.Run? = table.map.owners.runs.first {
-            $0.slots.upperBound >= cursor.slot
-                && (router.forwards || table.master(of: $0.group)?.id == table.node)
+        let led: LedSlots = connection.context.view.ledSlots
+        guard mayRoute else { return .wait }
+        if !router.forwards, cursor.rawValue == 0, !router.layout.beginScan(led) {
+            return reject(ErrorText.layoutChanged)
         }
-        guard let slot = own?.slots.lowerBound else {
+        guard
+            let slot = router.forwards
+                ? cursor.slot
+                : router.layout.nextSlot(from: cursor.slot, led, at: connection.context.now)
+        else {
             return connection.answer {
                 $0.append(.array([.bytes(Array("0".utf8)), .array([])]), to: &$1)
             }
@@ -215,8 +254,11 @@ private struct Command {
     }
 
     /// Gives the directory the script of an `EVAL` first, so that `EVALSHA` finds it in every group.
+    ///
+    /// The script does not wait for a directory without a leader.
     func registerScript(_ arguments: RequestArguments) -> Step? {
         guard !router.hasRegisteredScript, id.name == "eval" || id.name == "eval_ro",
+            table.place(of: table.groups[0].leader)?.isDown == false,
             connection.context.view.definitions?.hasScript(withText: arguments.bytes(at: 1))
                 == false,
             let load = CommandID(named: Array("script".utf8))
@@ -274,9 +316,14 @@ extension ErrorText {
             "TRYAGAIN slot \(slot) is moving, or its group is starting: retry; not executed"
         case .replica(let group):
             "ERR this node has no running replica of group \(group): choose a node from KV.GROUP LIST"
-        case .allGroups, .directory: "TRYAGAIN slots are moving, or a group is starting: retry"
+        case .allGroups, .writtenGroups, .directory, .definitions:
+            "TRYAGAIN slots are moving, or a group is starting: retry"
         }
     }
+
+    /// Cluster clients read the topology again after `CLUSTERDOWN`, and repeat the command on all masters.
+    static let layoutChanged: String =
+        "CLUSTERDOWN this node's slots have changed: read CLUSTER SLOTS again, and repeat the command on every master; not executed"
 
     fileprivate static let snapshotOfOneGroup: String =
         "ERR a snapshot holds only one group of a sharded cluster: back up all groups with kvcli snapshot save"

@@ -30,7 +30,14 @@ final class DefinitionSync {
     func prepare(_ command: CommandID, _ bytes: UnsafeRawBufferPointer, for ticket: Ticket) -> Step?
     {
         let wanted = ticket.client.outbox.directoryIndex
+        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
+        let names: [String] = unsafe Definitions.scriptNames(in: command, arguments)
         if switchboard.directoryIndex.load(ordering: .acquiring) < wanted.value {
+            let isComplete: Bool = member.node.inspect { store in
+                ticket.route.definitions == DefinitionsStamp(version: store.definitionsVersion)
+                    && names.allSatisfy { store.hasScript(named: $0) }
+            }
+            guard !isComplete else { return nil }
             // The script could run with permissions that have been revoked, or call a function that has been replaced.
             guard member.now < wanted.since + Self.timeout else {
                 ticket.refuse(
@@ -52,9 +59,7 @@ final class DefinitionSync {
                 if self?.proposedVersion == version { self?.proposedVersion = nil }
             }
         }
-        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
-        for name in unsafe Definitions.scriptNames(in: command, arguments)
-        where !proposedScripts.contains(name) {
+        for name in names where !proposedScripts.contains(name) {
             guard isOutdated || !member.node.inspect({ $0.hasScript(named: name) }),
                 let load = definitions.load(scriptNamed: name)
             else { continue }

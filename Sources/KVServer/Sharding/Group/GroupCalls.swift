@@ -16,13 +16,14 @@ final class GroupCalls {
 
     private struct Call {
         let number: UInt64
-        let node: MemberID
+        /// nil for a timer.
+        let node: MemberID?
         let deadline: UInt64
         let completion: (KVReply?) -> Void
     }
 
     /// Longer than a member waits for the outcome of a command.
-    private static var timeout: UInt64 { 3500 }
+    static var timeout: UInt64 { 3500 }
 
     init(from caller: GroupNumber, _ member: MemberState, _ switchboard: Switchboard, seed: UInt64)
     {
@@ -46,18 +47,50 @@ final class GroupCalls {
     ///   - completion: Called later, with nil if the command has failed or its outcome is unknown.
     func call(
         _ group: GroupNumber, on node: MemberID? = nil, _ command: KVCommand?,
+        timeout: UInt64 = GroupCalls.timeout,
         completion: @escaping (KVReply?) -> Void
     ) {
         // The local node refuses a group that it lacks.
         let node: MemberID = node ?? self.node(of: group) ?? switchboard.node
+        switchboard.send(.call(add(to: node, timeout, completion), group, command), to: node)
+    }
+
+    /// Asks one replica. It needs ``KVStore/selfHealingVersion``.
+    /// - Parameter completion: Called later, with nil if there is no answer.
+    func ask(
+        _ question: GroupQuestion, of group: GroupNumber, on node: MemberID,
+        timeout: UInt64 = GroupCalls.timeout, completion: @escaping (KVReply?) -> Void
+    ) {
+        switchboard.send(.question(add(to: node, timeout, completion), group, question), to: node)
+    }
+
+    func askState(
+        of group: GroupNumber, on node: MemberID, completion: @escaping (ReplicaState?) -> Void
+    ) {
+        ask(.state, of: group, on: node) { reply in
+            guard case .bytes(let bytes) = reply else { return completion(nil) }
+            completion(try? bytes.decoded() as ReplicaState)
+        }
+    }
+
+    func after(milliseconds: UInt64, _ body: @escaping () -> Void) {
+        _ = add(to: nil, milliseconds) { _ in body() }
+    }
+
+    /// The numbers start at random in each process.
+    func uniqueNumber() -> UInt64 {
         lastNumber &+= 1
-        pending.append(
-            Call(
-                number: lastNumber, node: node, deadline: member.now + Self.timeout,
-                completion: completion))
-        let id: GroupCallID = GroupCallID(
-            node: switchboard.node, caller: caller, number: lastNumber)
-        switchboard.send(.call(id, group, command), to: node)
+        return lastNumber
+    }
+
+    private func add(
+        to node: MemberID?, _ timeout: UInt64, _ completion: @escaping (KVReply?) -> Void
+    ) -> GroupCallID {
+        let call: Call = Call(
+            number: uniqueNumber(), node: node, deadline: member.now + timeout,
+            completion: completion)
+        pending.insert(call, at: (pending.lastIndex { $0.deadline <= call.deadline } ?? -1) + 1)
+        return GroupCallID(node: switchboard.node, caller: caller, number: call.number)
     }
 
     func change(_ change: DirectoryChange, completion: @escaping (KVReply?) -> Void) {
@@ -96,9 +129,11 @@ final class RecentChanges {
     }
 
     /// Proposes a change, unless the same one is in flight or has just ended.
-    func propose(_ change: DirectoryChange) {
+    /// - Returns: False in that case.
+    @discardableResult
+    func propose(_ change: DirectoryChange) -> Bool {
         changes.removeAll { $0.until <= member.now }
-        guard !changes.contains(where: { $0.change == change }) else { return }
+        guard !changes.contains(where: { $0.change == change }) else { return false }
         changes.append((change, .max))
         calls.change(change) { [weak self] _ in
             guard let self, let index = changes.firstIndex(where: { $0.change == change }) else {
@@ -106,5 +141,21 @@ final class RecentChanges {
             }
             changes[index].until = member.now + 200
         }
+        return true
+    }
+}
+
+/// Calls a closure when several calls have ended. Its creator has entered already, and leaves after the last call is made.
+final class Countdown {
+    private var count: Int = 1
+    private let body: () -> Void
+
+    init(_ body: @escaping () -> Void) { self.body = body }
+
+    func enter() { count += 1 }
+
+    func leave() {
+        count -= 1
+        if count == 0 { body() }
     }
 }

@@ -10,11 +10,13 @@ internal import Synchronization
 final class GroupService {
     let group: GroupNumber
     let calls: GroupCalls
+    let responder: GroupResponder
     private let backEnd: BackEnd
     private let switchboard: Switchboard
     private let inbox: Inbox<GroupMessage>
     private let mover: SlotMover
     private var steward: GroupSteward
+    private var gate: ReplyGate
     /// In the order in which they were opened.
     private var links: [Link] = []
     private var report: GroupReport
@@ -44,13 +46,15 @@ final class GroupService {
         mover = SlotMover(group, backEnd, calls)
         steward = GroupSteward(group, backEnd, calls, switchboard)
         report = GroupReport(group: group)
+        responder = GroupResponder(group, backEnd, calls, switchboard)
+        gate = ReplyGate(switchboard)
         backEnd.service = self
         switchboard.register(inbox, for: group)
     }
 
     var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
-            nextCheck, calls.nextTimeout, mover.nextCheck,
+            nextCheck, calls.nextTimeout, mover.nextCheck, gate.nextCheck,
             backEnd.admission.definitions?.nextCheck ?? .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
@@ -60,6 +64,11 @@ final class GroupService {
     @inline(__always)
     func receive() {
         if !inbox.isEmpty { for message in inbox.take() { receive(message) } }
+        if gate.nextCheck != .max, let step = gate.resume(at: backEnd.member.now),
+            backEnd.view.isLeader
+        {
+            backEnd.writes.append(own: KVCommand(step))
+        }
     }
 
     /// Continues the work whose time has come.
@@ -80,13 +89,14 @@ final class GroupService {
         }
         for link in links where backEnd.clients.outboxes[link.index].hasWork {
             if let batch = backEnd.takeReplies(for: link.index) {
-                switchboard.send(.replies(link.id, batch), to: link.id.node)
+                gate.send(batch, on: link.id)
             }
         }
     }
 
     func close() {
         switchboard.unregister(group)
+        backEnd.dataLimit.leaveNode()
         sendReplies()
         for link in links {
             switchboard.send(.broken(link.id, wasRefused: false), to: link.id.node)
@@ -96,6 +106,9 @@ final class GroupService {
                 switchboard.deliver(.requests(id, group, batch))
             }
             if case .call(let id, _) = message { switchboard.send(.result(id, nil), to: id.node) }
+            if case .question(let id, _) = message {
+                switchboard.send(.result(id, nil), to: id.node)
+            }
         }
         links = []
         calls.discard()
@@ -107,6 +120,7 @@ final class GroupService {
         case .requests(let id, let batch): receive(batch, on: id)
         case .close(let id): closeLinks { $0 == id }
         case .call(let id, let command): answer(id, command)
+        case .question(let id, let question): responder.answer(question, id)
         case .result(let id, let reply): calls.finish(id, with: reply)
         case .nodeLost(let node):
             closeLinks { $0.node == node }
@@ -116,7 +130,10 @@ final class GroupService {
             let state = table.map.group(group)?.replica(on: table.node)?.state
             backEnd.blocked.isLeaving = isRetiring || state == .leaving
             if backEnd.member.view.isLeader { nextCheck = 0 }
-        case .limit(let share): backEnd.dataLimit.take(share)
+        case .limit(let limits, let count):
+            backEnd.dataLimit.share(
+                limits, of: switchboard.memory, among: count, isDirectory: false)
+            nextCheck = 0
         case .retire:
             isRetiring = true
             if backEnd.member.view.isLeader {
@@ -148,6 +165,8 @@ final class GroupService {
         if batch.directoryIndex > outbox.directoryIndex.value {
             outbox.directoryIndex = (batch.directoryIndex, backEnd.member.now)
         }
+        responder.load.count(batch, at: backEnd.member.now)
+        backEnd.dataLimit.updateShare()
         backEnd.receive(batch)
     }
 
@@ -173,7 +192,11 @@ final class GroupService {
         if !isNext || store.shardChanges.slots != slotChanges {
             slotChanges = store.shardChanges.slots
             backEnd.blocked.haveSlotsChanged = true
-            backEnd.watchers.lastRelease = store.slots?.lastRelease ?? 0
+            gate.observe(store.slots?.barrier)
+            let release: UInt64 = store.slots?.lastRelease ?? 0
+            // Another group changes those keys from now on.
+            if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }
+            backEnd.watchers.lastRelease = release
         }
         // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
         guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
@@ -185,12 +208,9 @@ final class GroupService {
         }
     }
 
-    /// As in Redis Cluster, a node notifies its subscribers of the changes in the groups that it leads.
-    func relayKeyEvents(_ changes: [UInt8]) {
-        guard group != .directory, backEnd.member.view.isLeader,
-            switchboard.wantsKeyEvents.load(ordering: .relaxed)
-        else { return }
-        switchboard.agent.add(.keyEvents(changes))
+    /// The directory's back end keeps the node's `ACL LOG`.
+    func relay(_ refusal: Refusal, of user: [UInt8]) {
+        switchboard.agent.add(.denied(user: user, refusal))
     }
 
     func observe(_ status: NodeStatus) {
@@ -203,7 +223,8 @@ final class GroupService {
         report.statistics = backEnd.member.node.inspect { $0.statistics }
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
         report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.count : 0 }
-        report.datasetLimit = backEnd.datasetLimit
+        report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion) }
+        report.datasetLimit = backEnd.dataLimit.effective
         report.writeTimes = backEnd.member.node.writeTimes
         report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
@@ -212,10 +233,13 @@ final class GroupService {
         if isLeader, backEnd.hasCaughtUp { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
+        backEnd.dataLimit.absentMembers = (status.configuration?.members ?? []).map(\.id).filter {
+            table.announcedPlace(of: status.node(of: $0)) == nil
+        }
         let isBusy: Bool = steward.review(
             status, table, mayAct: isLeader && backEnd.isServing && !isRetiring)
         // A member without followers has no heartbeats to wake it.
-        if isBusy || status.voters.count == 1 {
+        if isBusy || status.voters.count == 1 || backEnd.dataLimit.isShared {
             nextCheck = backEnd.member.now + (isBusy ? 50 : 500)
         }
     }

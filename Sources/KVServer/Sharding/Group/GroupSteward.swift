@@ -12,17 +12,16 @@ struct GroupSteward {
     private let writes: WriteBatcher
     private let changes: RecentChanges
     private let switchboard: Switchboard
-    /// The time in milliseconds before which no further command or membership change starts.
+    /// The time in milliseconds before which no further step is proposed.
     private var pausedUntil: UInt64 = 0
+    /// The same for the definitions.
+    private var nextUpdate: UInt64 = 0
     /// When this member became the leader, or last tried to hand over; nil if it does not lead.
     private var leadsSince: UInt64?
-    /// When this leader first saw each leaving member.
-    private var leavingSince: [MemberID: UInt64] = [:]
+    private var replicas: ReplicaChanger
 
-    /// Longer than a command or a membership change takes to be committed and recorded.
+    /// Longer than a command takes to be committed.
     private static var stepMilliseconds: UInt64 { 500 }
-    /// Front ends stop using a leaving replica within this time.
-    private static var leavingMilliseconds: UInt64 { 300 }
     private static var transferMilliseconds: UInt64 { 1000 }
 
     init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard)
@@ -32,13 +31,14 @@ struct GroupSteward {
         writes = backEnd.writes
         changes = RecentChanges(calls, backEnd.member)
         self.switchboard = switchboard
+        replicas = ReplicaChanger(backEnd.member, changes)
     }
 
     /// - Returns: True if something is left to do.
     mutating func review(_ status: NodeStatus, _ table: RoutingTable, mayAct: Bool) -> Bool {
-        guard mayAct, let record = table.map.group(group), let configuration = status.configuration
+        guard mayAct, let record = table.map.group(group), status.configuration != nil
         else {
-            (leadsSince, leavingSince) = (nil, [:])
+            leadsSince = nil
             return false
         }
         leadsSince = leadsSince ?? member.now
@@ -48,7 +48,19 @@ struct GroupSteward {
             }
             return true
         }
-        if record.term < status.term.rawValue {
+        if var adoption = record.repair?.adoption, slots.adoptedAt != adoption.epoch {
+            adoption.time = record.createdAt
+            if member.view.supports(KVStore.selfHealingVersion) { propose(.adopt(adoption)) }
+            return true
+        }
+        let isUpdating: Bool = updateDefinitions()
+        let roster: Roster = Roster(
+            record, status, table, downAfter: member.options.process.downAfter)
+        // The first report opens the group for clients, whose writes must not have a single copy.
+        let mayOpen: Bool =
+            !isUpdating
+            && (record.repair == nil || 2 * roster.plannedVoterCount > record.placement.nodes.count)
+        if record.term < status.term.rawValue, record.leader != nil || mayOpen {
             changes.propose(.leader(group: group, node: table.node, term: status.term.rawValue))
             return true
         }
@@ -59,93 +71,39 @@ struct GroupSteward {
             propose(.discard(id: incoming.id))
             return true
         }
-        return reviewMembers(record, status, configuration, table)
-            || reviewLeader(record, status, table)
+        switch replicas.review(roster) {
+        case .nothing: return reviewLeader(record, status, table) || isUpdating
+        case .time: return true
+        case .successor(let candidates):
+            transfer(to: candidates, status)
+            return true
+        }
+    }
+
+    /// Logs the users and functions that the group has missed, for example while it had no majority.
+    /// - Returns: False if it has them.
+    private mutating func updateDefinitions() -> Bool {
+        guard let definitions = switchboard.definitions.withLock({ $0 }),
+            member.node.inspect({ $0.definitionsVersion }) < definitions.version
+        else { return false }
+        if member.now >= nextUpdate {
+            nextUpdate = member.now + Self.stepMilliseconds
+            writes.append(own: definitions.update)
+        }
+        return true
     }
 
     private mutating func propose(_ step: MoveStep) {
-        if beginStep() { writes.append(own: KVCommand(step)) }
-    }
-
-    private mutating func beginStep() -> Bool {
-        guard member.now >= pausedUntil else { return false }
+        guard member.now >= pausedUntil else { return }
         pausedUntil = member.now + Self.stepMilliseconds
-        return true
-    }
-
-    /// Adds the missing members first, and removes the others once those vote.
-    private mutating func reviewMembers(
-        _ record: ClusterMap.Group, _ status: NodeStatus, _ configuration: Configuration,
-        _ table: RoutingTable
-    ) -> Bool {
-        guard status.configuredAt <= status.commitIndex else { return true }
-        let members: [MemberID] = configuration.members.map(\.id)
-        for replica in record.replicas
-        where replica.addedAt <= status.configuredAt.rawValue && !members.contains(replica.member) {
-            changes.propose(.replicaRemoved(group: group, member: replica.member))
-        }
-        let wanted: [ClusterMap.Replica] = record.replicas.filter {
-            record.placement.nodes.contains($0.node) && members.contains($0.member)
-                && ($0.state == .planned || $0.state == .created)
-        }
-        let others: [MemberID] = members.filter { id in !wanted.contains { $0.member == id } }
-        func isLeaving(_ id: MemberID) -> Bool {
-            record.replicas.contains { $0.member == id && $0.state == .leaving }
-        }
-        if let node = record.placement.nodes.first(where: { node in
-            !wanted.contains { $0.node == node }
-                && !others.contains { status.node(of: $0) == node && isLeaving($0) }
-        }) {
-            let lost: MemberID? = record.replicas.first { $0.node == node && $0.state == .lost }?
-                .member
-            if beginStep() { add(node, replacing: lost) }
-            return true
-        }
-        let areVoters: Bool = wanted.allSatisfy { configuration.voters.contains($0.member) }
-        // A member that has no vote yet can go at any time.
-        guard
-            let other = others.first(where: {
-                areVoters || isLeaving($0) || !configuration.voters.contains($0)
-            })
-        else { return !record.isSettled || !areVoters }
-        if other == status.member {
-            transfer(to: wanted.map(\.member), status)
-        } else if record.replicas.contains(where: { $0.member == other && $0.state == .created }) {
-            changes.propose(.replicaState(group: group, member: other, .leaving))
-        } else if member.now >= leavingSince[other, default: member.now] + Self.leavingMilliseconds
-        {
-            if beginStep() { member.node.changeMembers([.remove(other)]) { _ in } }
-        } else {
-            leavingSince[other] = leavingSince[other] ?? member.now
-        }
-        return true
-    }
-
-    /// A member at the same address is replaced, unless it is running.
-    /// - Parameter lost: A lost replica on that node. It may run again if its directory has come back, and then goes first.
-    private func add(_ node: MemberID, replacing lost: MemberID?) {
-        member.node.changeMembers([.add(address: "\(node)")]) {
-            [group, changes, weak member] result in
-            if case .failure(.addressInUse(_, by: let running)) = result, running == lost {
-                member?.node.changeMembers([.remove(running)]) { _ in }
-            }
-            guard let outcome = try? result.get(), let invitation = outcome.invitations.first else {
-                return
-            }
-            var writer: ByteWriter = ByteWriter()
-            invitation.write(to: &writer)
-            let replica: ClusterMap.Replica = ClusterMap.Replica(
-                node: node, member: invitation.member, addedAt: outcome.index.rawValue,
-                invitation: writer.bytes)
-            changes.propose(.replicaAdded(group: group, replica))
-        }
+        writes.append(own: KVCommand(step))
     }
 
     private mutating func reviewLeader(
         _ record: ClusterMap.Group, _ status: NodeStatus, _ table: RoutingTable
     ) -> Bool {
         guard let node = record.placement.nodes.first, node != table.node,
-            table.place(of: node)?.isDown == false,
+            table.announcedPlace(of: node) != nil,
             let preferred = record.replica(on: node)
         else { return false }
         // A new leader would have to abort the move.

@@ -45,7 +45,7 @@ final class SlotMover {
     func advance() {
         nextCheck = .max
         guard let move = calls.table?.map.move(involving: group), move.source == group,
-            move.id > reportedMove,
+            move.id > reportedMove, calls.table?.map.group(group)?.repair == nil,
             member.view.isLeader || copy != nil
         else { return copy = nil }
         guard !isBusy else { return }

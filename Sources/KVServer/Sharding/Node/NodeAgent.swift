@@ -17,6 +17,9 @@ final class NodeAgent {
     private let changes: RecentChanges
     private let replicas: ReplicaManager
     private var coordinator: MapCoordinator
+    private let health: NodeHealth
+    private var presence: NodePresence = NodePresence()
+    private var keyEvents: KeyEventRelay
     private var channels: [MemberID: PeerChannel] = [:]
     private var random: SplitMix64
     /// The newest map that this process has seen, and the entry that it was read at.
@@ -26,7 +29,8 @@ final class NodeAgent {
     private var places: [MemberPlace] = []
     /// True if the table has to be built again.
     private var isOutdated: Bool = false
-    private var datasetShare: DatasetOptions?
+    /// The limits that the replicas were told last, and the figures from which their shares followed then.
+    private var shared: (limits: DatasetOptions, figures: [Int])?
     /// When to look at the other nodes and the plan next, and when a channel is next due, in milliseconds.
     private var nextReview: UInt64
     private var nextTransmission: UInt64 = .max
@@ -46,13 +50,15 @@ final class NodeAgent {
             .directory, backEnd, switchboard, seed: random.next(), wake: options.wakeGateway)
         changes = RecentChanges(service.calls, backEnd.member)
         replicas = ReplicaManager(
-            services, backEnd.member, switchboard, changes, seed: random.next())
-        coordinator = MapCoordinator(backEnd.member, changes)
-        admin = GroupAdmin(backEnd.member, service.calls, switchboard)
+            services, backEnd.member, switchboard, changes, options, seed: random.next())
+        health = NodeHealth(backEnd.member, service.calls)
+        coordinator = MapCoordinator(
+            backEnd.member, service.calls, changes, health, services, options)
+        admin = GroupAdmin(backEnd.member, service.calls, switchboard, health, options)
+        keyEvents = KeyEventRelay(backEnd.pubSub, service.calls, switchboard)
         nextReview = options.initialGroupCount > 1 ? 0 : .max
         backEnd.member.groups = admin
         backEnd.agent = self
-        replicas.restoreServices = options.restoreServices
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
     }
 
@@ -66,7 +72,7 @@ final class NodeAgent {
 
     /// True while a new cluster has yet to create its initial groups and give them their slots.
     var awaitsInitialGroups: Bool {
-        guard options.initialGroupCount > 1,
+        guard options.initialGroupCount > 1, options.mayCreateGroups,
             backEnd.member.node.inspect({ $0.statistics.keys }) == 0
         else {
             return false
@@ -97,6 +103,8 @@ final class NodeAgent {
     /// Has the local replicas hand over their leadership, and starts no further ones.
     func retire() {
         replicas.isRetiring = true
+        presence.isStopping = true
+        if map != nil { nextReview = 0 }
         for report in switchboard.reports.dropFirst() { switchboard.tell(report.group, .retire) }
     }
 
@@ -110,6 +118,8 @@ final class NodeAgent {
         if backEnd.view.definitions?.isCurrent(in: store) != true {
             let definitions: Definitions = Definitions(of: store, at: index)
             switchboard.definitions.withLock { $0 = definitions }
+            // The leaders of the groups look at the definitions when they get a table.
+            if definitions.version != backEnd.view.definitions?.version { isOutdated = true }
             backEnd.member.changeView { $0.definitions = definitions }
         }
         switchboard.directoryIndex.store(index.rawValue, ordering: .releasing)
@@ -137,11 +147,16 @@ final class NodeAgent {
             let seed: UInt64 = random.next()
             channels[node, default: PeerChannel(seed: seed)].send(bytes)
             nextTransmission = 0
-        case .replicaChanged: (isOutdated, datasetShare) = (true, nil)
+        case .replicaChanged:
+            isOutdated = true
+            shared?.figures = []
+            if map != nil { nextReview = 0 }
         case .replicaStopped(let name, let error):
             replicas.stopped(name, error)
             (isOutdated, nextReview) = (true, 0)
-        case .keyEvents(let changes): backEnd.pubSub.publishKeyEvents(changes)
+        case .keyEvents(let events, let group, let node, let isLed):
+            keyEvents.deliver(events, of: group, from: node, isLed: isLed)
+        case .denied(let user, let refusal): backEnd.logScriptRefusal(refusal, of: user)
         }
     }
 
@@ -157,6 +172,9 @@ final class NodeAgent {
             }
         }
         if found != places { (places, isOutdated) = (found, true) }
+        let supportsHealing: Bool = backEnd.view.supports(KVStore.selfHealingVersion)
+        if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
+        shareLimits(map)
         if let cluster = backEnd.member.status?.cluster, map.isFromOtherCluster(than: cluster) {
             if backEnd.hasCaughtUp, backEnd.view.isLeader {
                 changes.propose(.restore(cluster: cluster.high))
@@ -164,9 +182,16 @@ final class NodeAgent {
             return
         }
         replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp)
+        health.update(map, places)
+        let isOffline: Bool = presence.review(map, backEnd, switchboard, health)
+        admin.startingGroups = presence.startingGroups
         guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }
         if map.node(options.node)?.zone != options.zone {
             changes.propose(.node(options.node, zone: options.zone))
+        }
+        if supportsHealing, let node = map.node(options.node), (node.isOffline == true) != isOffline
+        {
+            changes.propose(.nodeOffline(node.id, isOffline))
         }
         if backEnd.view.isLeader { coordinator.review(map, places) }
     }
@@ -176,7 +201,7 @@ final class NodeAgent {
         guard awaitsInitialGroups else {
             if options.initialGroupCount > 1 {
                 services.log(
-                    "ignoring --groups because the cluster has data; use kvcli group add",
+                    "ignoring --groups because the cluster already exists; use kvcli group add",
                     isWarning: true, [:])
             }
             return nextReview = .max
@@ -193,8 +218,13 @@ final class NodeAgent {
         isOutdated = false
         guard let map else { return }
         let table: RoutingTable = RoutingTable(
-            node: options.node, map: map, places: places, reports: switchboard.reports)
-        backEnd.member.changeView { $0.routing = table }
+            node: options.node, map: map, places: places, reports: switchboard.reports,
+            supportsHealing: backEnd.view.supports(KVStore.selfHealingVersion))
+        let now: UInt64 = backEnd.member.now
+        backEnd.member.changeView { view in
+            view.ledSlots.update(from: view.routing, to: table, at: now)
+            view.routing = table
+        }
         for report in switchboard.reports {
             // A follower does nothing with it, except to send its blocked clients away when it is leaving.
             let isLeaving: Bool =
@@ -206,19 +236,36 @@ final class NodeAgent {
 
     /// Passes the settings of the directory's back end on to the groups.
     func shareSettings() {
-        guard let map else { return }
-        switchboard.wantsKeyEvents.store(backEnd.pubSub.wantsKeyEvents, ordering: .relaxed)
+        guard let map, let table = backEnd.view.routing else { return }
+        keyEvents.update(table, at: backEnd.member.now)
+        if limits != shared?.limits { shareLimits(map) }
+    }
+
+    private var limits: DatasetOptions {
         let limits: DataLimit = backEnd.dataLimit
-        guard limits.own != nil || limits.keys.own != nil || datasetShare?.maximumBytes != nil
-        else { return }
+        return DatasetOptions(
+            maximumBytes: limits.own, evictionPolicy: limits.policy,
+            maximumKeyBytes: limits.keys.own)
+    }
+
+    private func shareLimits(_ map: ClusterMap) {
+        let limits: DatasetOptions = limits
+        guard limits.maximumBytes != nil || limits.maximumKeyBytes != nil || shared != nil else {
+            return
+        }
         let count: Int = max(1, map.groups.count { $0.placement.nodes.contains(options.node) })
-        let share: DatasetOptions = DatasetOptions(
-            maximumBytes: limits.own.map { max(1, $0 / count) }, evictionPolicy: limits.policy,
-            maximumKeyBytes: limits.keys.own.map { max(1, $0 / count) })
-        guard share != datasetShare else { return }
-        datasetShare = share
+        let figures: [Int] = [
+            count,
+            switchboard.memory.data.load(ordering: .relaxed)
+                / NodeMemory.step(of: limits.maximumBytes ?? .max),
+            switchboard.memory.keys.load(ordering: .relaxed)
+                / NodeMemory.step(of: limits.maximumKeyBytes ?? .max),
+        ]
+        guard limits != shared?.limits || figures != shared?.figures else { return }
+        shared = (limits, figures)
+        backEnd.dataLimit.share(limits, of: switchboard.memory, among: count, isDirectory: true)
         for report in switchboard.reports.dropFirst() {
-            switchboard.tell(report.group, .limit(share))
+            switchboard.tell(report.group, .limit(limits, replicaCount: count))
         }
     }
 

@@ -32,6 +32,9 @@ package protocol NodeServices: AnyObject {
     /// The replicas whose data directories were complete when the process started.
     var storedReplicas: [ReplicaName] { get }
 
+    /// True if a data directory exists now, for example because its volume has been mounted since the start.
+    func hasReplica(_ name: ReplicaName) -> Bool
+
     /// Creates a data directory durably, in place of an incomplete one.
     func createReplica(
         _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void)
@@ -54,6 +57,24 @@ package protocol RestoreServices: AnyObject {
     func deleteRestoredSnapshots()
 }
 
+/// What the repair of a lost group needs from the process. It is used like ``NodeServices``.
+package protocol RepairServices: AnyObject {
+    /// Stores the next part of a group's snapshot. An empty part completes and verifies it.
+    func upload(
+        _ token: UInt64, at offset: Int, _ bytes: [UInt8],
+        completion: @escaping (RaftError?) -> Void)
+
+    /// Creates a data directory that holds an upload as its backup, and deletes the upload.
+    func restoreReplica(
+        _ name: ReplicaName, fromUpload token: UInt64, completion: @escaping (RaftError?) -> Void)
+
+    /// Creates a data directory whose backup has everything that is readable in the directory of a stopped replica.
+    /// It fails with `.logDamaged` if something is unreadable, unless `mayBeDamaged` is true.
+    func recoverReplica(
+        _ name: ReplicaName, from survivor: ReplicaName, mayBeDamaged: Bool,
+        completion: @escaping (RaftError?) -> Void)
+}
+
 /// The settings of one node of a cluster that can be sharded.
 package struct NodeOptions {
     let node: MemberID
@@ -63,9 +84,17 @@ package struct NodeOptions {
     package var zone: String = ""
     /// The groups with which a new cluster starts. One group needs no sharding.
     package var initialGroupCount: Int = 1
+    /// False if the cluster was created without groups, so that ``initialGroupCount`` comes too late.
+    package var mayCreateGroups: Bool = true
     package var replicaCount: Int?
     /// nil unless the node has such snapshots.
     package var restoreServices: (any RestoreServices)?
+    package var repairServices: (any RepairServices)?
+    /// How long a node may be down before its replicas are rebuilt on others; nil for ever.
+    package var replaceAfter: Interval?
+    package var rebalancesAutomatically: Bool = false
+    /// The path of the folder with the replicas, for the log.
+    package var folder: String = "groups"
 
     /// - Parameters:
     ///   - node: The member id in the directory.

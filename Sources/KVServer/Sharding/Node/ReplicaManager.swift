@@ -14,7 +14,7 @@ final class ReplicaManager {
         case running, stopping
         /// The directory is being created or deleted.
         case changing
-        /// There is no directory, and creating one has failed.
+        /// There is no directory. The node looks for it, or tries to create it, again at this time.
         case missing(until: UInt64)
         case damaged
     }
@@ -24,25 +24,34 @@ final class ReplicaManager {
     /// Called when a directory has been created or deleted.
     var onChange: () -> Void = {}
     /// nil once this node needs no snapshot of a backup any more.
-    var restoreServices: (any RestoreServices)?
+    private var restoreServices: (any RestoreServices)?
     private unowned let services: any NodeServices
     private let member: MemberState
     private let switchboard: Switchboard
     private let changes: RecentChanges
     private var states: [ReplicaName: State] = [:]
     private var random: SplitMix64
+    private let options: NodeOptions
+    /// How often each replica has failed in a row, and when last. Only looked up.
+    private var failures: [ReplicaName: (count: Int, at: UInt64)] = [:]
+    /// True once this process has acted on a current map.
+    private var hasReconciled: Bool = false
 
     private static var retryMilliseconds: UInt64 { 3000 }
+    /// A replica counts as lost after so many failures in a row, each within ``recoveryMilliseconds`` of the last.
+    private static var maximumFailures: Int { 3 }
+    private static var recoveryMilliseconds: UInt64 { 600_000 }
 
     init(
         _ services: any NodeServices, _ member: MemberState, _ switchboard: Switchboard,
-        _ changes: RecentChanges,
-        seed: UInt64
+        _ changes: RecentChanges, _ options: NodeOptions, seed: UInt64
     ) {
         self.services = services
         self.member = member
         self.switchboard = switchboard
         self.changes = changes
+        self.options = options
+        restoreServices = options.restoreServices
         random = SplitMix64(seed: seed)
         for name in services.storedReplicas { states[name] = .stored(from: 0) }
     }
@@ -58,6 +67,7 @@ final class ReplicaManager {
             reconcile(name, replica, of: group, isCurrent: isCurrent)
         }
         guard isCurrent else { return }
+        hasReconciled = true
         if restoreServices != nil, map.initialGroupCount == 0,
             !map.groups.contains(where: { $0.isRestored && $0.leader == nil })
         {
@@ -68,8 +78,22 @@ final class ReplicaManager {
             guard map.group(name.group)?.hasHad(name.member) ?? (name.group <= map.lastGroup) else {
                 continue
             }
-            remove(name)
+            if states[name] == .running || !mayBeNeeded(name, map) { remove(name) }
         }
+    }
+
+    /// An unlisted directory stays on disk while its group, or the replacement of a lost group, may lack a majority.
+    private func mayBeNeeded(_ name: ReplicaName, _ map: ClusterMap) -> Bool {
+        guard let group = map.group(name.group) else {
+            return map.groups.contains { $0.repair != nil }
+        }
+        // Mounting a volume hides the directories that were created without it.
+        if let replica = group.replica(on: switchboard.node), replica.state != .planned,
+            case .missing = states[ReplicaName(group: name.group, member: replica.member)]
+        {
+            return true
+        }
+        return !group.hasMajority(without: [])
     }
 
     func stopped(_ name: ReplicaName, _ error: RaftError?) {
@@ -77,7 +101,14 @@ final class ReplicaManager {
         states[name] =
             error?.code == .logDamaged
             ? .damaged : .stored(from: member.now + Self.retryMilliseconds)
-        if let error, !wasAsked { log("a replica has stopped", name, error) }
+        guard let error, !wasAsked else { return }
+        log("a replica has stopped", name, error)
+        // A new replica would need a newer program too.
+        guard error.code != .unsupportedMachineVersion else { return }
+        let earlier: Int? = failures[name].map {
+            member.now - $0.at < Self.recoveryMilliseconds ? $0.count : 0
+        }
+        failures[name] = ((earlier ?? 0) + 1, member.now)
     }
 
     private func reconcile(
@@ -90,10 +121,20 @@ final class ReplicaManager {
             }
         }
         switch (replica.state, states[name]) {
+        case (.planned, nil)
+        where isCurrent && !hasReconciled
+            && !(replica.addedAt == 0 && (group.isRestored || group.repair != nil)):
+            // An earlier process may have created it on a volume that is not mounted. A member must not have two directories.
+            states[name] = .missing(until: .max)
         case (.planned, nil): if isCurrent { create(name, replica, of: group) }
+        case (.planned, .missing(.max)): report(.lost)
         case (.planned, .missing(let time)): if member.now >= time { states[name] = nil }
         case (.planned, .stored): report(.created)
-        case (.created, .stored(let time)), (.leaving, .stored(let time)):
+        case (.planned, _): break
+        case (_, .stored(let time)):
+            if failures[name]?.count ?? 0 >= Self.maximumFailures, replica.state != .lost {
+                report(.lost)
+            }
             // A node runs one member of a group at a time.
             let isFree: Bool = !states.contains {
                 $0.key.group == name.group && ($0.value == .running || $0.value == .stopping)
@@ -101,12 +142,30 @@ final class ReplicaManager {
             if isFree, member.now >= time {
                 start(
                     name,
-                    restoredWith: group.isRestored && replica.addedAt == 0
+                    restoredWith: (group.isRestored || group.repair != nil) && replica.addedAt == 0
                         ? group.initialMembers : [])
             }
-        case (.created, nil), (.created, .damaged): report(.lost)
-        case (.planned, _), (.created, _), (.leaving, _), (.lost, _): break
+        case (_, nil), (_, .missing):
+            if isCurrent, !find(name), replica.state != .lost { report(.lost) }
+        case (_, .damaged): if replica.state != .lost { report(.lost) }
+        case (_, .running), (_, .stopping), (_, .changing): break
         }
+    }
+
+    /// Looks now and then for a directory that the map has recorded.
+    private func find(_ name: ReplicaName) -> Bool {
+        if case .missing(let time) = states[name], member.now < time { return false }
+        let isFound: Bool = services.hasReplica(name)
+        if isFound || states[name] == nil {
+            services.log(
+                isFound
+                    ? "a replica's directory is back"
+                    : "a replica's directory is missing; check that its volume is mounted",
+                isWarning: !isFound,
+                ["group": "\(name.group)", "path": "\(options.folder)/\(name.directory)"])
+        }
+        states[name] = isFound ? .stored(from: 0) : .missing(until: member.now + 1000)
+        return isFound
     }
 
     private func create(
@@ -114,6 +173,9 @@ final class ReplicaManager {
     ) {
         guard let cluster = member.status?.cluster else { return }
         if group.isRestored, replica.addedAt == 0 { return restore(name) }
+        if let source = group.repair?.source, source != .nothing, replica.addedAt == 0 {
+            return repair(name, from: source)
+        }
         var reader: ByteReader = ByteReader(replica.invitation)
         let origin: ReplicaOrigin
         if replica.addedAt == 0 {
@@ -139,6 +201,27 @@ final class ReplicaManager {
         restoreServices.restoreReplica(name) { [weak self] in self?.finishCreating(name, $0) }
     }
 
+    private func repair(_ name: ReplicaName, from source: RepairSource) {
+        let finish: (RaftError?) -> Void = { [weak self] error in
+            guard let self else { return }
+            guard error?.code == .logDamaged || error?.code == .directoryUnusable else {
+                return finishCreating(name, error)
+            }
+            states[name] = .missing(until: .max)
+            log("cannot repair a group", name, error)
+        }
+        if case .upload(let token) = source {
+            states[name] = .changing
+            options.repairServices?.restoreReplica(name, fromUpload: token, completion: finish)
+        } else if case .survivors(let survivors) = source, let survivor = survivors.first {
+            let old: ReplicaName = ReplicaName(group: survivor.group, member: survivor.member)
+            guard states[old] != .running, states[old] != .stopping else { return }
+            states[name] = .changing
+            options.repairServices?.recoverReplica(
+                name, from: old, mayBeDamaged: survivor.mayBeDamaged, completion: finish)
+        }
+    }
+
     private func finishCreating(_ name: ReplicaName, _ error: RaftError?) {
         states[name] =
             error == nil ? .stored(from: 0) : .missing(until: member.now + Self.retryMilliseconds)
@@ -161,6 +244,7 @@ final class ReplicaManager {
     }
 
     private func remove(_ name: ReplicaName) {
+        failures[name] = nil
         switch states[name] {
         case .running:
             states[name] = .stopping

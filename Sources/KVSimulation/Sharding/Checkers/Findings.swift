@@ -7,30 +7,7 @@ internal import RaftSimulation
 /// The profile with the same name makes it a real failure, which you can replay and shrink. `raftsim sharded coverage`
 /// fails if no seed shows it, so delete the case together with the fault.
 enum KnownFault: String, CaseIterable {
-    case quickRemovals = "quick-removals"
-    case removalWhileDown = "removal-while-down"
-    case earlyRemoval = "early-removal"
-    case unreadableReplica = "unreadable-replica"
-    case neededReplicaLeaves = "needed-replica-leaves"
-    case missingVolumes = "missing-volumes"
-    case staleFunction = "stale-function"
-    case stalePermissions = "stale-permissions"
-    case resizeEviction = "resize-eviction"
     case diskStaysFull = "disk-stays-full"
-
-    /// True if fewer than one in a hundred seeds show it.
-    var isRare: Bool { self == .earlyRemoval || self == .unreadableReplica }
-
-    /// True if the cluster does not recover, so that the run has to end.
-    var isPermanent: Bool {
-        switch self {
-        case .quickRemovals, .earlyRemoval, .unreadableReplica, .missingVolumes, .diskStaysFull:
-            true
-        case .removalWhileDown, .neededReplicaLeaves, .staleFunction, .stalePermissions,
-            .resizeEviction:
-            false
-        }
-    }
 }
 
 /// A situation that the seeds of `raftsim sharded` should reach.
@@ -38,7 +15,7 @@ enum NodeCoveragePoint: CaseIterable {
     case replicaAdded, replicaDeleted, replicaLost, diedChangingDirectory
     case nodeAdded, nodeRemoved, removalRefused, commandsBackToBack, commandWhileNodeDown,
         volumeCameBack
-    case evictionDuringMove, diskFreed
+    case evictionDuringMove, diskFreed, replicaCameBack, deadNodeReplaced, backupAtOneTime
 }
 
 /// Owns what one run has reached: features, coverage points and known faults.
@@ -72,10 +49,10 @@ final class Findings {
         }
         scheduler.log("expected failure \(fault.rawValue): \(found)")
         faults.insert(fault)
-        if fault.isPermanent { endRun() }
+        endRun()
     }
 
-    /// Ends a run in which a known fault has left the cluster unable to settle.
+    /// Ends a run whose cluster cannot be expected to settle.
     func endRun() {
         beforeEnding.take()?()
         scheduler.stop()
@@ -86,7 +63,7 @@ final class Findings {
         result.points = NodeCoveragePoint.allCases.map { ("\($0)", counts[$0, default: 0]) }
         result.features = Feature.allCases.map { ($0.rawValue, exercised.contains($0)) }
         result.expectedFailures = KnownFault.allCases.map {
-            ($0.rawValue, faults.contains($0), $0.isRare)
+            ($0.rawValue, faults.contains($0))
         }
         return result
     }

@@ -13,18 +13,20 @@ final class ReplicationChecker {
     var downSince: [MemberID: MonotonicTime] = [:]
     /// The names of the directories that a missing or returning volume has hidden.
     var hidden: Set<String> = []
-    /// The replicas that cannot start because a fault has made a part of their log unreadable.
-    var unreadable: Set<ReplicaName> = []
+    /// The replicas that a disk error has stopped.
+    var failed: Set<ReplicaName> = []
 
     private unowned let cluster: ShardedCluster
     /// Only looked up.
     private var configurations: [GroupNumber: Configuration] = [:]
     /// The replicas that the map has ever listed as lost.
     private var lost: Set<ReplicaName> = []
-    /// The replicas that their groups could spare at some time while the plan did not want them.
-    private var spared: Set<ReplicaName> = []
-    /// The groups that have dropped such a replica when they needed it again, and still lack one.
-    private var weakened: Set<GroupNumber> = []
+    /// The replicas whose directories the map has recorded. A node that restarts may give up the others.
+    private var recorded: Set<ReplicaName> = []
+    /// The fewest nodes that a plan has given each group since it last lost a voter. Only looked up.
+    private var fewestPlanned: [GroupNumber: Int] = [:]
+    /// The replicas that were leaving while the map could not take that back.
+    private var committedToLeave: Set<ReplicaName> = []
 
     /// Every node knows by then that another one is down.
     static var noticeTime: Interval { .milliseconds(1500) }
@@ -36,11 +38,7 @@ final class ReplicationChecker {
 
     /// Takes a group's configuration after each committed entry.
     func observe(_ new: Configuration, of group: GroupNumber) {
-        if new.voters.count >= cluster.settings.replicaCount { weakened.remove(group) }
-        // The fault budget assumes that every group can spare a replica.
-        if weakened.contains(where: hasHitVoter) { cluster.findings.endRun() }
-        noteSpareReplicas()
-        if group == .directory { checkLostReplicas() }
+        if group == .directory { checkReplicas() }
         guard let old = configurations.updateValue(new, forKey: group), old != new else { return }
         if new.members.contains(where: { !old.contains($0.id) }) {
             cluster.findings.reach(group == .directory ? .nodeAdded : .replicaAdded)
@@ -79,41 +77,35 @@ final class ReplicationChecker {
             guard nodes.contains(node),
                 isLost || !isLongDown(node) && running.count == nodes.count / 2
             else { continue }
-            cluster.findings.report(
+            cluster.violations.report(
                 Self.majorityProperty,
                 found:
                     "node \(node) was removed; group \(group) has voters on \(nodes), of which \(running) are left",
-                expected: "a refusal",
-                as: !isLost
-                    ? .removalWhileDown
-                    : cause(ofLossIn: group, removedCount: nodes.count - remaining.count))
+                expected: "a refusal")
         }
     }
 
-    /// The known fault that explains why a removal has left a group without a majority, if any.
-    private func cause(ofLossIn group: GroupNumber, removedCount: Int) -> KnownFault? {
-        guard removedCount == 1 else { return .quickRemovals }
-        let listed: Int = cluster.groups.map?.group(group)?.replicas.count ?? 0
-        return listed > voters(of: group).count ? .earlyRemoval : nil
-    }
-
-    private func hasHitVoter(_ group: GroupNumber) -> Bool {
-        voters(of: group).contains {
-            cluster.group(group)?.hitMembers.contains($0.member) == true
-                || !cluster.nodeIDs.contains($0.node)
+    /// True if a group was planned on fewer nodes than the fault budget assumes, and a fault has cost it its majority.
+    var hasOverspentBudget: Bool {
+        (cluster.groups.map?.groups ?? []).contains { record in
+            let members: [MemberID] = voters(of: record.id).map(\.member)
+            return members.count < 3
+                && members.contains { cluster.group(record.id)?.hitMembers.contains($0) == true }
         }
     }
 
-    private func noteSpareReplicas() {
-        for group in cluster.groups.map?.groups ?? []
-        where group.replicas.count > group.placement.nodes.count {
-            let all: [MemberID] = voters(of: group.id).map(\.member)
-            for replica in group.replicas
-            where !group.placement.nodes.contains(replica.node)
-                && all.count(where: { $0 != replica.member }) >= group.placement.nodes.count
-            {
-                spared.insert(ReplicaName(group: group.id, member: replica.member))
+    /// True if a group needs a replica that was created while a volume was missing.
+    func isNeeded(directory: String, hiding others: Set<String>) -> Bool {
+        (cluster.groups.map?.groups ?? []).contains { group in
+            let names: [String] = group.replicas.map {
+                ReplicaName(group: group.id, member: $0.member).directory
             }
+            let kept: Int = voters(of: group.id).count { voter in
+                let name: ReplicaName = ReplicaName(group: group.id, member: voter.member)
+                return !others.contains(name.directory) && !lost.contains(name)
+                    && group.placement.nodes.contains(voter.node)
+            }
+            return names.contains(directory) && 2 * kept <= names.count
         }
     }
 
@@ -121,52 +113,50 @@ final class ReplicationChecker {
         downSince[node].map { cluster.scheduler.now - $0 >= Self.noticeTime } ?? false
     }
 
-    private func checkLostReplicas() {
+    private func checkReplicas() {
+        let isOld: Bool =
+            cluster.leader(of: .directory)?.status.machineVersion ?? .first
+            < KVStore.selfHealingVersion
         for group in cluster.groups.map?.groups ?? [] {
-            for replica in group.replicas
-            where replica.state == .lost
-                && lost.insert(ReplicaName(group: group.id, member: replica.member)).inserted
-            {
+            fewestPlanned[group.id] = min(
+                fewestPlanned[group.id] ?? .max, group.placement.nodes.count)
+            for replica in group.replicas {
+                let name: ReplicaName = ReplicaName(group: group.id, member: replica.member)
+                if replica.state == .created { recorded.insert(name) }
+                if replica.state == .leaving, isOld { committedToLeave.insert(name) }
+                if replica.state == .created, lost.contains(name) {
+                    cluster.findings.reach(.replicaCameBack)
+                }
+                guard replica.state == .lost, lost.insert(name).inserted else { continue }
                 cluster.findings.reach(.replicaLost)
-                let wasHidden: Bool = hidden.contains(
-                    ReplicaName(group: group.id, member: replica.member).directory)
-                if !wasHidden,
+                guard recorded.contains(name), !hidden.contains(name.directory),
+                    !failed.contains(name),
                     cluster.group(group.id)?.hitMembers.contains(replica.member) != true
-                {
-                    cluster.violations.report(
-                        "only a fault or a mistake loses a replica",
-                        found: "member \(replica.member) of group \(group.id) is lost",
-                        expected: "a directory that survives crashes")
-                }
-                let members: [MemberID] = voters(of: group.id).map(\.member)
-                let kept: [MemberID] = members.filter {
-                    !lost.contains(ReplicaName(group: group.id, member: $0))
-                }
-                guard 2 * kept.count <= members.count else { continue }
-                cluster.findings.report(
-                    "a replica is given up only while its group has a majority without it",
-                    found: "group \(group.id) keeps \(kept) of the voters \(members)",
-                    expected: "a majority",
-                    as: wasHidden ? .missingVolumes : nil)
+                else { continue }
+                cluster.violations.report(
+                    "only a fault or a mistake loses a replica",
+                    found: "member \(replica.member) of group \(group.id) is lost",
+                    expected: "a directory that survives crashes")
             }
         }
     }
 
+    /// A leader may act on an earlier plan, so the smallest one counts.
     private func checkVoters(of number: GroupNumber, _ old: Configuration, _ new: Configuration) {
         guard let record = cluster.groups.map?.group(number), let group = cluster.group(number),
-            new.voters.count < min(old.voters.count, record.placement.nodes.count)
+            new.voters.count < old.voters.count,
+            let planned = fewestPlanned.updateValue(record.placement.nodes.count, forKey: number),
+            new.voters.count < planned
         else { return }
         let dropped: [MemberID] = old.voters.filter {
-            !new.voters.contains($0) && cluster.nodeIDs.contains(group.host(of: $0))
-                && !lost.contains(ReplicaName(group: number, member: $0))
+            let name: ReplicaName = ReplicaName(group: number, member: $0)
+            return !new.voters.contains($0) && cluster.nodeIDs.contains(group.host(of: $0))
+                && !lost.contains(name) && !committedToLeave.contains(name)
         }
         guard !dropped.isEmpty else { return }
-        weakened.insert(number)
-        cluster.findings.report(
+        cluster.violations.report(
             "a healthy voter leaves only after its replacement votes",
             found: "group \(number) drops \(dropped) and has the voters \(new.voters)",
-            expected: "at least \(record.placement.nodes.count) voters",
-            as: dropped.allSatisfy { spared.contains(ReplicaName(group: number, member: $0)) }
-                ? .neededReplicaLeaves : nil)
+            expected: "at least \(planned) voters")
     }
 }

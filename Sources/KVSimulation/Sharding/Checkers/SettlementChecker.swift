@@ -18,10 +18,10 @@ struct SettlementChecker {
             guard unfinishedWork != nil else { return true }
             cluster.scheduler.run(for: .milliseconds(100))
         }
-        cluster.findings.report(
+        guard !cluster.scheduler.isOver else { return false }
+        cluster.violations.report(
             "a healed cluster settles", found: unfinishedWork ?? "",
-            expected: "the plan is carried out within \(time.nanoseconds / 1_000_000) ms",
-            as: hasUnreadableReplica ? .unreadableReplica : nil)
+            expected: "the plan is carried out within \(time.nanoseconds / 1_000_000) ms")
         return false
     }
 
@@ -53,17 +53,6 @@ struct SettlementChecker {
         }
     }
 
-    /// True if the map counts on a replica whose every start fails with a read error.
-    private var hasUnreadableReplica: Bool {
-        (cluster.groups.map?.groups ?? []).contains { group in
-            group.replicas.contains {
-                $0.state == .created
-                    && cluster.replication.unreadable.contains(
-                        ReplicaName(group: group.id, member: $0.member))
-            }
-        }
-    }
-
     /// The first thing that is left to do; nil if there is none.
     private var unfinishedWork: String? {
         if let node = cluster.nodeIDs.first(where: { cluster.processes[$0] == nil }) {
@@ -77,6 +66,7 @@ struct SettlementChecker {
             return "steps remain: \(ClusterPlan(of: map).steps(from: map).prefix(4))"
         }
         for node in map.nodes {
+            if node.isOffline == true { return "node \(node.id) is not announced" }
             let planned: [ReplicaName] = map.groups.compactMap { group in
                 group.replica(on: node.id).map { ReplicaName(group: group.id, member: $0.member) }
             }
@@ -109,6 +99,10 @@ struct SettlementChecker {
             guard leader.nodeID == record.placement.nodes.first, leader.nodeID == record.leader
             else {
                 return "\(leader) leads, but the plan is \(record.placement.nodes)"
+            }
+            guard record.replicas.count >= min(map.replicaCount, map.nodes.count { !$0.isDraining })
+            else {
+                return "group \(group) has only \(record.replicas.count) replicas"
             }
             let status: NodeStatus = leader.status
             guard status.voters.sorted() == record.replicas.map(\.member).sorted(),

@@ -13,6 +13,8 @@ struct ClusterSettings {
     /// Nodes are dealt to the zones in turn. 0 for no zones.
     var zoneCount: Int = 0
     var moves: MoveLimits = MoveLimits()
+    var replaceAfter: Interval? = .seconds(600)
+    var rebalancesAutomatically: Bool = false
     var dataset: DatasetOptions = GatewayOptions().dataset
     /// Whether each process draws its number of I/O threads and its gateway's limits.
     var variesProcesses: Bool = false
@@ -40,6 +42,10 @@ struct ClusterSettings {
             // The cache is ten times as large as the other data.
             settings.moves.byteCount = max(settings.moves.byteCount, 20_000)
             settings.moves.chunkBytes = max(settings.moves.chunkBytes, 2000)
+        }
+        if profile.has(.selfHealing) {
+            settings.replaceAfter = .milliseconds(random.one(of: [300, 1000, 2000]))
+            settings.rebalancesAutomatically = random.isOne(in: 3)
         }
         return settings
     }

@@ -25,6 +25,8 @@ enum Hazard: String, CaseIterable {
     case aimedFaults = "aimed faults"
     case lateSteps = "late steps"
     case smallDisks = "small disks"
+    /// Nodes count as dead after so short a time that ordinary faults get their replicas rebuilt.
+    case selfHealing = "self-healing"
 }
 
 extension NamedProfile {
@@ -36,7 +38,16 @@ extension NamedProfile {
         let features: NamedProfile = NamedProfile(
             "features", summary: "like sharded, but half of the clusters stay unsharded"
         ) { .nodes(seed: $0, isSharded: nil) }
-        return [sharded, features]
+        let careless: NamedProfile = NamedProfile(
+            "careless", summary: "like sharded, always with mistakes and self-healing"
+        ) { seed in
+            var profile: SimulationProfile = sharded.draw(seed)
+            var random: SplitMix64 = SplitMix64(seed: seed).split("careless")
+            if !profile.has(.carelessOperator) { profile.addMistakes(&random) }
+            if !profile.has(.selfHealing) { profile.add(.selfHealing) }
+            return profile
+        }
+        return [sharded, features, careless]
             + KnownFault.allCases.map { fault in
                 NamedProfile(fault.rawValue, summary: "like sharded, and this known fault fails") {
                     seed in
@@ -89,10 +100,11 @@ extension SimulationProfile {
         guard !random.isOne(in: 10) else { return profile }
         profile.takeFaults(from: .swarm(seed: seed), &random)
         if random.isOne(in: 2) { profile.addMistakes(&random) }
+        if random.isOne(in: 2) { profile.add(.selfHealing) }
         return profile
     }
 
-    private mutating func add(_ hazard: Hazard) { features.append(hazard.rawValue) }
+    fileprivate mutating func add(_ hazard: Hazard) { features.append(hazard.rawValue) }
 
     private mutating func takeFaults(from swarm: SimulationProfile, _ random: inout SplitMix64) {
         (network, probes, drills) = (swarm.network, true, true)
@@ -132,7 +144,7 @@ extension SimulationProfile {
         if !random.isOne(in: 4) { add(.aimedFaults) }
     }
 
-    private mutating func addMistakes(_ random: inout SplitMix64) {
+    fileprivate mutating func addMistakes(_ random: inout SplitMix64) {
         add(.carelessOperator)
         guard random.isOne(in: 2) else { return }
         // Then only the operator can be the cause of a lost majority.

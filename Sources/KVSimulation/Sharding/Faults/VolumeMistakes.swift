@@ -32,9 +32,11 @@ final class VolumeMistakes {
 
     func end() {
         isActive = false
+        // A mount hides what was stored meanwhile. No program survives that for a majority, so the operator moves those.
+        let created: Set<String> = Set(unmounted.flatMap(\.volume.names))
         for host in exchange(&unmounted, with: []) {
             restart(host, "with")
-            host.volume.mount()
+            host.volume.mount { cluster.replication.isNeeded(directory: $0, hiding: created) }
             cluster.findings.reach(.volumeCameBack)
         }
     }

@@ -22,11 +22,9 @@ final class CacheWorkload: FeatureClient {
     }()
     private var values: [String: PossibleValues] = [:]
     private var lastValue: Int = 0
-    /// For each group: its data now and at its peak, and its evicted keys. Only looked up and summed.
-    private var usage: [GroupNumber: (bytes: Int, peak: Int, evicted: Int)] = [:]
+    /// For each group: its data without staged keys, and its evicted keys. Only looked up and summed.
+    private var usage: [GroupNumber: (bytes: Int, evicted: Int)] = [:]
     private var peakOfCluster: Int = 0
-    private var initialGroupCount: Int?
-    private var largestGroupCount: Int = 1
 
     override func beginRound() {
         lastValue += 1
@@ -59,16 +57,12 @@ final class CacheWorkload: FeatureClient {
             expected: "nil or \(values[key]?.acknowledged ?? "nil")")
     }
 
-    /// Takes a group's state after each committed entry.
-    func observe(_ store: borrowing KVStore, of group: GroupNumber) {
-        let (new, old): (KVStore.Statistics, (bytes: Int, peak: Int, evicted: Int)) = (
-            store.statistics, usage[group] ?? (0, 0, 0)
+    override func observe(_ store: borrowing KVStore, of group: GroupNumber) {
+        let (new, old): (KVStore.Statistics, (bytes: Int, evicted: Int)) = (
+            store.statistics, usage[group] ?? (0, 0)
         )
-        usage[group] = (new.datasetBytes, max(old.peak, new.datasetBytes), new.evicted)
+        usage[group] = (new.datasetBytes - store.stagedBytes.data, new.evicted)
         peakOfCluster = max(peakOfCluster, usage.values.reduce(0) { $0 + $1.bytes })
-        let groupCount: Int = cluster.groups.map?.groups.count ?? 0
-        if groupCount > 0 { initialGroupCount = initialGroupCount ?? groupCount }
-        largestGroupCount = max(largestGroupCount, groupCount)
         guard new.evicted > old.evicted else { return }
         cluster.findings.exercise(.eviction)
         if cluster.groups.map?.move(involving: group) != nil {
@@ -76,13 +70,11 @@ final class CacheWorkload: FeatureClient {
         }
         // Eviction starts a little below the limit.
         let room: Int = Self.memoryLimit / 10 * 8
-        guard peakOfCluster < room, old.peak < room / (initialGroupCount ?? 1) else { return }
-        cluster.findings.report(
+        guard peakOfCluster < room else { return }
+        cluster.violations.report(
             "data that has fitted is not evicted while its node has room",
             found:
                 "group \(group) evicts at \(old.bytes) bytes; the cluster never had more than \(peakOfCluster)",
-            expected: "no eviction below \(Self.memoryLimit) bytes",
-            as: old.peak >= room / largestGroupCount
-                ? .resizeEviction : nil)
+            expected: "no eviction below \(Self.memoryLimit) bytes")
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVServer
+internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
@@ -24,6 +25,9 @@ class FeatureClient {
 
     /// Sends the first commands of a round. The round ends when no reply is pending.
     func beginRound() {}
+
+    /// Takes a group's state after each committed entry.
+    func observe(_ store: borrowing KVStore, of group: GroupNumber) {}
 
     /// Sends the commands that must give current results on a node of a settled cluster.
     func verify(on connection: ClientConnection) {}
@@ -73,8 +77,6 @@ struct PossibleValues {
     private(set) var acknowledged: String?
     /// The writes with an unknown outcome, which may take effect at any time.
     private var unknown: Set<String> = []
-    /// The values of all acknowledged writes.
-    private(set) var history: Set<String> = []
 
     /// - Returns: True if the write was acknowledged.
     @discardableResult
@@ -82,7 +84,6 @@ struct PossibleValues {
         if outcome == .unknown { unknown.insert(value) }
         guard case .reply(let reply) = outcome, reply.errorCode == nil else { return false }
         acknowledged = value
-        history.insert(value)
         return true
     }
 

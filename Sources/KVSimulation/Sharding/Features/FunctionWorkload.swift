@@ -5,6 +5,9 @@ internal import Raft
 
 /// Replaces a function or loads a script, and at once runs it on keys of several groups.
 final class FunctionWorkload: FeatureClient {
+    /// False if a fault may keep a node from hearing of a script. It may then reply `NOSCRIPT`.
+    var areNodesReachable: Bool = false
+
     private var versions: PossibleValues = PossibleValues()
     private var lastVersion: Int = 0
 
@@ -52,15 +55,16 @@ final class FunctionWorkload: FeatureClient {
                     cluster.findings.exercise(.scripts)
                     continue
                 }
-                let isOutdated: Bool =
-                    versions.history.contains(reply.outline) || reply.errorCode == "NOSCRIPT"
-                    || reply.text?.hasPrefix("ERR Function not found") == true
-                cluster.findings.report(
+                if reply.errorCode == "NOSCRIPT", mayLag, !areNodesReachable,
+                    cluster.groups.map != nil
+                {
+                    continue
+                }
+                cluster.violations.report(
                     "a call runs the code that was loaded last",
                     found: "\(reply.text ?? "") from \(command[0]) on node \(connection.node)",
                     expected:
-                        "\(versions.acknowledged ?? ""), which was acknowledged",
-                    as: cluster.groups.map != nil && mayLag && isOutdated ? .staleFunction : nil)
+                        "\(versions.acknowledged ?? ""), which was acknowledged")
             }
         }
     }

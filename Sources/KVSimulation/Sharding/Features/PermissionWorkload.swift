@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVServer
 internal import RESP
 internal import Raft
 
@@ -27,15 +28,35 @@ final class PermissionWorkload: FeatureClient {
             [["ACL", "SETUSER", "app", "on", ">secret", "~*", "-@all", "+eval", "+\(command)"]],
             on: writer
         ) { [unowned self] in
+            let old: String? = allowed.acknowledged
             guard allowed.record(command, $0.outcome) else { return }
             let connection: ClientConnection = random.isOne(in: 2) ? writer : connect()
-            probe(on: connection, mayLag: connection.node != writer.node)
+            probe(on: connection)
+            if let old, !allowed.allows(old) { expectRefusal(of: old, on: connect()) }
         }
     }
 
-    override func verify(on connection: ClientConnection) { probe(on: connection, mayLag: false) }
+    /// A node that has missed the change must not get a revoked command past any group.
+    private func expectRefusal(of command: String, on connection: ClientConnection) {
+        // Other nodes do not stamp their requests.
+        guard cluster.processes[connection.node]?.directory.gateway.routing?.supportsHealing == true
+        else { return }
+        send(
+            [["AUTH", "app", "secret"]] + ShardedWorkloads.tags.map { [command, "probed\($0)"] },
+            on: connection
+        ) { [unowned self] result in
+            guard result.replies.first?.text == "OK",
+                result.replies.dropFirst().contains(where: { $0.errorCode == nil })
+            else { return }
+            cluster.violations.report(
+                "every group enforces the permissions that were set last",
+                found: "\(command) succeeds through node \(connection.node)", expected: "an error")
+        }
+    }
 
-    private func probe(on connection: ClientConnection, mayLag: Bool) {
+    override func verify(on connection: ClientConnection) { probe(on: connection) }
+
+    private func probe(on connection: ClientConnection) {
         let probes: [[String]] = ShardedWorkloads.tags.map {
             ["EVAL", Self.probe, "1", "probed\($0)"] + Self.commands
         }
@@ -50,13 +71,11 @@ final class PermissionWorkload: FeatureClient {
                     cluster.findings.exercise(.users)
                     continue
                 }
-                cluster.findings.report(
+                cluster.violations.report(
                     "every group enforces the permissions that were set last",
                     found: "'\(reply.text ?? "")' through node \(connection.node)",
                     expected:
-                        "'\(allowed.acknowledged ?? "")', which was acknowledged",
-                    as: cluster.groups.map != nil && mayLag
-                        && allowed.history.contains(reply.outline) ? .stalePermissions : nil
+                        "'\(allowed.acknowledged ?? "")', which was acknowledged"
                 )
             }
         }

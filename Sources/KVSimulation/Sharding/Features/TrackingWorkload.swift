@@ -5,8 +5,6 @@ internal import RESP
 internal import Raft
 
 /// Caches a key with `CLIENT TRACKING`, changes it through any node, and expects the invalidation before its next reply.
-///
-/// A sharded cluster refuses tracking. So in a cluster that becomes sharded, the connection has to end instead.
 final class TrackingWorkload: FeatureClient {
     override func beginRound() {
         let (key, cache): (String, ClientConnection) = (

@@ -54,6 +54,8 @@ final class NodeProcess: NodeServices {
         if settings.zoneCount > 0 { options.zone = "zone-\(Int(id.rawValue) % settings.zoneCount)" }
         options.initialGroupCount = settings.groupCount
         options.replicaCount = settings.replicaCount
+        options.replaceAfter = settings.replaceAfter
+        options.rebalancesAutomatically = settings.rebalancesAutomatically
         directory.gateway.allowSharding(self, options)
         directory.backEnd?.locate = { [weak self] in self?.locate() ?? [] }
         process.setPacketHandler { [weak directory, unowned process] sender, packet in
@@ -92,6 +94,8 @@ final class NodeProcess: NodeServices {
 
     // MARK: Replicas
 
+    func hasReplica(_ name: ReplicaName) -> Bool { process.host.volume[name.directory] != nil }
+
     func createReplica(
         _ name: ReplicaName, from origin: ReplicaOrigin, completion: @escaping (RaftError?) -> Void
     ) {
@@ -121,9 +125,9 @@ final class NodeProcess: NodeServices {
         group.scriptedFront?.serverFactory = { _, _ in server }
         do throws(RaftError) {
             try group.startReplica(name.member, on: disk, in: process) {
-                [weak self, unowned group] error in
-                if group.refusal(of: name.member)?.code == .inputOutput {
-                    self?.cluster.replication.unreadable.insert(name)
+                [weak self] error in
+                if error?.code == .inputOutput || error?.code == .noSpace {
+                    self?.cluster.replication.failed.insert(name)
                 }
                 self?.replicas.removeValue(forKey: name.group)?.close(because: error)
             }

@@ -63,7 +63,7 @@ extension TargetLimits {
         groups = list.groups.map { Self.share(of: $0, in: list, members) }
     }
 
-    /// Each node divides its limits equally among its replicas, and a group has the smallest share of its nodes.
+    /// The data fits for certain if each group stays within an equal share of each of its nodes' limits.
     private static func share(of group: GroupList.Group, in list: GroupList, _ members: [Settings])
         -> Group
     {

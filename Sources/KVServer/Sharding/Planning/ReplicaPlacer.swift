@@ -5,34 +5,48 @@ internal import Raft
 
 /// Chooses the nodes of the groups: in different zones first, and then evenly.
 struct ReplicaPlacer {
-    /// The nodes that may hold replicas, sorted.
-    private let nodes: [MemberID]
+    /// The nodes that may get further replicas, sorted.
+    let nodes: [MemberID]
+    /// The zones of the nodes that may keep their replicas.
     private let zones: [MemberID: String]
     private let replicaCount: Int
 
-    init(_ usable: [ClusterMap.Node], replicaCount: Int) {
-        nodes = usable.map(\.id)
+    /// - Parameter absent: Nodes that keep their replicas, but get no others.
+    init(_ usable: [ClusterMap.Node], absent: Set<MemberID>, replicaCount: Int) {
+        nodes = usable.map(\.id).filter { !absent.contains($0) }
         zones = Dictionary(uniqueKeysWithValues: usable.map { ($0.id, $0.zone) })
         self.replicaCount = min(replicaCount, usable.count)
     }
 
-    var nodeCount: Int { nodes.count }
+    var nodeCount: Int { zones.count }
 
     func isFilled(_ placement: ClusterMap.Placement) -> Bool {
-        placement.nodes.count >= replicaCount && placement.nodes.allSatisfy { zones[$0] != nil }
+        (placement.nodes.count >= replicaCount || nodes.allSatisfy(placement.nodes.contains))
+            && placement.nodes.allSatisfy { zones[$0] != nil }
     }
 
-    /// Gives every group the right number of usable nodes.
+    /// The node that should take over one replica of a group; nil if there is none.
+    func replacement(
+        for old: MemberID, in placement: ClusterMap.Placement, among all: [ClusterMap.Placement],
+        where isFit: (MemberID) -> Bool
+    ) -> MemberID? {
+        let load: [MemberID: Int] = Self.count(all.flatMap(\.nodes))
+        let rest: [MemberID] = placement.nodes.filter { $0 != old }
+        return nodes.filter { !placement.nodes.contains($0) && isFit($0) }.min {
+            (shared($0, rest), load[$0, default: 0]) < (shared($1, rest), load[$1, default: 0])
+        }
+    }
+
+    /// Gives every group the right number of usable nodes, as far as there are any. Absent nodes are dropped first.
     func fill(_ placements: inout [ClusterMap.Placement]) {
         for index in placements.indices { placements[index].nodes.removeAll { zones[$0] == nil } }
         var load: [MemberID: Int] = Self.count(placements.flatMap(\.nodes))
         for index in placements.indices {
             var chosen: [MemberID] = placements[index].nodes
-            func isBetter(_ a: MemberID, _ b: MemberID) -> Bool {
-                (shared(a, chosen), load[a, default: 0], a) < (
-                    shared(b, chosen), load[b, default: 0], b
-                )
+            func rank(_ node: MemberID) -> (Int, Int, Int, MemberID) {
+                (nodes.contains(node) ? 0 : 1, shared(node, chosen), load[node, default: 0], node)
             }
+            func isBetter(_ a: MemberID, _ b: MemberID) -> Bool { rank(a) < rank(b) }
             while chosen.count > replicaCount, let worst = chosen.max(by: isBetter) {
                 chosen.removeAll { $0 == worst }
                 load[worst, default: 0] -= 1
@@ -104,7 +118,7 @@ struct ReplicaPlacer {
                 if led[end, default: []].count <= most { return steps }
                 for index in led[end, default: []] {
                     for node in placements[index].nodes
-                    where !chains.contains(where: { $0.end == node }) {
+                    where nodes.contains(node) && !chains.contains(where: { $0.end == node }) {
                         chains.append((node, steps + [(index, node)]))
                     }
                 }

@@ -9,14 +9,22 @@ package struct ClusterPlanner {
     package private(set) var plan: ClusterPlan
     private let map: ClusterMap
 
-    package init(_ map: ClusterMap) {
+    private let absent: Set<MemberID>
+    /// The size and load of the slots; nil to balance their number.
+    var usage: SlotUsage?
+
+    /// - Parameter absent: The nodes that are unreachable, or are no longer members. They get no new replicas.
+    package init(_ map: ClusterMap, absent: Set<MemberID> = []) {
         self.map = map
+        self.absent = absent
         plan = ClusterPlan(of: map)
     }
 
+    var hasChanges: Bool { plan != ClusterPlan(of: map) }
+
     private var placer: ReplicaPlacer {
         ReplicaPlacer(
-            map.nodes.filter { !plan.drainingNodes.contains($0.id) },
+            map.nodes.filter { !plan.drainingNodes.contains($0.id) }, absent: absent,
             replicaCount: plan.replicaCount)
     }
 
@@ -37,7 +45,7 @@ package struct ClusterPlanner {
         }
         let new: ClosedRange<GroupNumber> = map.lastGroup + 1...map.lastGroup + GroupNumber(count)
         plan.placements += new.map { ClusterMap.Placement(group: $0, nodes: []) }
-        placer.fill(&plan.placements)
+        try fill()
         placer.balanceLeaders(&plan.placements)
         balanceSlots()
     }
@@ -68,10 +76,14 @@ package struct ClusterPlanner {
     /// Spreads the replicas and leaders over the nodes, and the slots over the groups.
     package mutating func rebalance() throws(KVError) {
         try requireNodes()
-        placer.fill(&plan.placements)
+        try fill()
+        balanceReplicas()
+        balanceSlots()
+    }
+
+    mutating func balanceReplicas() {
         placer.balanceReplicas(&plan.placements)
         placer.balanceLeaders(&plan.placements)
-        balanceSlots()
     }
 
     package mutating func setReplicaCount(_ count: Int) throws(KVError) {
@@ -91,20 +103,24 @@ package struct ClusterPlanner {
                 keepReplicas(ofGroupAt: index)
             }
             // The group may also have a replica on another node that is being drained.
-            placer.fill(&plan.placements)
-            return
+            return try fill()
         }
         try requireNodes()
-        placer.fill(&plan.placements)
+        try fill()
         placer.balanceLeaders(&plan.placements)
     }
 
-    /// Keeps the slots and replicas where they are.
+    /// Keeps the slots and replicas where they are, and drops every step that waits for an absent node.
     package mutating func cancel() {
         for run in map.owners.runs { plan.goal.assign(run.slots, to: run.group) }
         for (index, group) in map.groups.enumerated() {
             if map.owners.count(of: group.id) > 0 { plan.placements[index].isRetiring = false }
             keepReplicas(ofGroupAt: index)
+            if group.cannotStart(without: absent) { plan.placements[index].isRetiring = true }
+            let rest: [MemberID] = plan.placements[index].nodes.filter {
+                !isAwaited($0, by: group.id)
+            }
+            if !rest.isEmpty { plan.placements[index].nodes = rest }
         }
         plan.drainingNodes.removeAll { node in plan.placements.contains { $0.nodes.contains(node) }
         }
@@ -113,8 +129,13 @@ package struct ClusterPlanner {
     /// Places a group on the nodes of its oldest replicas, if it still has enough of them.
     private mutating func keepReplicas(ofGroupAt index: Int) {
         let group: ClusterMap.Group = map.groups[index]
-        let oldest: [MemberID] = group.replicas.filter { $0.state == .created }
-            .sorted { $0.member < $1.member }.prefix(plan.replicaCount).map(\.node)
+        let kept: [MemberID] = group.replicas.filter {
+            $0.state == .created && map.node($0.node) != nil
+        }
+        .sorted { $0.member < $1.member }.map(\.node)
+        let oldest: ArraySlice<MemberID> =
+            (kept.filter { !absent.contains($0) } + kept.filter(absent.contains)).prefix(
+                plan.replicaCount)
         guard oldest.count == plan.replicaCount, Set(oldest) != Set(group.placement.nodes) else {
             return
         }
@@ -126,11 +147,83 @@ package struct ClusterPlanner {
     /// - Returns: True if that has changed the plan.
     package mutating func repair() -> Bool {
         let placer: ReplicaPlacer = placer
-        guard placer.nodeCount > 0, !plan.placements.allSatisfy(placer.isFilled) else {
+        guard !placer.nodes.isEmpty, !plan.placements.allSatisfy(placer.isFilled) else {
             return false
         }
         placer.fill(&plan.placements)
         return true
+    }
+
+    /// Takes all replicas off a node that is about to be removed, even if no other node can take them.
+    mutating func vacate(_ node: MemberID) {
+        guard map.node(node)?.isDraining == false else { return }
+        plan.drainingNodes = (plan.drainingNodes + [node]).sorted()
+        _ = repair()
+    }
+
+    /// The node that should take over a group's replica; nil if there is none.
+    func replacement(
+        for node: MemberID, in group: GroupNumber, where isFit: (MemberID) -> Bool = { _ in true }
+    ) -> MemberID? {
+        (try? index(of: group)).flatMap {
+            placer.replacement(
+                for: node, in: plan.placements[$0], among: plan.placements, where: isFit)
+        }
+    }
+
+    mutating func replace(_ old: MemberID, by new: MemberID, in group: GroupNumber) {
+        guard let index = try? index(of: group), !plan.placements[index].nodes.contains(new) else {
+            return
+        }
+        plan.placements[index].nodes = plan.placements[index].nodes.map { $0 == old ? new : $0 }
+    }
+
+    /// Plans another group in place of one that has never started.
+    mutating func recreate(_ group: GroupNumber) {
+        guard let index = try? index(of: group), let last = plan.placements.last?.group,
+            !placer.nodes.isEmpty, plan.placements.count < ClusterMap.maximumGroups,
+            max(last, map.lastGroup) < GroupNumber.max - 1
+        else { return }
+        let new: GroupNumber = max(last, map.lastGroup) + 1
+        plan.placements[index].isRetiring = true
+        plan.placements.append(ClusterMap.Placement(group: new, nodes: []))
+        placer.fill(&plan.placements)
+        for slots in plan.goal.slots(of: group) { plan.goal.assign(slots, to: new) }
+    }
+
+    /// The nodes for the replacement of a lost group, starting with the one that has its data.
+    func nodes(replacing group: GroupNumber, from first: MemberID) -> [MemberID] {
+        var placements: [ClusterMap.Placement] =
+            plan.placements.filter { $0.group != group } + [
+                ClusterMap.Placement(group: group, nodes: [first])
+            ]
+        placer.fill(&placements)
+        return [first] + (placements.last?.nodes ?? []).filter { $0 != first }
+    }
+
+    /// True if a group would wait for an absent node to create its replica.
+    private func isAwaited(_ node: MemberID, by group: GroupNumber) -> Bool {
+        absent.contains(node) && map.group(group)?.replica(on: node)?.state != .created
+    }
+
+    /// Gives every group its nodes, for an operator's plan.
+    /// - Throws: If absent nodes would cost a group a replica, or leave a new one with a minority of its replicas.
+    private mutating func fill() throws(KVError) {
+        let wanted: Int = min(plan.replicaCount, placer.nodeCount)
+        placer.fill(&plan.placements)
+        for placement in plan.placements {
+            for old in placement.nodes where isAwaited(old, by: placement.group) {
+                if let new = replacement(for: old, in: placement.group) {
+                    replace(old, by: new, in: placement.group)
+                }
+            }
+            let least: Int = min(
+                wanted, map.group(placement.group)?.placement.nodes.count ?? wanted / 2 + 1)
+            guard placement.nodes.count < least else { continue }
+            throw KVError(
+                "ERR too few reachable nodes can take the replicas of group \(placement.group): restart the nodes that are down, or add nodes"
+            )
+        }
     }
 
     package static func check(replicaCount count: Int, nodeCount: Int) throws(KVError) {
@@ -155,8 +248,17 @@ package struct ClusterPlanner {
         return index
     }
 
+    /// Gives the groups equal numbers of slots, unless that leaves their sizes or loads uneven.
+    mutating func balanceSlots() {
+        equalizeSlotCounts()
+        guard let balancer = usage.flatMap({ SlotBalancer($0, among: stayingGroups) }),
+            balancer.imbalance(of: plan.goal) > SlotBalancer.tolerance
+        else { return }
+        plan.goal = balancer.balanced(map.owners)
+    }
+
     /// Each group keeps its first slots up to its share, and the rest go to the groups that have too few.
-    private mutating func balanceSlots() {
+    private mutating func equalizeSlotCounts() {
         let counts: [(group: GroupNumber, count: Int)] = stayingGroups.map {
             ($0, map.owners.count(of: $0))
         }
@@ -183,35 +285,5 @@ package struct ClusterPlanner {
         for var slots in surplus where !slots.isEmpty {
             for entry in counts { give(&slots, to: entry.group) }
         }
-    }
-}
-
-extension ClusterPlan {
-    /// What is left to do to carry the plan out, in sentences.
-    package func steps(from map: ClusterMap) -> [String] {
-        func list(_ nodes: [MemberID]) -> String {
-            nodes.sorted().map { "\($0)" }.joined(separator: ", ")
-        }
-        var steps: [String] = []
-        for placement in placements where !placement.isRetiring {
-            let name: String = "group \(placement.group)"
-            guard let group = map.group(placement.group), let leader = group.leader else {
-                steps.append("create \(name) on nodes \(list(placement.nodes))")
-                continue
-            }
-            for node in placement.nodes.sorted() where group.replica(on: node)?.state != .created {
-                steps.append("add a replica of \(name) on node \(node)")
-            }
-            for replica in group.replicas where !placement.nodes.contains(replica.node) {
-                steps.append("remove the replica of \(name) on node \(replica.node)")
-            }
-            if let preferred = placement.nodes.first, preferred != leader {
-                steps.append("transfer the leadership of \(name) to node \(preferred)")
-            }
-        }
-        for (slots, source, target) in map.owners.differences(from: goal) {
-            steps.append("move slots \(slots.text) from group \(source) to group \(target)")
-        }
-        return steps + placements.filter(\.isRetiring).map { "remove group \($0.group)" }
     }
 }

@@ -3,11 +3,18 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Does what the plan asks of the directory's leader: it makes the first plan, replaces the replicas of removed nodes,
+/// Does what the plan asks of the directory's leader: it makes the first plan, heals and rebalances the cluster,
 /// starts moves and removes retired groups.
 struct MapCoordinator {
     private let member: MemberState
     private let changes: RecentChanges
+    private let health: NodeHealth
+    private unowned let services: any NodeServices
+    private let replaceAfter: Interval?
+    private var healer: ReplicaHealer
+    private let rebalancer: AutoRebalancer?
+    /// When to look at the directory's voters next, in milliseconds.
+    private var nextVoterCheck: UInt64 = 0
     /// When this leader first saw that the first plan is missing, and that each group can be removed, in milliseconds.
     private var unplannedSince: UInt64?
     private var emptySince: [GroupNumber: UInt64] = [:]
@@ -19,9 +26,22 @@ struct MapCoordinator {
     /// Watchers read the last changes of a group within this time.
     private static var removalDelay: UInt64 { 1000 }
 
-    init(_ member: MemberState, _ changes: RecentChanges) {
-        self.member = member
-        self.changes = changes
+    init(
+        _ member: MemberState, _ calls: GroupCalls, _ changes: RecentChanges, _ health: NodeHealth,
+        _ services: any NodeServices, _ options: NodeOptions
+    ) {
+        (self.member, self.changes, self.health) = (member, changes, health)
+        self.services = services
+        replaceAfter = options.replaceAfter
+        healer = ReplicaHealer(replaceAfter: options.replaceAfter, CapacitySurvey(member, calls))
+        rebalancer =
+            !options.rebalancesAutomatically
+            ? nil
+            : AutoRebalancer(member, calls) { [unowned services] plan in
+                services.log(
+                    "rebalancing the cluster", isWarning: false, ["plan": "\(plan.replaces + 1)"])
+                changes.propose(.plan(plan))
+            }
     }
 
     mutating func review(_ map: ClusterMap, _ places: [MemberPlace]) {
@@ -38,11 +58,40 @@ struct MapCoordinator {
             guard map.nodes.count >= members.count || member.now >= since + Self.zoneTimeout,
                 (try? planner.placeInitialGroups()) != nil
             else { return }
-            return changes.propose(.plan(planner.plan))
+            changes.propose(.plan(planner.plan))
+            return
         }
-        if planner.repair() { changes.propose(.plan(planner.plan)) }
+        heal(map, status)
+        rebalancer?.review(map, absent: health.absent)
         removeRetiredGroups(map)
         if member.clusterTime >= map.pausedUntil { startMoves(map, places) }
+    }
+
+    private mutating func heal(_ map: ClusterMap, _ status: NodeStatus) {
+        if member.view.supports(KVStore.selfHealingVersion) {
+            for node in health.unreachable().compactMap(map.node) where node.isOffline != true {
+                changes.propose(.nodeOffline(node.id, true))
+            }
+        }
+        if let plan = healer.review(map, health, at: member.now), changes.propose(.plan(plan)) {
+            for new in plan.placements
+            where Set(new.nodes) != Set(map.group(new.group)?.placement.nodes ?? []) {
+                let old: [MemberID] = map.group(new.group)?.placement.nodes ?? []
+                services.log(
+                    "planning other nodes for a group", isWarning: false,
+                    ["group": "\(new.group)", "old": old.list(","), "new": new.nodes.list(",")])
+            }
+        }
+        guard member.now >= nextVoterCheck, let configuration = status.configuration else { return }
+        nextVoterCheck = member.now + 1000
+        let voters: DirectoryVoters = DirectoryVoters(
+            configuration.futureVoters, in: map, absent: health.absent)
+        guard
+            let (voter, learner) = voters.exchange(dead: replaceAfter.map(health.unreachable) ?? [])
+        else { return }
+        member.node.changeMembers([.demote(voter), .promote(learner)], after: status.configuredAt) {
+            _ in
+        }
     }
 
     private mutating func removeRetiredGroups(_ map: ClusterMap) {

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Carries out one `KV.GROUP SNAPSHOT`: it starts a snapshot of every group, at one point in time as clients see it.
+///
+/// Each group logs a barrier, and withholds its replies from there on. The barriers are lifted when all snapshots have
+/// begun. So no client has seen a write that a snapshot lacks before it sent a write that another snapshot has.
+final class BackupCoordinator {
+    private let member: MemberState
+    private let calls: GroupCalls
+    private let barrier: BackupBarrier
+    /// nil once it has been answered.
+    private var ticket: Ticket?
+    /// The replica that takes each group's snapshot, and the snapshot's index once it has begun.
+    private var sources: [(group: GroupNumber, node: MemberID?, index: Int64?)] = []
+
+    init(_ member: MemberState, _ calls: GroupCalls, _ milliseconds: UInt16, _ ticket: Ticket) {
+        (self.member, self.calls, self.ticket) = (member, calls, ticket)
+        barrier = BackupBarrier(id: calls.uniqueNumber(), milliseconds: milliseconds)
+    }
+
+    /// Finds replicas that can begin at once, so that no group waits for one that is down or busy.
+    /// - Parameter nodes: The nodes that the client can download from.
+    func start(_ map: ClusterMap, on nodes: [MemberID]) {
+        let all: Countdown = Countdown { [self] in hold() }
+        var served: Set<GroupNumber> = []
+        sources = ([.directory] + map.groupsWithData.map(\.id)).map { ($0, nil, nil) }
+        for (index, (group, _, _)) in sources.enumerated() {
+            let replicas: Countdown = Countdown { [self] in
+                if sources[index].node == nil { refuse(group, isBusy: served.contains(group)) }
+                all.leave()
+            }
+            all.enter()
+            for node in group == .directory ? nodes : calls.table?[group]?.replicas ?? []
+            where nodes.contains(node) && calls.table?.place(of: node)?.isDown == false {
+                replicas.enter()
+                calls.askState(of: group, on: node) { [self] state in
+                    defer { replicas.leave() }
+                    guard let state, state.hasLeader, state.isServing else { return }
+                    served.insert(group)
+                    guard !state.isTakingSnapshot else { return }
+                    if sources[index].node == nil || node == calls.table?[group]?.leader {
+                        sources[index].node = node
+                    }
+                }
+            }
+            replicas.leave()
+        }
+        all.leave()
+    }
+
+    private func refuse(_ group: GroupNumber, isBusy: Bool) {
+        ticket.take()?.refuse(
+            isBusy
+                ? "BUSY the replicas of group \(group) are writing snapshots: retry; not executed"
+                : "CLUSTERDOWN group \(group) has no leader, or no replica on the named nodes; not executed"
+        )
+    }
+
+    private func hold() {
+        guard ticket != nil else { return }
+        // A replica's timer starts later than this one. The margin allows for a clock that runs faster.
+        let timeout: UInt64 = UInt64(barrier.milliseconds) * 4 / 5
+        let deadline: UInt64 = member.now + timeout
+        for (index, (group, node, _)) in sources.enumerated() {
+            guard let node else { continue }
+            calls.ask(.snapshot(barrier), of: group, on: node, timeout: timeout) { [self] reply in
+                guard case .integer(let entry) = reply, member.now < deadline else {
+                    return finish(
+                        .error(
+                            KVError(
+                                "TRYAGAIN group \(group) has not begun its snapshot in time: retry")
+                        ))
+                }
+                sources[index].index = entry
+                guard sources.allSatisfy({ $0.index != nil }) else { return }
+                finish(
+                    .array(
+                        sources.map {
+                            .array([
+                                .number($0.group), .number($0.node?.rawValue ?? 0),
+                                .number($0.index ?? 0),
+                            ])
+                        }))
+            }
+        }
+    }
+
+    private func finish(_ reply: KVReply) {
+        guard let ticket = ticket.take() else { return }
+        for (group, node, _) in sources {
+            calls.call(group, on: node, KVCommand(MoveStep.resume(barrier: barrier.id))) { _ in }
+        }
+        ticket.send(.output(reply))
+    }
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Answers `KV.GROUP`, and passes the other requests that concern all groups to their handlers.
+final class GroupAdmin {
+    /// nil unless the cluster is sharded.
+    var map: ClusterMap?
+    /// The groups whose local replicas have yet to catch up after the start of this process.
+    var startingGroups: [GroupNumber] = []
+
+    let member: MemberState
+    let calls: GroupCalls
+    let health: NodeHealth
+    private let switchboard: Switchboard
+    private let options: NodeOptions
+    private let definitions: DefinitionPublisher
+
+    init(
+        _ member: MemberState, _ calls: GroupCalls, _ switchboard: Switchboard,
+        _ health: NodeHealth,
+        _ options: NodeOptions
+    ) {
+        (self.member, self.calls, self.switchboard) = (member, calls, switchboard)
+        (self.health, self.options) = (health, options)
+        definitions = DefinitionPublisher(member, calls)
+    }
+
+    /// The latest reports of this node's replicas.
+    var reports: [GroupReport] { switchboard.reports }
+
+    /// Brings the map, the member's status and the nodes' health up to date.
+    /// - Parameter body: Gets false if the directory has no leader, so that they may be out of date.
+    func refresh(then body: @escaping (GroupAdmin, Bool) -> Void) {
+        let finish: (Bool) -> Void = { [weak self] isCurrent in
+            self?.member.node.status { [weak self] status in
+                guard let self else { return }
+                member.learn(status)
+                if let map { health.update(map, member.locate?() ?? []) }
+                body(self, isCurrent)
+            }
+        }
+        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) { _, _ in
+            finish(true)
+            return true
+        } failure: { _ in
+            finish(false)
+        }
+    }
+
+    func start(_ request: GroupRequest, _ ticket: Ticket) {
+        switch request {
+        case .list: refresh { admin, _ in admin.report.list(ticket) }
+        case .status: refresh { admin, _ in ticket.send(.output(admin.report.status)) }
+        case .pause(let milliseconds):
+            refresh { admin, _ in
+                guard admin.map != nil else { return ticket.refuse(Self.notSharded) }
+                admin.propose(
+                    .pause(until: admin.member.clusterTime + milliseconds), answering: .ok, ticket
+                ) {}
+            }
+        case .change(let change, let options): measure(for: change, options, ticket)
+        case .publish(let scope, let reply):
+            definitions.publish(to: scope, answering: reply, ticket)
+        case .snapshot(let milliseconds, let nodes):
+            withMap(for: "snapshot", ticket) {
+                BackupCoordinator($0.member, $0.calls, milliseconds, ticket).start($1, on: nodes)
+            }
+        case .repair(let request):
+            let advice: String =
+                ". If dead nodes block the upgrade, recover the whole cluster as the manual describes"
+            withMap(for: "repair", advice: advice, ticket) {
+                GroupRepairer(admin: $0, map: $1, request: request, ticket: ticket).start()
+            }
+        case .upload(let token, let offset, let bytes):
+            guard map != nil, let services = options.repairServices else {
+                return ticket.refuse(Self.notSharded)
+            }
+            services.upload(token, at: offset, bytes) { error in
+                if let error {
+                    ticket.refuse("ERR \(error.message)")
+                } else {
+                    ticket.send(.output(.ok))
+                }
+            }
+        }
+    }
+
+    private var report: ClusterReport {
+        ClusterReport(
+            map: map, member: member, calls: calls, health: health,
+            replaceAfter: options.replaceAfter)
+    }
+
+    /// Runs a subcommand that needs the current map and ``KVStore/selfHealingVersion``.
+    private func withMap(
+        for name: String, advice: String = "", _ ticket: Ticket,
+        _ body: @escaping (GroupAdmin, ClusterMap) -> Void
+    ) {
+        refresh { admin, isCurrent in
+            guard isCurrent else { return ticket.refuse(Self.noLeader) }
+            guard let map = admin.map else { return ticket.refuse(Self.notSharded) }
+            guard admin.member.view.supports(KVStore.selfHealingVersion) else {
+                return ticket.refuse(
+                    ErrorText.notInForce("kv.group " + name, KVStore.selfHealingVersion) + advice)
+            }
+            body(admin, map)
+        }
+    }
+
+    static let noLeader: String =
+        "CLUSTERDOWN the directory has no leader: check that a majority of the nodes is reachable; not executed"
+    private static let notSharded: String =
+        "ERR the cluster has only one group: add groups with kvcli group add"
+
+    private func measure(
+        for change: GroupRequest.Change, _ options: GroupRequest.Options, _ ticket: Ticket
+    ) {
+        guard change.balancesSlots, let table = calls.table,
+            member.view.supports(KVStore.selfHealingVersion)
+        else { return refresh { $0.plan(change, options, nil, isCurrent: $1, ticket) } }
+        SlotUsage.gather(measuresSlots: true, table, calls) { [weak self] usage in
+            // Equal numbers of slots could undo the balance that the operator asks for.
+            if usage == nil, case .rebalance = change {
+                return ticket.refuse(
+                    "TRYAGAIN a group has not reported its size: check kvcli group list, and retry; not executed"
+                )
+            }
+            self?.refresh { $0.plan(change, options, usage, isCurrent: $1, ticket) }
+        }
+    }
+
+    private func plan(
+        _ change: GroupRequest.Change, _ options: GroupRequest.Options, _ usage: SlotUsage?,
+        isCurrent: Bool,
+        _ ticket: Ticket
+    ) {
+        guard isCurrent else { return ticket.refuse(Self.noLeader) }
+        do throws(KVError) {
+            guard let map, map.initialGroupCount == 0 else {
+                return try enable(change, options, ticket)
+            }
+            var planner: ClusterPlanner = ClusterPlanner(map, absent: health.absent)
+            planner.usage = usage
+            if let count = options.replicaCount { try planner.setReplicaCount(count) }
+            switch change {
+            case .add(let count): try planner.addGroups(count)
+            case .remove(let group): try planner.remove(group)
+            case .move(let slots, let group): try planner.move(slots, to: group)
+            case .rebalance: try planner.rebalance()
+            case .drain(let node, let isDraining): try planner.drain(node, isDraining)
+            case .cancel: planner.cancel()
+            }
+            let steps: KVReply = .array(planner.plan.steps(from: map).map(KVReply.text))
+            guard !options.isDryRun else { return ticket.send(.output(steps)) }
+            propose(.plan(planner.plan), answering: steps, ticket) { [weak self] in
+                // Unless another plan came first, the same plan would be made and refused again.
+                guard self?.map?.planNumber != map.planNumber else {
+                    return ticket.refuse(
+                        "ERR the directory has refused the plan: check KV.GROUP STATUS; not executed"
+                    )
+                }
+                self?.refresh { $0.plan(change, options, usage, isCurrent: $1, ticket) }
+            }
+        } catch {
+            ticket.refuse(error.text)
+        }
+    }
+
+    /// Takes a change while the cluster has no data groups.
+    private func enable(
+        _ change: GroupRequest.Change, _ options: GroupRequest.Options, _ ticket: Ticket
+    )
+        throws(KVError)
+    {
+        guard map == nil else {
+            throw KVError("TRYAGAIN the first groups are being planned: retry; not executed")
+        }
+        guard case .add(let count) = change else {
+            // One group is always balanced.
+            if case .rebalance = change, options.replicaCount == nil {
+                return ticket.send(.output(.array([])))
+            }
+            if case .drain = change {
+                throw KVError("ERR the cluster is not sharded: use kvcli member remove")
+            }
+            throw KVError(Self.notSharded)
+        }
+        guard member.view.supports(KVStore.shardingVersion) else {
+            throw KVError(ErrorText.notInForce("kv.group", KVStore.shardingVersion))
+        }
+        guard 1..<ClusterMap.maximumGroups ~= count else {
+            throw KVError(
+                "ERR cannot add \(count) groups: a cluster has 1 to \(ClusterMap.maximumGroups)")
+        }
+        guard member.node.inspect({ $0.keyspace.allSatisfy { $0.database == 0 } }) else {
+            throw .otherDatabasesInUse
+        }
+        let nodeCount: Int = member.status?.configuration?.members.count ?? 1
+        let replicas: Int = options.replicaCount ?? min(3, nodeCount)
+        try ClusterPlanner.check(replicaCount: replicas, nodeCount: nodeCount)
+        let steps: KVReply = .array([
+            .text("create \(count + 1) groups with \(replicas) replicas each"),
+            .text("move all slots to them"),
+        ])
+        guard !options.isDryRun else { return ticket.send(.output(steps)) }
+        guard options.isConfirmed else { throw KVError(Self.confirmation) }
+        let cluster: UInt64? = member.status?.cluster?.high
+        propose(
+            .enable(groups: count + 1, replicas: replicas, cluster: cluster), answering: steps,
+            ticket
+        ) {
+            ticket.refuse("ERR the cluster has just been sharded by another command; not executed")
+        }
+    }
+
+    private static let confirmation: String =
+        "CONFIRM sharding cannot be undone, and closes all client connections once."
+        + " Clients then have to use Redis Cluster mode, or the proxy port."
+        + " These stop working: commands, transactions and scripts with keys in different slots;"
+        + " access to keys from scripts that declare none;"
+        + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
+        + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"
+        + " CLIENT UNBLOCK, SENTINEL, SYNC, SAVE, BGSAVE and BGREWRITEAOF;"
+        + " backups over HTTP."
+        + " Repeat the command with CONFIRM to proceed"
+
+    /// - Parameter whenOutdated: Called if another change came first.
+    func propose(
+        _ change: DirectoryChange, answering answer: KVReply, _ ticket: Ticket,
+        whenOutdated: @escaping () -> Void
+    ) {
+        calls.change(change) { reply in
+            switch reply {
+            case .ok: ticket.send(.output(answer))
+            case .error(.outdatedStep): whenOutdated()
+            case let reply?: ticket.send(.output(reply))
+            case nil:
+                ticket.refuse(
+                    "INDOUBT the change may or may not take effect: check KV.GROUP STATUS")
+            }
+        }
+    }
+
+    /// The clients that wait in a blocking command at this node's replicas of data groups.
+    var blockedCount: Int {
+        switchboard.reports.filter { $0.group != .directory }.reduce(0) { $0 + $1.blockedCount }
+    }
+
+    /// The sum over this node's replicas, for `INFO`; nil unless the cluster is sharded.
+    func statistics(ofLeadersOnly: Bool) -> KVStore.Statistics? {
+        guard map != nil else { return nil }
+        var sum: KVStore.Statistics = KVStore.Statistics()
+        for report in switchboard.reports where !ofLeadersOnly || report.leader == switchboard.node
+        {
+            sum.keys += report.statistics.keys
+            sum.keysWithDeadline += report.statistics.keysWithDeadline
+            sum.payloadBytes += report.statistics.payloadBytes
+            sum.keyBytes += report.statistics.keyBytes
+            sum.allocatedBytes += report.statistics.allocatedBytes
+            sum.expired += report.statistics.expired
+            sum.evicted += report.statistics.evicted
+        }
+        return sum
+    }
+
+    var counters: ReplicaCounters { switchboard.counters }
+
+    /// For `CONFIG RESETSTAT`.
+    func resetStatistics() { switchboard.resetLookups() }
+}

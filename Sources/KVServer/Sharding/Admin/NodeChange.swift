@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Carries out one `KV.MEMBER` change in a sharded cluster, unless it would cost a group its majority.
+///
+/// A removal first marks its node as draining, by a plan that applies only to the plan that was checked. From then on,
+/// no plan gives the node a replica, and no group's leader counts on it. The membership change in turn applies only to
+/// the configuration that was checked. If either has changed, the check starts again.
+struct NodeChange {
+    let changes: [MembershipChange]
+    let ticket: Ticket
+    /// The nodes that this change has marked as draining.
+    var marked: [MemberID] = []
+    var attemptCount: Int = 0
+
+    private static var maximumAttempts: Int { 16 }
+
+    func start(_ admin: GroupAdmin) {
+        guard attemptCount < Self.maximumAttempts else {
+            return refuse("TRYAGAIN the cluster keeps changing: retry; not executed", admin)
+        }
+        var next: NodeChange = self
+        next.attemptCount += 1
+        admin.refresh { [next] in next.check($0, isCurrent: $1) }
+    }
+
+    private func check(_ admin: GroupAdmin, isCurrent: Bool) {
+        guard isCurrent, let status = admin.member.status, let configuration = status.configuration
+        else {
+            return refuse(GroupAdmin.noLeader, admin)
+        }
+        guard let map = admin.map else { return submit(changes, after: nil, admin) }
+        let removed: [MemberID] = changes.compactMap {
+            if case .remove(let node) = $0 { node } else { nil }
+        }
+        .filter(configuration.contains)
+        // A node that joins at the address of an unreachable one removes that one.
+        let replaced: [MemberID] = configuration.members.filter { peer in
+            changes.contains { if case .add(peer.address, _) = $0 { true } else { false } }
+        }.map(\.id)
+        for node in removed + replaced {
+            if let text = Self.refusal(toRemove: node, from: map, absent: admin.health.absent) {
+                return refuse(text, admin)
+            }
+        }
+        var planner: ClusterPlanner = ClusterPlanner(map, absent: admin.health.absent)
+        for node in removed { planner.vacate(node) }
+        guard !planner.hasChanges else { return mark(removed, by: planner.plan, in: map, admin) }
+        let voters: DirectoryVoters = DirectoryVoters(
+            configuration.futureVoters, in: map, absent: admin.health.absent)
+        submit(
+            replaced.isEmpty ? adjusted(to: voters) : changes,
+            after: (removed + replaced).isEmpty ? nil : status.configuredAt, admin)
+    }
+
+    /// The error for removing a node that a group cannot spare; nil if all can.
+    static func refusal(toRemove node: MemberID, from map: ClusterMap, absent: Set<MemberID>)
+        -> String?
+    {
+        for group in map.groups
+        where group.replica(on: node) != nil
+            && !group.isSureOfMajority(without: absent.union([node]))
+        {
+            let down: [MemberID] = group.replicas.map(\.node).filter {
+                absent.contains($0) && map.node($0)?.isDraining == false
+            }
+            if group.leader != nil, !group.hasMajority(without: absent) {
+                return
+                    "ERR group \(group.id) has no majority: restart its nodes, or if they are lost for good, run kvcli group repair \(group.id) first"
+            }
+            let other: String =
+                down.first { $0 != node }.map { "node \($0) is down; restart it, or " } ?? ""
+            return
+                "ERR group \(group.id) would lose its majority: \(other)run kvcli drain \(node) first"
+        }
+        return nil
+    }
+
+    private func mark(
+        _ nodes: [MemberID], by plan: ClusterPlan, in map: ClusterMap, _ admin: GroupAdmin
+    ) {
+        guard map.initialGroupCount == 0 else {
+            return refuse("TRYAGAIN the first groups are being planned: retry; not executed", admin)
+        }
+        admin.calls.change(.plan(plan)) { reply in
+            var next: NodeChange = self
+            if reply != .error(.outdatedStep) { next.marked = nodes }
+            next.start(admin)
+        }
+    }
+
+    /// Keeps the number of voters at its maximum while there are learners.
+    private func adjusted(to voters: DirectoryVoters) -> [MembershipChange] {
+        guard voters.voters.count >= DirectoryVoters.maximumCount else { return changes }
+        return changes.flatMap { change -> [MembershipChange] in
+            if case .add(let address, _) = change {
+                return [.add(address: address, isLearner: true)]
+            }
+            guard case .remove(let node) = change, voters.voters.contains(node),
+                voters.voters.count == DirectoryVoters.maximumCount,
+                let learner = voters.successor(of: node)
+            else { return [change] }
+            return [change, .promote(learner)]
+        }
+    }
+
+    private func submit(_ changes: [MembershipChange], after index: LogIndex?, _ admin: GroupAdmin)
+    {
+        admin.member.node.changeMembers(changes, after: index) { [weak admin] result in
+            guard let admin, case .failure(let error) = result, error != .outcomeUnknown else {
+                return ClusterRequests.answer(result, ticket)
+            }
+            if case .outdated = error { start(admin) } else { refuse(error.replyText, admin) }
+        }
+    }
+
+    /// Takes back the marks first.
+    private func refuse(_ text: String, _ admin: GroupAdmin) {
+        guard let node = marked.first, let map = admin.map, map.node(node) != nil else {
+            return ticket.refuse(text)
+        }
+        var planner: ClusterPlanner = ClusterPlanner(map, absent: admin.health.absent)
+        let note: String = "; node \(node) may be draining: see kvcli group status"
+        guard (try? planner.drain(node, false)) != nil else { return ticket.refuse(text + note) }
+        admin.calls.change(.plan(planner.plan)) { ticket.refuse($0 == .ok ? text : text + note) }
+    }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// What kvd itself asks one replica of a group. The names are part of node protocol 2.
+enum GroupQuestion: Codable, Equatable, Sendable {
+    enum Sizes: Codable, Equatable, Sendable { case none, total, slots }
+
+    /// The answer is a ``ReplicaState``.
+    case state
+    /// The answer is ``SlotUsage/encoded``.
+    case usage(Sizes)
+    /// For the directory: it answers once it has applied this entry.
+    case applied(UInt64)
+    /// Logs a barrier, and answers with the index of a snapshot that has begun behind it.
+    case snapshot(BackupBarrier)
+    /// Has the replica send its keyspace events to the asking node for a few seconds.
+    case keyEvents
+    /// Saves a snapshot, also without a majority.
+    case save
+    /// For the directory: the answer is a ``NodeCapacity``.
+    case capacity
+}
+
+/// What a replica knows about itself, also without a majority. The names are part of node protocol 2.
+struct ReplicaState: Codable, Sendable {
+    let hasLeader: Bool
+    let isServing: Bool
+    let isTakingSnapshot: Bool
+    /// Empty while the member has no state.
+    let voters: [MemberID]
+    /// The end of its log.
+    let lastTerm: UInt64
+    let lastIndex: UInt64
+    let keyCount: Int
+    let slots: GroupSlots?
+}

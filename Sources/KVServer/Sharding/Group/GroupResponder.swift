@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import Synchronization
+
+/// Answers the ``GroupQuestion``s for one replica.
+final class GroupResponder {
+    private typealias Answer = (KVReply?) -> Void
+
+    var load: SlotLoad = SlotLoad()
+
+    private let group: GroupNumber
+    private let backEnd: BackEnd
+    private let member: MemberState
+    private unowned let calls: GroupCalls
+    private let switchboard: Switchboard
+    /// The nodes that want the keyspace events, and until when in milliseconds.
+    private var listeners: [(node: MemberID, until: UInt64)] = []
+
+    /// The asking node has given up by then.
+    private static var timeout: UInt64 { GroupCalls.timeout }
+
+    init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls, _ switchboard: Switchboard)
+    {
+        (self.group, self.backEnd, member) = (group, backEnd, backEnd.member)
+        self.calls = calls
+        self.switchboard = switchboard
+    }
+
+    func answer(_ question: GroupQuestion, _ id: GroupCallID) {
+        let answer: Answer = { [switchboard] in switchboard.send(.result(id, $0), to: id.node) }
+        let deadline: UInt64 = member.now + Self.timeout
+        switch question {
+        case .state: member.node.status { [weak self] in answer(self?.describe($0)) }
+        case .usage(let sizes): measure(sizes, SlotSurvey(), until: deadline, answer)
+        case .applied(let index): awaitEntry(index, pause: 1, answer)
+        case .snapshot(let barrier): beginSnapshot(behind: barrier, answer)
+        case .save:
+            member.node.takeSnapshot()
+            awaitSave(of: member.appliedIndex, until: deadline, answer)
+        case .capacity:
+            answer(.bytes(.encoding(NodeCapacity(backEnd.dataLimit, switchboard.reports))))
+        case .keyEvents:
+            listeners = listeners.filter { $0.node != id.node } + [(id.node, deadline)]
+            answer(.ok)
+        }
+    }
+
+    /// Passes an entry's changes on to the nodes whose clients listen to keyspace notifications.
+    func relayKeyEvents(_ changes: [UInt8]) {
+        guard group != .directory, backEnd.hasCaughtUp else { return }
+        if !listeners.isEmpty { listeners.removeAll { $0.until <= member.now } }
+        let isLed: Bool = member.view.isLeader
+        let isWanted: Bool =
+            isLed && switchboard.wantsKeyEvents.load(ordering: .relaxed)
+            || switchboard.wantsAllKeyEvents.load(ordering: .relaxed)
+        guard isWanted || !listeners.isEmpty else { return }
+        let events: [KeyEvent] = KeyEvent.all(in: changes)
+        if isWanted {
+            switchboard.agent.add(
+                .keyEvents(events, of: group, from: switchboard.node, isLed: isLed))
+        }
+        for (node, _) in listeners {
+            switchboard.send(.keyEvents(events, of: group, from: switchboard.node), to: node)
+        }
+    }
+
+    private func describe(_ status: NodeStatus) -> KVReply {
+        let state: ReplicaState = member.node.inspect { store in
+            ReplicaState(
+                hasLeader: status.leader != nil, isServing: backEnd.isServing,
+                isTakingSnapshot: status.isTakingSnapshot, voters: status.voters,
+                lastTerm: status.lastTerm.rawValue, lastIndex: status.lastIndex.rawValue,
+                keyCount: store.count, slots: store.slots)
+        }
+        return .bytes(.encoding(state))
+    }
+
+    /// Takes one step of the survey in each iteration.
+    private func measure(
+        _ sizes: GroupQuestion.Sizes, _ survey: SlotSurvey, until deadline: UInt64,
+        _ answer: @escaping Answer
+    ) {
+        guard backEnd.hasCaughtUp, member.now < deadline else { return answer(nil) }
+        member.node.read(NodeRead(consistency: .stale)) { [weak self] store, _ in
+            guard let self else { return true }
+            var survey: SlotSurvey = survey
+            guard sizes != .slots || survey.proceed(in: store) else {
+                calls.after(milliseconds: 0) { [weak self, survey] in
+                    self?.measure(sizes, survey, until: deadline, answer)
+                }
+                return true
+            }
+            var usage: SlotUsage = SlotUsage(
+                bytes: survey.bytes, requestsPerMinute: load.requestsPerMinute(at: member.now))
+            if sizes == .total, let owners = store.slots?.owners {
+                let average: Int = store.datasetBytes / max(1, owners.count(of: group))
+                for slot in owners.slots(of: group).joined() { usage.bytes[Int(slot)] = average }
+            }
+            answer(.bytes(usage.encoded))
+            return true
+        } failure: { _ in
+            answer(nil)
+        }
+    }
+
+    private func awaitEntry(_ index: UInt64, pause: UInt64, _ answer: @escaping Answer) {
+        // A node that is starting catches up before it serves.
+        guard backEnd.hasCaughtUp, member.appliedIndex.rawValue < index else { return answer(.ok) }
+        guard pause < 500 else { return answer(nil) }
+        calls.after(milliseconds: pause) { [weak self] in
+            self?.awaitEntry(index, pause: 2 * pause, answer)
+        }
+    }
+
+    private func awaitSave(of index: LogIndex, until deadline: UInt64, _ answer: @escaping Answer) {
+        member.node.status { [weak self] status in
+            guard let self, member.now < deadline else { return answer(nil) }
+            guard status.snapshotIndex < index else { return answer(.ok) }
+            calls.after(milliseconds: 20) { [weak self] in
+                self?.awaitSave(of: index, until: deadline, answer)
+            }
+        }
+    }
+
+    private func beginSnapshot(behind barrier: BackupBarrier, _ answer: @escaping Answer) {
+        guard backEnd.hasCaughtUp, member.view.supports(KVStore.selfHealingVersion) else {
+            return answer(nil)
+        }
+        let deadline: UInt64 = member.now + UInt64(barrier.milliseconds)
+        backEnd.writes.append(own: KVCommand(MoveStep.hold(barrier))) { [weak self] reply in
+            guard let self, reply == .ok else { return answer(nil) }
+            member.node.takeSnapshot()
+            awaitSnapshot(from: member.appliedIndex, until: deadline, answer)
+        }
+    }
+
+    private func awaitSnapshot(
+        from index: LogIndex, until deadline: UInt64, _ answer: @escaping Answer
+    ) {
+        member.node.status { [weak self] status in
+            guard let self, member.now < deadline else { return answer(nil) }
+            guard status.pendingSnapshotIndex >= index else {
+                return calls.after(milliseconds: 1) { [weak self] in
+                    self?.awaitSnapshot(from: index, until: deadline, answer)
+                }
+            }
+            backEnd.saves.keep(status.pendingSnapshotIndex) { [weak calls] in
+                calls?.table?.map.pausedUntil ?? 0
+            }
+            answer(.number(status.pendingSnapshotIndex.rawValue))
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import Synchronization
+
+/// Brings the keyspace events of the data groups to this node's subscribers.
+///
+/// As in Redis Cluster, a cluster client hears of the groups that the node leads. A client of the proxy port hears of all
+/// groups, each through one replica.
+struct KeyEventRelay {
+    private let pubSub: PubSub
+    private let calls: GroupCalls
+    private let switchboard: Switchboard
+    /// The node of that replica. Only looked up.
+    private var sources: [GroupNumber: MemberID] = [:]
+    /// The table by which they were chosen, and when to ask them again in milliseconds.
+    private var renewal: (table: RoutingTable?, at: UInt64) = (nil, 0)
+
+    init(_ pubSub: PubSub, _ calls: GroupCalls, _ switchboard: Switchboard) {
+        (self.pubSub, self.calls, self.switchboard) = (pubSub, calls, switchboard)
+    }
+
+    mutating func update(_ table: RoutingTable, at now: UInt64) {
+        let wantsAll: Bool = pubSub.wantsKeyEvents && !pubSub.forwardingClients.isEmpty
+        switchboard.wantsKeyEvents.store(pubSub.wantsKeyEvents, ordering: .relaxed)
+        switchboard.wantsAllKeyEvents.store(wantsAll, ordering: .relaxed)
+        guard wantsAll else { return renewal = (nil, 0) }
+        let isDue: Bool = now >= renewal.at
+        guard isDue || renewal.table !== table else { return }
+        renewal = (table, isDue ? now + 1000 : renewal.at)
+        let old: [GroupNumber: MemberID] = exchange(&sources, with: [:])
+        for group in table.groups {
+            // A change of the source can lose or repeat events.
+            guard
+                let node = group.replicas.first(where: { $0 == old[group.id] })
+                    ?? group.replicas.first
+            else { continue }
+            sources[group.id] = node
+            if node != table.node, table.supportsHealing, isDue || node != old[group.id] {
+                calls.ask(.keyEvents, of: group.id, on: node) { _ in }
+            }
+        }
+    }
+
+    func deliver(_ events: [KeyEvent], of group: GroupNumber, from node: MemberID, isLed: Bool) {
+        let isSource: Bool = sources[group] == node
+        for event in events {
+            pubSub.publish(event) { pubSub.forwardingClients.contains($0.id) ? isSource : isLed }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+// What the map says about a group's majority. The map lags behind the group's own log.
+extension ClusterMap.Group {
+    /// The replicas that have been created, and how many of them are on nodes that are present.
+    func replicaCounts(without absent: Set<MemberID>) -> (running: Int, all: Int) {
+        let members: [ClusterMap.Replica] = replicas.filter {
+            $0.state != .planned || $0.addedAt == 0
+        }
+        let running: Int = members.count {
+            ($0.state == .created || $0.state == .leaving) && !absent.contains($0.node)
+        }
+        return (running, members.count)
+    }
+
+    /// True if the group probably has a majority. That is good enough to report on it, and to add replicas.
+    func hasMajority(without absent: Set<MemberID>) -> Bool {
+        let (running, all): (Int, Int) = replicaCounts(without: absent)
+        return 2 * running > all
+    }
+
+    /// True if the group has a majority whichever of its changes in progress have taken effect.
+    ///
+    /// So a replica counts for the majority only if it votes for certain, and against it if it may vote.
+    func isSureOfMajority(without absent: Set<MemberID>) -> Bool {
+        let missing: Int = replicas.count { absent.contains($0.node) || $0.state == .lost }
+        let present: Int = replicas.count {
+            !absent.contains($0.node) && $0.isKnownVoter
+                && ($0.state == .created || $0.state == .planned)
+        }
+        return present > missing
+    }
+
+    /// True for a new, empty group that lacks a majority of its initial members.
+    func cannotStart(without absent: Set<MemberID>) -> Bool {
+        leader == nil && !isRestored && repair == nil && !isSureOfMajority(without: absent)
+    }
+}

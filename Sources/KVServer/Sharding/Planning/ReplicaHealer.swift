@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Plans other nodes for the replicas of nodes that are dead or removed, or that cannot store them.
+struct ReplicaHealer {
+    private struct Place: Hashable {
+        let group: GroupNumber
+        let node: MemberID
+    }
+
+    /// nil if nodes never count as dead.
+    private let replaceAfter: Interval?
+    private let survey: CapacitySurvey
+    /// Since when each planned replica has had no working directory, in milliseconds. Only looked up.
+    private var missingSince: [Place: UInt64] = [:]
+
+    /// The most replicas that healing lets one node copy at a time.
+    static var rebuildsPerNode: Int { 2 }
+    /// A node that works creates a directory within this time, even if it has to try again.
+    private static var creationMilliseconds: UInt64 { 10_000 }
+
+    init(replaceAfter: Interval?, _ survey: CapacitySurvey) {
+        (self.replaceAfter, self.survey) = (replaceAfter, survey)
+    }
+
+    /// - Returns: The new plan; nil if nothing has to change.
+    mutating func review(_ map: ClusterMap, _ health: NodeHealth, at now: UInt64) -> ClusterPlan? {
+        var planner: ClusterPlanner = ClusterPlanner(map, absent: health.absent)
+        for succession in health.successions where map.node(succession.new) != nil {
+            for group in map.groups {
+                planner.replace(succession.old, by: succession.new, in: group.id)
+            }
+            // The old node's replicas have already been rebuilt elsewhere.
+            if !planner.hasChanges, map.isSettled { planner.balanceReplicas() }
+        }
+        guard !planner.hasChanges else { return planner.plan }
+        guard health.successions.allSatisfy({ map.node($0.new) != nil }) else { return nil }
+        guard !planner.repair() else { return planner.plan }
+
+        let dead: [MemberID] = replaceAfter.map(health.unreachable) ?? []
+        let gone: Set<MemberID> = health.absent.subtracting(map.nodes.map(\.id)).union(dead)
+        for group in map.groups
+        where !group.placement.isRetiring && group.cannotStart(without: gone) {
+            planner.recreate(group.id)
+        }
+        var rebuilds: [MemberID] = map.groups.filter { $0.hasMajority(without: health.absent) }
+            .flatMap(\.copyingNodes)
+        let present: [MemberID] = map.nodes.map(\.id).filter { !health.absent.contains($0) }
+        for place in failedPlaces(map, dead: dead, absent: health.absent, at: now)
+        where survey.refresh(present) {
+            guard let new = replacement(for: place, planner),
+                rebuilds.count(where: { $0 == new }) < Self.rebuildsPerNode
+            else { continue }
+            planner.replace(place.node, by: new, in: place.group)
+            rebuilds.append(new)
+        }
+        return planner.hasChanges ? planner.plan : nil
+    }
+
+    /// A full node would refuse the writes of all its groups. A cache is always full, and makes room.
+    private func replacement(for place: Place, _ planner: ClusterPlanner) -> MemberID? {
+        planner.replacement(for: place.node, in: place.group) {
+            survey.hasRoom(on: $0, for: place.group, in: planner.plan)
+        }
+            ?? planner.replacement(for: place.node, in: place.group, where: survey.evicts)
+    }
+
+    /// A group without a majority keeps all of its nodes, because it needs them back.
+    private mutating func failedPlaces(
+        _ map: ClusterMap, dead: [MemberID], absent: Set<MemberID>, at now: UInt64
+    ) -> [Place] {
+        guard let replaceAfter else { return [] }
+        let limit: UInt64 = max(Self.creationMilliseconds, replaceAfter.nanoseconds / 1_000_000)
+        var (failed, missing): ([Place], [Place: UInt64]) = ([], [:])
+        for group in map.groups where group.hasMajority(without: absent) {
+            for node in group.placement.nodes {
+                let place: Place = Place(group: group.id, node: node)
+                let state: ClusterMap.Replica.State? = group.replica(on: node)?.state
+                // The timer runs on while one new directory after another fails before its member votes.
+                let isRetrying: Bool =
+                    missingSince[place] != nil && group.replica(on: node)?.isKnownVoter != true
+                let isMissing: Bool = state == .planned || state == .lost
+                if isMissing || isRetrying { missing[place] = missingSince[place] ?? now }
+                if dead.contains(node) || isMissing && now - missing[place, default: now] >= limit {
+                    failed.append(place)
+                }
+            }
+        }
+        missingSince = missing
+        return failed
+    }
+}
+
+extension ClusterMap.Group {
+    /// The planned nodes whose replicas have yet to catch up.
+    fileprivate var copyingNodes: [MemberID] {
+        isSettled ? [] : placement.nodes.filter { replica(on: $0)?.isKnownVoter != true }
+    }
+}

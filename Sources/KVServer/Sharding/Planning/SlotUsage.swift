@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import SwiftRaftSlots
+
+/// The size and the load of every slot.
+struct SlotUsage {
+    var bytes: [Int] = Array(repeating: 0, count: KeySlot.count)
+    var requestsPerMinute: [Int] = Array(repeating: 0, count: KeySlot.count)
+
+    /// For each slot in use: its number in 2 bytes, its size in 8 and its load in 4.
+    var encoded: [UInt8] {
+        var writer: ByteWriter = ByteWriter()
+        for slot in 0..<KeySlot.count where bytes[slot] > 0 || requestsPerMinute[slot] > 0 {
+            writer.write(UInt16(slot))
+            writer.write(UInt64(bytes[slot]))
+            writer.write(UInt32(clamping: requestsPerMinute[slot]))
+        }
+        return writer.bytes
+    }
+
+    /// Adds the usage of one replica. Replicas have the same keys, but get different requests.
+    private mutating func add(_ encoded: [UInt8]) {
+        var reader: ByteReader = ByteReader(encoded)
+        while let slot = try? reader.read(UInt16.self), slot < KeySlot.count,
+            let size = try? reader.read(UInt64.self), let load = try? reader.read(UInt32.self)
+        {
+            bytes[Int(slot)] = max(bytes[Int(slot)], Int(min(size, 1 << 48)))
+            requestsPerMinute[Int(slot)] += Int(load)
+        }
+    }
+
+    /// Asks the replicas of all groups that have slots.
+    /// - Parameters:
+    ///   - measuresSlots: False to spread each group's size evenly over its slots, which reads no keys.
+    ///   - completion: Gets nil if the size of a group is unknown.
+    static func gather(
+        measuresSlots: Bool, _ table: RoutingTable, _ calls: GroupCalls,
+        completion: @escaping (SlotUsage?) -> Void
+    ) {
+        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: true)
+        var (usage, measuredCount): (SlotUsage, Int) = (SlotUsage(), 0)
+        let all: Countdown = Countdown { completion(measuredCount == groups.count ? usage : nil) }
+        for group in groups {
+            let measuring: MemberID? =
+                group.replicas.first { $0 == group.leader } ?? group.replicas.first
+            for node in group.replicas
+            where node == measuring || table.map.node(node)?.isOffline != true {
+                let sizes: GroupQuestion.Sizes =
+                    node != measuring ? .none : measuresSlots ? .slots : .total
+                all.enter()
+                calls.ask(.usage(sizes), of: group.id, on: node) { reply in
+                    if case .bytes(let bytes) = reply {
+                        usage.add(bytes)
+                        if node == measuring { measuredCount += 1 }
+                    }
+                    all.leave()
+                }
+            }
+        }
+        all.leave()
+    }
+}

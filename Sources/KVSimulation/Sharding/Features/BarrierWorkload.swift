@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+internal import RaftSimulation
+
+/// Writes to one group after another while `KV.GROUP SNAPSHOT` runs, and checks that the snapshots have a prefix of the writes.
+final class BarrierWorkload: FeatureClient {
+    /// The writes of this round in order, each with its entry once that is committed.
+    private var writes: [(key: String, value: String, entry: (group: GroupNumber, index: Int)?)] =
+        []
+    private var isWriting: Bool = false
+    private var lastValue: Int = 0
+
+    override func beginRound() {
+        (writes, isWriting) = ([], true)
+        write(on: connect())
+        send(
+            [
+                ["KV.GROUP", "SNAPSHOT", "\(random.one(of: [20, 250]))"]
+                    + cluster.nodeIDs.map { "\($0)" }
+            ], on: connect(.client)
+        ) {
+            [unowned self] result in
+            isWriting = false
+            guard let rows = result.replies.first?.elements else { return }
+            check(
+                rows.map {
+                    (GroupNumber($0[position: 0].integer ?? 0), Int($0[position: 2].integer ?? 0))
+                })
+        }
+    }
+
+    override func observe(_ store: borrowing KVStore, of group: GroupNumber) {
+        guard isWriting, let last = writes.last, last.entry == nil,
+            store.query(0, ["GET", last.key]).text == last.value
+        else { return }
+        writes[writes.count - 1].entry = (group, (cluster.groups.hashes[group]?.count ?? 1) - 1)
+    }
+
+    private func write(on connection: ClientConnection) {
+        lastValue += 1
+        let key: String = "ordered" + random.one(of: ShardedWorkloads.tags)
+        writes.append((key, "\(lastValue)", nil))
+        send([["SET", key, "\(lastValue)"]], on: connection) { [unowned self] result in
+            if isWriting, writes.count < 30, result.replies.first?.text == "OK" {
+                write(on: connection)
+            }
+        }
+    }
+
+    private func check(_ snapshots: [(group: GroupNumber, index: Int)]) {
+        let areIncluded: [Bool] = writes.compactMap(\.entry).compactMap { entry in
+            snapshots.first { $0.group == entry.group }.map { entry.index <= $0.index }
+        }
+        guard areIncluded.drop(while: { $0 }).contains(true) else {
+            return cluster.findings.reach(.backupAtOneTime)
+        }
+        cluster.violations.report(
+            "a backup has one point in time",
+            found: "it has these writes of one client: \(areIncluded)",
+            expected: "every write before the last that it has")
+    }
+}
