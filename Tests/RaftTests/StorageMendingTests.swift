@@ -79,6 +79,24 @@ import Testing
         #expect(mended > 10 * refused)
     }
 
+    @Test func `a single member names the damage, not a gap that compaction has left`() throws {
+        var rig = StorageRig()
+        (rig.options.segmentBytes, rig.options.firstSegmentBytes) = (2048, 2048)
+        let members = [Peer(id: rig.identity.member, address: "host:1")]
+        rig.founding = Founding(rig.identity, from: Origin(members: members))
+        try rig.start()
+        for _ in 0..<80 { try rig.perform([rig.job(term: 1, appending: [100])]) }
+        try rig.log.mark()
+        rig.disk.kill()
+        let paths = try rig.disk.list("wal").filter { $0.hasSuffix(".log") }.map { "wal/\($0)" }
+        let damaged = paths[paths.count - 2]
+        try rig.disk.remove(paths[1])
+        rig.disk.flipBit(damaged, at: 512 + 150, bit: 0)
+        let snapshot = Origin(last: LogEnd(term: Term(1), index: LogIndex(40)), members: members)
+        let error = #expect(throws: RaftError.self) { try Self.recover(rig, from: snapshot) }
+        #expect(error?.message.contains(damaged) == true)
+    }
+
     /// Others may have committed it, counting on this member.
     @Test func `what is lost is missed though the member never knew it to be committed`() throws {
         var rig = StorageRig()

@@ -11,6 +11,10 @@
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 60"
 # arguments.release = "--first {seed}"
+#
+# [variant.careless]
+# arguments.nightly = "--profile careless --first {seed} --seeds 40"
+# arguments.release = "--profile careless --first {seed}"
 
 import argparse
 import subprocess
@@ -39,8 +43,10 @@ def simulate(*arguments: str) -> str:
 
 
 def body(options: argparse.Namespace) -> None:
-    say(simulate("scale"))
-    summary = simulate("run", "--seeds", seed_range(options))
+    if not options.profile:
+        say(simulate("scale"))
+    profile = ["--profile", options.profile] if options.profile else []
+    summary = simulate("run", *profile, "--seeds", seed_range(options))
     counts = dict(field.split("=") for field in summary.splitlines()[-1].split())
     for name, least in PER_SEED.items():
         if int(counts[name]) < least * options.seeds:
@@ -51,6 +57,7 @@ def body(options: argparse.Namespace) -> None:
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--first", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=2000)
+    parser.add_argument("--profile")
 
 
 run(__doc__, body, add_options, limit=3600)

@@ -13,7 +13,7 @@ one client has for itself must return one more than the last: nothing was lost, 
 # needs = ["binaries"]
 # seconds = 30
 # timed = true
-# settings = ["io-threads", "sharded"]
+# settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 6 --requests 4800"
 
 import random

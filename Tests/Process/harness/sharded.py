@@ -6,6 +6,7 @@ import http.client
 import itertools
 import re
 import signal
+import subprocess
 import time
 from collections.abc import Callable, Iterable
 from contextlib import closing
@@ -15,7 +16,16 @@ from typing import Any, Self
 
 import redis
 import wire
-from cluster import Cluster, Failure, Member, expect, free_ports, wait_until
+from cluster import (
+    Cluster,
+    Failure,
+    Member,
+    binary,
+    clean_environment,
+    expect,
+    free_ports,
+    wait_until,
+)
 from script import say
 
 SLOTS = 16_384
@@ -115,8 +125,10 @@ class Sharded(Cluster):
             self.settle()
         return self
 
-    def join(self) -> Member:
-        member = self.newcomer(*free_ports(2))
+    def join(self, replacing: Member | None = None) -> Member:
+        """Starts a new node, at the addresses of a dead one if that is given."""
+        ports = (replacing.client_port, replacing.peer_port) if replacing else free_ports(2)
+        member = self.newcomer(*ports)
         self.configure(member)
         member.start()
         member.wait_ready(TIMEOUT)
@@ -162,6 +174,43 @@ class Sharded(Cluster):
                     raise
             time.sleep(0.05)
 
+    def kvcli(self, *arguments: object, code: int = 0) -> str:
+        """Runs kvcli against the running nodes, and returns all of its output in one line."""
+        endpoints = ",".join(f"{m.host}:{m.client_port}" for m in self.alive)
+        done = subprocess.run(
+            [binary("kvcli"), "--endpoints", endpoints, *map(str, arguments)],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            env=clean_environment(),
+            timeout=2 * TIMEOUT,
+            check=False,
+        )
+        text = " ".join((done.stdout + done.stderr).split())
+        expect(done.returncode == code, f"kvcli {arguments} ended with {done.returncode}: {text}")
+        return text
+
+    def wait_warning(self, text: str) -> None:
+        """Waits until the status of every running node has a warning."""
+
+        def is_shown() -> bool:
+            return all(text in str(self.progress(m)["warnings"]) for m in self.alive)
+
+        wait_until(f"the warning '{text}'", is_shown, TIMEOUT, interval=0.1)
+
+    def kill(self, *nodes: int) -> None:
+        """Kills nodes, and waits until the others have noticed."""
+        for node in nodes:
+            self.node(node).kill()
+        for node in nodes:
+            self.wait_warning(f"node {node} is unreachable")
+
+    def restart(self, *members: Member) -> None:
+        for member in members:
+            member.start()
+        for member in members:
+            member.wait_ready(TIMEOUT)
+
     def progress(self, on: Member | None = None) -> dict[str, Any]:
         return fields(self.admin("STATUS", on=on))
 
@@ -178,6 +227,8 @@ class Sharded(Cluster):
             self.expect_no_crash()
             progress = self.progress()
             if not progress["sharded"] or not progress["settled"] or progress["steps"]:
+                return False
+            if "is starting" in str(progress["warnings"]):
                 return False
             views = [self.groups(member) for member in self.alive]
             leaders = {tuple(group.leader for group in view) for view in views}

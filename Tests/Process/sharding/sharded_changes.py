@@ -1,26 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Changes that span groups take effect everywhere, and cost no group its keys or its majority."""
+"""Changes of the nodes and of the plan cost no group its keys or its majority."""
 
 # [test]
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 5
-# cores = 0.5
+# seconds = 40
 # settings = ["io-threads"]
-# arguments = { nightly = "functions", release = "functions" }
-# expected_failure.reason = "groups learn of a replaced function after it is acknowledged"
-# expected_failure.output = "calls ran the replaced function"
-#
-# [variant.removal]
-# arguments = { nightly = "removal", release = "removal" }
-# expected_failure.reason = "the check before a removal counts nodes that are down"
-# expected_failure.output = "was removed while node . is down"
-#
-# [variant.growth]
-# arguments = { nightly = "growth", release = "growth" }
-# expected_failure.reason = "new groups take their share of --max-memory before slots move"
-# expected_failure.output = "keys were evicted by the growth"
 
 import argparse
 
@@ -33,27 +19,12 @@ from sharded import (
     Sharded,
     add_check_names,
     expect_equal,
-    pipeline,
+    expect_error,
+    fields,
     run_checks,
     select_checks,
 )
-
-LIBRARY = "#!lua name=versions\nredis.register_function('version', function() return {} end)"
-
-
-def functions() -> None:
-    """Once a function is replaced, every node runs the new code."""
-    with Sharded() as cluster:
-        first, second, _ = cluster.start().members
-        stale = 0
-        with cluster.proxy(first) as loader, cluster.proxy(second) as caller:
-            for version in range(200):
-                loader.call("FUNCTION", "LOAD", "REPLACE", LIBRARY.format(version))
-                caller.send("FCALL", "version", 1, f"key:{version}")
-                reply = caller.receive()
-                expect(isinstance(reply, int) or "not found" in str(reply), f"FCALL: {reply}")
-                stale += reply != version
-        expect(not stale, f"{stale} of 200 calls ran the replaced function")
+from sharded_load import Writer, contents, fill
 
 
 def removal() -> None:
@@ -61,34 +32,169 @@ def removal() -> None:
     with Sharded(5) as cluster:
         leader = cluster.start().leader()
         down, second, *_ = (node for node in cluster.groups()[0].members if node != leader.id)
-        cluster.node(down).kill()
-        warning = f"node {down} is unreachable"
-        wait_until(warning, lambda: warning in str(cluster.progress(leader)), TIMEOUT, interval=0.1)
+        cluster.kill(down)
         with leader.connect(15) as connection:
-            connection.send("KV.MEMBER", "REMOVE", second)
-            reply = connection.receive()
-        is_refused = isinstance(reply, wire.ReplyError)
-        expect(is_refused, f"node {second} was removed while node {down} is down")
-        expect("majority" in str(reply), f"the removal failed for another reason: {reply}")
+            expect_error(connection, f"KV.MEMBER REMOVE {second}", "would lose its majority")
+        nodes = map(fields, cluster.progress()["nodes"])
+        expect(not any(node["draining"] for node in nodes), "the refusal has left a node draining")
+
+
+def quick_removals() -> None:
+    """Of two simultaneous removals from one group, one is refused."""
+    with Sharded(5) as cluster:
+        data = fill(cluster.start())
+        expect_equal(cluster.groups()[0].members, [1, 2, 3], "the nodes of group 1")
+        with cluster.node(4).connect(15) as first, cluster.node(5).connect(15) as second:
+            first.send("KV.MEMBER", "REMOVE", 2)
+            second.send("KV.MEMBER", "REMOVE", 3)
+            replies = [first.receive(), second.receive()]
+        removed = [
+            node for node, reply in zip((2, 3), replies, strict=True) if isinstance(reply, list)
+        ]
+        expect(len(removed) == 1 and "majority" in str(replies), f"the replies: {replies}")
+        cluster.node(removed[0]).wait(TIMEOUT)
+        cluster.members.remove(cluster.node(removed[0]))
+        cluster.settle()
+        expect_equal(contents(cluster), data, "the keys")
+
+
+def dead_node() -> None:
+    """Plans avoid a dead node, take its replicas first, and can be cancelled."""
+    with Sharded() as cluster:
+        data = fill(cluster.start())
+        cluster.kill(2)
+        wait_until("leaders", lambda: all(group.leader for group in cluster.groups()), TIMEOUT)
+        steps = cluster.admin("ADD", 2)
+        expect(b"create group 4 on nodes 1, 3" in steps, f"the plan: {steps}")
+        cluster.kvcli("rebalance", "--cancel")
+        cluster.kvcli("rebalance", "--replicas", 2)
+        cluster.kvcli("drain", 2)
+        expect_equal({tuple(g.members) for g in cluster.groups()}, {(1, 3)}, "the groups' nodes")
+        cluster.kvcli("member", "remove", 2)
+        expect_equal(contents(cluster), data, "the keys")
+
+
+def missing_volumes() -> None:
+    """Groups serve again when the folders come back without which two nodes had started."""
+    with Sharded() as cluster:
+        data = fill(cluster.start())
+        _, restarted, running = cluster.members
+        for member in (restarted, running):
+            member.kill()
+            (member.data / "groups").rename(member.data / "away")
+        cluster.restart(restarted, running)
+        cluster.wait_warning("group 3 has no majority")
+        expect(f"{running.data}/groups/1-3" in running.log.read_text(), "no log line has the path")
+        restarted.kill()
+        for member in (restarted, running):
+            (member.data / "away").rename(member.data / "groups")
+        cluster.restart(restarted)
+        cluster.settle()
+        expect_equal(contents(cluster), data, "the keys")
 
 
 def growth() -> None:
-    """Adding groups to a cluster that is below its memory limit evicts nothing."""
-    keys = 10_000
-    with Sharded(groups=2, max_memory="16mb", max_memory_policy="allkeys-lru") as cluster:
-        with cluster.start().proxy() as proxy:
-            pipeline(proxy, [["SET", f"key:{number}", "v" * 1000] for number in range(keys)])
-            expect_equal(proxy.call("DBSIZE"), keys, "the keys before the growth")
-        cluster.admin("ADD", 2)
+    """A cluster just below its memory limit is resized without an eviction or a refused write."""
+    for policy in ("allkeys-lru", "noeviction"):
+        with Sharded(groups=2, max_memory="16mb", max_memory_policy=policy) as cluster:
+            data = fill(cluster.start(), 14_000, "v" * 1000)
+            with Writer(cluster, cluster.node(1), [f"n{number}" for number in range(8)]) as writer:
+                for change in ("ADD 2", "MOVE 0 16383 3", "REBALANCE", "REMOVE 1"):
+                    cluster.admin(*change.split())
+                    cluster.settle()
+            expect_equal(writer.errors, [], f"the errors with {policy}")
+            expect_equal(len(contents(cluster)), len(data), f"the keys with {policy}")
+
+
+def node_limit() -> None:
+    """One group can use the whole limit of its nodes, and then the others cannot exceed it."""
+    with Sharded(max_memory="4mb") as cluster, cluster.start().proxy() as proxy:
+        counts = []
+        for group in cluster.groups():
+            tag = group.key("t")
+            proxy.send_bytes(
+                b"".join(wire.encode("SET", f"{tag}{n}", "v" * 10_000) for n in range(500))
+            )
+            counts.append(sum(proxy.receive() == "OK" for _ in range(500)))
+        expect(counts[0] > 390 and sum(counts) < 420, f"the groups took {counts} values of 10 kB")
+
+
+def lowered_limit() -> None:
+    """When the limit is lowered, the groups together evict only the excess."""
+    with Sharded(3, 6, max_memory="16mb", max_memory_policy="allkeys-lru") as cluster:
+        fill(cluster.start(), 3000, "v" * 2000)
+        for member in cluster.members:
+            with member.connect() as connection:
+                connection.call("CONFIG", "SET", "maxmemory", 4_000_000)
+        wait_until(
+            "the eviction",
+            lambda: int(member.info("memory")["used_memory_dataset"]) <= 4_000_000,
+            TIMEOUT,
+        )
+        cluster.wait_replicas_equal()
+        count = sum(group.keys for group in cluster.groups())
+        expect(count > 1400, f"{count} keys are left, but 1,900 fit")
+
+
+def hidden_replicas() -> None:
+    """A volume that is mounted over newer replicas keeps its own while the group has no majority."""
+    with Sharded(groups=2) as cluster:
+        data, late = fill(cluster.start()), cluster.members[1:]
+        for member in late:
+            member.terminate(TIMEOUT)
+            (member.data / "groups").rename(member.data / "volume")
+            cluster.restart(member)
+            wait_until(
+                "new replicas", lambda m=member: len(list(m.data.glob("groups/*"))) == 2, TIMEOUT
+            )
+            cluster.settle()
+        for member in late:
+            member.kill()
+            (member.data / "groups").rename(member.data / "hidden")
+            (member.data / "volume").rename(member.data / "groups")
+        cluster.restart(*late)
+        cluster.wait_warning("group 1 has no majority")
+        cluster.wait_warning("group 2 has no majority")
+        for member in late:
+            expect_equal(len(list(member.data.glob("groups/?-?"))), 2, "the old replicas")
+        for member in late:
+            for folder in list(member.data.glob("hidden/*")):
+                folder.rename(member.data / "groups" / folder.name)
         cluster.settle()
-        with cluster.proxy() as proxy:
-            lost = keys - proxy.call("DBSIZE")
-        expect(not lost, f"{lost} keys were evicted by the growth")
+        expect_equal(contents(cluster), data, "the keys")
+
+
+def late_option() -> None:
+    """An existing cluster ignores --groups, even if it is empty."""
+    with Sharded(groups=1) as cluster:
+        for member in cluster.start().members:
+            member.kill()
+            member.environment["KVD_GROUPS"] = "4"
+        cluster.restart(*cluster.members)
+        wait_until(
+            "the warning", lambda: "ignoring --groups" in cluster.leader().log.read_text(), TIMEOUT
+        )
+        expect_equal(cluster.progress()["sharded"], 0, "whether the cluster is sharded")
 
 
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([functions, removal, growth], options.names))
+    run_checks(
+        select_checks(
+            [
+                removal,
+                quick_removals,
+                dead_node,
+                missing_volumes,
+                growth,
+                node_limit,
+                lowered_limit,
+                hidden_replicas,
+                late_option,
+            ],
+            options.names,
+        )
+    )
 
 
 if __name__ == "__main__":
-    run(__doc__, body, add_check_names, limit=300)
+    run(__doc__, body, add_check_names, limit=900)

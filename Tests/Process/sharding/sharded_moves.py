@@ -304,7 +304,7 @@ def eviction(cluster: Sharded) -> None:
 
     def has_evicted() -> bool:
         with suppress(wire.ReplyError):
-            proxy.call("SET", staying, 1)
+            proxy.call("SET", staying, "x" * 600_000)
         return bool(cluster.owner(moving).id == target.id and count(moving) < 20)
 
     def count(key: str) -> int:
@@ -312,7 +312,7 @@ def eviction(cluster: Sharded) -> None:
 
     with cluster.proxy() as proxy:
         proxy.call("FLUSHALL")
-        set_limit(len(cluster.groups()) << 20, "volatile-lru")
+        set_limit(2 << 20, "volatile-lru")
         try:
             for number in range(20):
                 proxy.call("SET", f"{moving}{number}", "x" * 40_000, "EX", 9999)

@@ -228,7 +228,7 @@ def bundle(cluster):
 
 
 def outage(cluster):
-    """A group without a majority answers 503, and delays readiness only after a restart."""
+    """A group without a majority answers 503, and does not keep a restarted node unready."""
     cluster.admin("UNDRAIN", 4)
     cluster.admin("REBALANCE", "REPLICAS", 2)
     cluster.settle()
@@ -253,10 +253,9 @@ def outage(cluster):
     survivor.kill()
     survivor.start()
     survivor.wait_ready(TIMEOUT)
-    text = wait_until("a read", lambda: "[+]read ok" in (text := readiness()) and text, TIMEOUT)
-    expect(re.search(rf"\[-\]groups failed: .*\b{groups[0].id}\b", text), f"/readyz says {text}")
-    victim.start()
     wait_until("the node is ready", lambda: "[-]" not in readiness(), TIMEOUT, 0.1)
+    call(survivor, f"GET /v1/kv/{next(filter(healthy.owns, KEYS))}")
+    call(survivor, f"GET /v1/kv/{key}", 503)
 
 
 def body(options):

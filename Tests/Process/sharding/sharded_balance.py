@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A rebalance evens out the data of the nodes, on request or by itself."""
+
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 45
+# settings = ["io-threads", "cold"]
+
+import argparse
+
+import _harness  # noqa: F401
+from cluster import wait_until
+from script import run, say
+from sharded import (
+    TIMEOUT,
+    Sharded,
+    add_check_names,
+    expect_equal,
+    pipeline,
+    run_checks,
+    select_checks,
+    slot_of,
+)
+from sharded_load import contents
+
+
+def fill_unevenly(cluster: Sharded) -> None:
+    """Puts 80 % of the data into a tenth of the slots."""
+    keys = [f"key:{number}" for number in range(8000)]
+    with cluster.proxy() as proxy:
+        pipeline(
+            proxy, [["SET", key, "v" * (7200 if slot_of(key) < 1638 else 130)] for key in keys]
+        )
+
+
+def spread(cluster: Sharded) -> float:
+    """By how much the fullest node has more data than the emptiest."""
+    sizes = [int(m.info("memory", 15)["used_memory_dataset"]) for m in cluster.alive]
+    return max(sizes) / max(1, min(sizes)) - 1
+
+
+def on_request() -> None:
+    """One rebalance evens out skewed data, and a second one moves nothing."""
+    with Sharded(5, 5) as cluster:
+        fill_unevenly(cluster.start())
+        wait_until("skewed nodes", lambda: spread(cluster) > 1, TIMEOUT)
+        cluster.kvcli("rebalance")
+        wait_until("even nodes", lambda: spread(cluster) < 0.2, TIMEOUT, interval=0.5)
+        expect_equal(cluster.admin("REBALANCE"), [], "the steps of a second rebalance")
+        expect_equal(len(contents(cluster)), 8000, "the keys")
+        say(f"the nodes are within {spread(cluster):.1%} of each other")
+
+
+def by_itself() -> None:
+    """With --auto-rebalance, a new node gets replicas and skewed data is spread."""
+    with Sharded(3, 4, auto_rebalance="on") as cluster:
+        fill_unevenly(cluster.start())
+        slots = cluster.groups()[0].slots
+        cluster.join()
+        wait_until(
+            "moved slots", lambda: cluster.groups()[0].slots != slots, 2 * TIMEOUT, interval=0.5
+        )
+        cluster.settle()
+        wait_until("even nodes", lambda: spread(cluster) < 0.2, 2 * TIMEOUT, interval=0.5)
+        cluster.settle()
+        expect_equal(cluster.admin("REBALANCE", "DRYRUN"), [], "what is left to move")
+        expect_equal(len(contents(cluster)), 8000, "the keys")
+
+
+def body(options: argparse.Namespace) -> None:
+    run_checks(select_checks([on_request, by_itself], options.names))
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=900)
