@@ -74,9 +74,9 @@ public struct NodeStatus: Sendable, Hashable {
     /// How many commands this member has skipped since it last loaded its state.
     public var skippedCommands: Int = 0
     /// The term of the last entry in the member's log.
-    package var lastTerm: Term = .zero
+    public var lastTerm: Term = .zero
     /// The last index that the snapshot in progress covers, or else ``snapshotIndex``.
-    package var pendingSnapshotIndex: LogIndex = .zero
+    public var pendingSnapshotIndex: LogIndex = .zero
     /// True while the member reads its files after a start.
-    package var isLoading: Bool = false
+    public var isLoading: Bool = false
 }

@@ -10,13 +10,15 @@ enum RecoveryCommands {
     /// The time for which a backup may withhold replies, in milliseconds. Requests time out soon after the longest.
     private static var barrierRange: ClosedRange<UInt64> { 10...2000 }
     private static var longestPart: Int { 1 << 20 }
+    /// More than a cluster can have.
+    private static var maximumNodes: Int { 1024 }
 
     /// - Returns: nil for another subcommand.
     static func run(_ word: String, _ arguments: RequestArguments, on connection: Connection)
         -> Step?
     {
         let counts: [String: ClosedRange<Int>] = [
-            "snapshot": 4...3 + Configuration.mostMembers, "upload": 5...5,
+            "snapshot": 4...3 + maximumNodes, "upload": 5...5,
             "repair": 3...6 + 3 * ClusterMap.maximumGroups,
         ]
         guard let count = counts[word] else { return nil }
