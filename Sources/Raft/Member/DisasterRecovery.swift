@@ -84,6 +84,8 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         let origin: Origin
         let loss: Loss?
         let lostValues: [String]
+        /// Whether a value could not be read, now or by the member. The state machine may have rebuilt it.
+        let hasDamagedValues: Bool
         let skippedCommands: [CommandPosition]
     }
 
@@ -99,7 +101,8 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
             guard error.code == .logDamaged, Machine._tiering != nil else { throw error }
             options.toleratesDamage = true
             let salvaged: Replay = try replay(source, environment, options)
-            guard !salvaged.lostValues.isEmpty else { throw error }
+            // Otherwise the snapshot was put aside because its state differs from that of other members.
+            guard salvaged.hasDamagedValues else { throw error }
             return salvaged
         }
     }
@@ -114,7 +117,9 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         var applier = try Self.applier(from: saved, at: base, restoration, environment)
         var lostValues: [String] = []
         if options?.toleratesDamage == true, let tiering = Machine._tiering {
+            applier.values?.files.isRestoring = true
             lostValues = tiering.removeUnreadableValues(&applier.machine)
+            applier.values?.endRestoring()
         }
         var members = base.step
         let log = try source.log(commands: restoration.migrateCommand)
@@ -145,7 +150,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
             configuredAt: members.index, versions: applier.versions)
         return Replay(
             applier: applier, origin: origin, loss: loss, lostValues: lostValues,
-            skippedCommands: skips.undecided)
+            hasDamagedValues: !values.suspects.isEmpty, skippedCommands: skips.undecided)
     }
 
     private static func applier(

@@ -10,6 +10,8 @@ struct DiskRoom: Sendable {
         case spare
         /// Values that leave memory: until there is room, they stay there.
         case values
+        /// What snapshots and the compaction of value files need in order to free space.
+        case reserve
     }
 
     private enum Attempt: Sendable, Equatable {
@@ -35,6 +37,8 @@ struct DiskRoom: Sendable {
 
     /// Whether there is no room for something, and none to be made at once.
     var isFull: Bool { lacks.contains { $0.isCertain } }
+
+    func isLacking(_ need: Need) -> Bool { lacks.contains { $0.need == need } }
 
     /// When something is to be tried again.
     var nextAttempt: MonotonicTime? {

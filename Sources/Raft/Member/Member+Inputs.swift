@@ -178,6 +178,7 @@ extension Member {
         // Its log asks anew for what it needs, and answers for none of the jobs that its former state had made.
         hasRoom(for: .spare)
         hasRoom(for: .values)
+        hasRoom(for: .reserve)
         if let silence = disk.forget(at: now.monotonic) {
             actions.append(.tell(.diskAnswers(after: silence)))
         }

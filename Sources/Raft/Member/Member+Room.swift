@@ -23,6 +23,17 @@ extension Member {
                 "stopping after a disk error (\(error)). Check the disk, then restart the member"))
     }
 
+    /// The free space has been compared with the ``ValueSpace/Reserve``.
+    mutating func noteReserve(isLacking: Bool, at now: Moment) {
+        guard isLacking else { return hasRoom(for: .reserve) }
+        if !room.isLacking(.reserve) { lacksReserve(at: now) }
+    }
+
+    private mutating func lacksReserve(at now: Moment) {
+        if takesPart { _ = replica?.makeRoom(at: now) }
+        changeRoom { $0.lacks(.reserve, isMakingRoom: false, at: now.monotonic) }
+    }
+
     private mutating func changeRoom(_ change: (inout DiskRoom) -> Void) {
         let wasFull = room.isFull
         change(&room)
@@ -33,7 +44,7 @@ extension Member {
 
     /// Says so in time when there is not much room left.
     mutating func warnIfScarce(_ freeBytes: Int?) {
-        guard let freeBytes, let reserve = replica?.snapshots.local.nextSizeBound else { return }
+        guard let freeBytes, let reserve = replica?.snapshots.reserve else { return }
         let isScarce = freeBytes < reserve + 4 * logOptions.segmentBytes
         if isScarce, !room.isScarce { actions.append(.tell(.diskFillsUp(freeBytes))) }
         room.isScarce = isScarce
@@ -46,6 +57,8 @@ extension Member {
             switch need {
             // The value files try again by themselves.
             case .values: break
+            // It is lacking until a measurement finds it.
+            case .reserve: lacksReserve(at: now)
             case .log: actions.append(.write(.tryAgain))
             // Recovery throws a spare away, and whoever takes part orders one. All of it: only that shows that there is room.
             case .spare: if takesPart { replica?.prepareSegment(0..<logOptions.segmentBytes) }

@@ -50,7 +50,7 @@ extension Applier where Machine: ~Copyable {
             hasMore = !isHalfway && tiering.maintain(&machine, steps)
             for job in values.takeWork(at: .zero).jobs {
                 let done: ValueJob.Done = job.run()
-                if case .written(let error?) = done.outcome { throw RaftError(error) }
+                if case .written(let error?, _) = done.outcome { throw RaftError(error) }
                 values.finish(done, at: .zero)
                 hasMore = true
             }

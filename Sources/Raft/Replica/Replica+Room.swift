@@ -56,7 +56,7 @@ extension Replica {
     /// Has a part of a segment made ahead, if all of it leaves room for the next snapshot: without one the log would never get shorter.
     mutating func prepareSegment(_ part: Range<Int>, isForBulk: Bool = false) {
         output.readerJobs.append(
-            .prepareSegment(part, reserve: snapshots.local.nextSizeBound, isForBulk: isForBulk))
+            .prepareSegment(part, reserve: snapshots.reserve, isForBulk: isForBulk))
     }
 
     /// Has a snapshot taken that lets go of the log so far, if that has grown by a good part of it since this was last

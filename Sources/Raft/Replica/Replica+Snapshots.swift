@@ -187,7 +187,17 @@ extension Replica {
 
     /// Sends the parts again that seem to have been lost.
     mutating func sendSnapshotsAgain(at now: Moment) {
+        output.readerJobs += snapshots.sender.cancelSilent(at: now.monotonic)
         output.readerJobs += snapshots.sender.retransmit(at: now.monotonic)
+    }
+
+    /// Sends the newest snapshot to a follower that has come back and still needs one. A member under repair asks by itself.
+    @inline(never)
+    mutating func resumeSnapshot(to peer: MemberID, at now: Moment) {
+        guard snapshots.sender.heard(from: peer, at: now.monotonic),
+            core.leadership?.progress.first(where: { $0.member == peer })?.mode == .snapshot
+        else { return }
+        sendSnapshot(to: peer, at: now)
     }
 }
 

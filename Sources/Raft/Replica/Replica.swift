@@ -296,6 +296,7 @@ extension Replica {
         case .stateMark(let mark): marks.heard(mark, from: frame.peer, among: core.configuration)
         case .membership(let message): receive(message, from: frame.peer, at: now)
         }
+        if snapshots.sender.tracksContact { resumeSnapshot(to: frame.peer, at: now) }
         if frame.peer == core.leader, let time = header.clock {
             clock.follow(time, at: now.monotonic)
         }

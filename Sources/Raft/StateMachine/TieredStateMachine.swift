@@ -47,7 +47,7 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// Removes everything that refers to a value for which ``ValueFiles/isReadable(_:)`` is `false`.
     ///
     /// Only ``DisasterRecovery`` calls this method, if every snapshot has a damaged value. It does
-    /// so before it applies the log.
+    /// so before it applies the log. Rebuild what you can derive from other values, such as an index.
     /// - Returns: A description of each removed item, for an operator.
     mutating func removeUnreadableValues() -> [String]
 }

@@ -26,6 +26,8 @@ package struct LogReader: Sendable {
         case write(SnapshotStep)
         /// Read a part of one for a member.
         case read(Snapshot, from: Int, count: Int, for: MemberID)
+        /// No member is being sent this one any more: let go of its value files.
+        case close(LogIndex)
         /// Read a part of one for a client that takes a backup.
         case lend(LogIndex, from: Int, count: Int)
         /// Write a part of one that another member sends.
@@ -158,6 +160,9 @@ package struct LogReader: Sendable {
         case .read(let snapshot, let offset, let count, let member):
             let bytes = (try? snapshots.read(snapshot, from: offset, count: count)) ?? []
             return .snapshotRead(snapshot, from: offset, bytes, for: member)
+        case .close(let index):
+            snapshots.close(index)
+            return nil
         case .lend(let index, let offset, let count):
             do throws(RaftError) {
                 return .snapshotLent(try snapshots.lend(index, from: offset, count: count))

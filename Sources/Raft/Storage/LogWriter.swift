@@ -274,10 +274,10 @@ package struct LogWriter: Sendable {
             }
         }
         if let damage = identityDamage.take() { recovered.damage.append(damage) }
-        for (index, error) in damage {
-            try reporting { () throws(FileError) in
-                try SnapshotStore.putAside(index, in: fileSystem)
-            }
+        try reporting { () throws(FileError) in
+            try SnapshotStore.putAside(damage.map(\.index), in: fileSystem)
+        }
+        for (_, error) in damage {
             recovered.damage.append("\(error.message); the snapshot was renamed to *.damaged")
         }
         if let saved, recovered.isWhole {

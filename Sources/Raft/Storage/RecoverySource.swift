@@ -45,8 +45,17 @@ final class RecoverySource {
     }
 
     /// The newest intact snapshot and its origin; without one, the origin before the first entry.
+    ///
+    /// If damaged values are tolerated, the manifests that the member has put aside because of them count too, unless it has
+    /// another snapshot by now.
     func newestState(_ values: ValueDirectory) throws(RaftError) -> (SavedState?, Origin) {
-        for (_, path) in snapshots {
+        var paths: [String] = snapshots.map(\.path)
+        if paths.isEmpty, values.options?.toleratesDamage == true {
+            paths = try reporting { () throws(FileError) in
+                try SnapshotStore.indexes(in: fileSystem, named: SnapshotStore.damagedPath)
+            }.map(SnapshotStore.damagedPath)
+        }
+        for path in paths {
             do throws(RaftError) {
                 let saved = try SnapshotStore.open(
                     path, in: fileSystem, identity: identity, values: values)

@@ -26,9 +26,8 @@ struct SnapshotLoader {
         let indexes = try reporting { () throws(FileError) in
             try values.open()
             if let last = lastTrusted {
-                for index in try SnapshotStore.indexes(in: fileSystem) where index > last {
-                    try SnapshotStore.putAside(index, in: fileSystem)
-                }
+                try SnapshotStore.putAside(
+                    SnapshotStore.indexes(in: fileSystem).filter { $0 > last }, in: fileSystem)
             }
             return try SnapshotStore.indexes(in: fileSystem)
         }

@@ -53,28 +53,41 @@ struct SnapshotStore: Sendable {
 
     /// Up to which entries there are snapshots, the newest first.
     static func indexes(in fileSystem: any FileSystem) throws(FileError) -> [LogIndex] {
+        try indexes(in: fileSystem, named: path)
+    }
+
+    /// The file of a snapshot that has been put aside.
+    static func damagedPath(_ index: LogIndex) -> String {
+        Storage.path(index.rawValue, in: directory, ending: ".damaged")
+    }
+
+    /// The indexes of the files whose paths have a form, the newest first.
+    static func indexes(
+        in fileSystem: any FileSystem, named path: (LogIndex) -> String
+    ) throws(FileError) -> [LogIndex] {
         let names: [String]
         do throws(FileError) { names = try fileSystem.list(directory) } catch {
             if error.reason == .notFound { return [] }
             throw error
         }
         var indexes: [LogIndex] = []
-        for name in names where name.hasSuffix(".state") {
-            guard let number = UInt64(name.dropLast(6)) else { continue }
+        for name in names {
+            guard let number = UInt64(name.prefix { $0 != "." }) else { continue }
             let index = LogIndex(number)
             if path(index) == "\(directory)/\(name)" { indexes.append(index) }
         }
         return indexes.sorted(by: >)
     }
 
-    /// Puts a snapshot aside that is of no use, in place of an earlier one: it would pass for one of the newest two.
+    /// Renames unusable snapshots, so that they do not count as the newest two. They replace those that were put aside earlier.
     static func putAside(
-        _ index: LogIndex, in fileSystem: any FileSystem
+        _ unusable: [LogIndex], in fileSystem: any FileSystem
     ) throws(FileError) {
-        for name in try fileSystem.list(directory) where name.hasSuffix(".damaged") {
-            try fileSystem.remove("\(directory)/\(name)")
+        guard !unusable.isEmpty else { return }
+        for index in try indexes(in: fileSystem, named: damagedPath) {
+            try fileSystem.remove(damagedPath(index))
         }
-        try fileSystem.rename(path(index), to: "\(path(index).dropLast(6)).damaged")
+        for index in unusable { try fileSystem.rename(path(index), to: damagedPath(index)) }
         try fileSystem.syncDirectory(directory)
     }
 
@@ -297,7 +310,7 @@ extension SnapshotStore {
     ) throws(RaftError) -> [UInt8] {
         if !loans.contains(index),
             let bytes = try manifests.read(
-                index, from: offset, count: count, in: fileSystem, values)
+                index, from: offset, count: count, isForClient: true, in: fileSystem, values)
         {
             return bytes
         }
@@ -318,6 +331,11 @@ extension SnapshotStore {
         var bytes: [UInt8] = []
         _ = try fileSystem.read(file, at: offset, count: count, into: &bytes)
         return bytes
+    }
+
+    /// Deletes the value files that only a cancelled transfer has kept.
+    mutating func close(_ index: LogIndex) {
+        if manifests.close(index) { collector.run() }
     }
 
     /// Writes a part of a snapshot that another member sends.

@@ -14,6 +14,10 @@ public final class ValueFiles {
     public private(set) var allowance: Int
     /// Whether the state is being restored. Appends then write to disk at once, and are never refused.
     public internal(set) var isRestoring: Bool = false
+    /// The machine version of the snapshot that the state was restored from, or the first version.
+    ///
+    /// Use a new layout of notes only from the version on that older programs cannot run.
+    public internal(set) var restoredVersion: MachineVersion = .first
 
     let owner: ValueJob.Owner
     let options: ValueOptions

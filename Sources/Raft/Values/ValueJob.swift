@@ -8,13 +8,16 @@ package struct ValueJob: Sendable {
     enum Work: Sendable {
         case load([Load])
         case write([ValueChunk])
+        /// Only finds out how much space is free.
+        case measure
     }
 
     /// The outcome of a job.
     package struct Done: Sendable {
         enum Outcome: Sendable {
             case loaded([(number: UInt64, bytes: Result<[UInt8], RaftError>)])
-            case written(FileError?)
+            case written(FileError?, freeBytes: Int?)
+            case measured(freeBytes: Int?)
         }
 
         let owner: Owner
@@ -31,7 +34,7 @@ package struct ValueJob: Sendable {
     let owner: Owner
     let work: Work
 
-    /// The number of values that the job reads; 0 if it writes.
+    /// The number of values that the job reads; 0 for other work.
     package var loadCount: Int { if case .load(let loads) = work { loads.count } else { 0 } }
 
     /// Divides a job that reads into jobs of at most `count` values.
@@ -52,9 +55,10 @@ package struct ValueJob: Sendable {
             return Done(owner: owner, outcome: .loaded(results))
         case .write(let chunks):
             do throws(FileError) { try directory.write(chunks) } catch {
-                return Done(owner: owner, outcome: .written(error))
+                return Done(owner: owner, outcome: .written(error, freeBytes: directory.freeBytes))
             }
-            return Done(owner: owner, outcome: .written(nil))
+            return Done(owner: owner, outcome: .written(nil, freeBytes: directory.freeBytes))
+        case .measure: return Done(owner: owner, outcome: .measured(freeBytes: directory.freeBytes))
         }
     }
 }

@@ -36,6 +36,14 @@ struct ValueLedger {
         index(of: number).map { files[$0].liveBytes > 0 } ?? false
     }
 
+    /// Whether a snapshot would free a file.
+    func hasEmptyFile(except isUnfinished: (UInt32) -> Bool) -> Bool {
+        emptyFileBytes > 0 && files.contains { $0.liveBytes == 0 && !isUnfinished($0.number) }
+    }
+
+    /// - Complexity: O(files).
+    var largestFileBytes: Int { files.reduce(0) { max($0, $1.size) } }
+
     func contains(_ address: ValueAddress) -> Bool {
         index(of: address.file).map { address.range.upperBound <= files[$0].size } ?? false
     }
@@ -87,34 +95,40 @@ struct ValueLedger {
     /// - Parameters:
     ///   - required: Files that are chosen in any case.
     ///   - smallestFile: The usual size of a file in a small data set.
-    ///   - isShortOfSpace: If true, one file is chosen as soon as a quarter of it is dead.
+    ///   - isShortOfSpace: If true, a file is chosen as soon as an eighth of it is dead.
+    ///   - budget: The most live bytes that the chosen files may have, besides the required ones.
     ///   - isUnfinished: Tells which files cannot be chosen yet.
     /// - Returns: Whether any file was chosen.
     mutating func chooseFiles(
-        required: [UInt32], smallestFile: Int, isShortOfSpace: Bool,
+        required: [UInt32], smallestFile: Int, isShortOfSpace: Bool, budget: Int,
         except isUnfinished: (UInt32) -> Bool
     ) -> Bool {
         var candidates: [Int] = files.indices.filter {
             files[$0].liveBytes > 0 && !isUnfinished(files[$0].number)
         }
-        var chosen: [Int] = candidates.filter { required.contains(files[$0].number) }
-        let small: [Int] = candidates.filter { files[$0].size < smallestFile / 4 }
-        if small.count > Self.maximumSmallFiles { chosen += small }
+        var wanted: [Int] = []
         candidates.sort {
             files[$0].usedBytes * files[$1].size < files[$1].usedBytes * files[$0].size
         }
         var deadBytes: Int = candidates.reduce(0) { $0 + files[$1].size - files[$1].usedBytes }
         if isShortOfSpace {
-            if emptyFileBytes == 0 {
-                chosen += candidates.prefix(1).filter {
-                    files[$0].liveBytes <= files[$0].size / 4 * 3
-                }
+            // Deleting an empty file takes no space, so that comes first.
+            if !hasEmptyFile(except: isUnfinished) {
+                wanted = candidates.filter { files[$0].usedBytes * 8 <= files[$0].size * 7 }
             }
         } else if deadBytes > max(liveBytes / 4, smallestFile) {
             for index in candidates where deadBytes > liveBytes / 5 {
-                chosen.append(index)
+                wanted.append(index)
                 deadBytes -= files[index].size - files[index].usedBytes
             }
+        }
+        let small: [Int] = candidates.filter { files[$0].size < smallestFile / 4 }
+        if small.count > Self.maximumSmallFiles { wanted += small }
+        var chosen: [Int] = candidates.filter { required.contains(files[$0].number) }
+        var left: Int = budget
+        for index in wanted where files[index].usedBytes <= left {
+            chosen.append(index)
+            left -= files[index].usedBytes
         }
         for index in chosen { files[index].isBeingCompacted = true }
         return !chosen.isEmpty

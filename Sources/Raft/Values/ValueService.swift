@@ -25,6 +25,9 @@ final class ValueService {
     private var retryAt: MonotonicTime = .zero
     /// The outcome of the last write, until the member has been told.
     private var writeOutcome: FileError??
+    private var space: ValueSpace = ValueSpace()
+    /// True from the start of a compaction pass that uses the reserve until the first check after it.
+    private var holdsReserve: Bool = false
 
     init(_ directory: ValueDirectory, _ options: ValueOptions) {
         files = ValueFiles(directory, options)
@@ -91,6 +94,9 @@ final class ValueService {
         if now >= retryAt, let chunks = files.buffer.beginWrite() {
             jobs.append(ValueJob(owner: files.owner, work: .write(chunks)))
         }
+        if space.takeMeasurementRequest(), !files.buffer.isWriting {
+            jobs.append(ValueJob(owner: files.owner, work: .measure))
+        }
         return ValueWork(jobs: jobs, deadline: deadline, hasMore: hasFinishedLoads)
     }
 
@@ -98,13 +104,19 @@ final class ValueService {
         guard done.owner === files.owner else { return }
         switch done.outcome {
         case .loaded(let results): for (number, bytes) in results { finish(number, bytes, at: now) }
-        case .written(let error):
+        case .written(let error, let freeBytes):
             files.isSuspended = false
             files.buffer.endWrite(isDurable: error == nil)
             files.isDiskFull = error != nil
             if error != nil { retryAt = now + .seconds(1) }
             writeOutcome = .some(error)
+            measured(freeBytes)
+        case .measured(let freeBytes): measured(freeBytes)
         }
+    }
+
+    private func measured(_ freeBytes: Int?) {
+        space.measured(freeBytes: freeBytes.map { $0 - files.buffer.unwrittenBytes })
     }
 
     private func finish(
@@ -123,9 +135,26 @@ final class ValueService {
     /// Tells the member what it has to know, and starts a compaction if one is due.
     func inform(_ member: inout Member, at now: Moment) {
         if let error = writeOutcome.take() { member.valuesWritten(error, at: now) }
-        if reclaimSpace(isShort: member.isShortOfRoom, at: now.monotonic) {
+        if space.takeNews() { guardReserve(of: &member, at: now) }
+        let isShort: Bool = member.isShortOfRoom
+        space.planMeasurement(isShort: isShort, at: now.monotonic)
+        let wantsSnapshot: Bool = reclaimSpace(isShort: isShort, at: now.monotonic)
+        if member.isDiskFull {
+            member.replica?.snapshots.local.requestToFreeFiles(
+                hasNewFiles: wantsSnapshot, at: now.monotonic)
+        } else if wantsSnapshot {
             member.replica?.machineWantsSnapshot()
         }
+    }
+
+    /// Keeps commands, and then compaction, from taking the space that freeing space needs.
+    private func guardReserve(of member: inout Member, at now: Moment) {
+        space.reserve = ValueSpace.Reserve(
+            snapshotBytes: member.replica?.snapshots.local.nextSizeBound ?? 0,
+            logBytes: 2 * member.logOptions.segmentBytes, fileBytes: files.ledger.largestFileBytes)
+        member.replica?.snapshots.valueReserve = space.reserve.logBytes + space.reserve.fileBytes
+        member.noteReserve(isLacking: space.isBelowReserve, at: now)
+        if space.isExhausted { files.ledger.endCompaction() }
     }
 
     /// Starts a compaction if one is due.
@@ -136,13 +165,21 @@ final class ValueService {
         guard files.pace.isTimeToCheck() else { return false }
         let smallest: Int = files.options.fileBytes.lowerBound
         let unfinished: Int = files.buffer.activeBytes + files.buffer.unwrittenBytes
-        let tolerated: Int = isShort ? 0 : max(files.ledger.liveBytes / 8, 2 * smallest)
+        let tolerated: Int = max(files.ledger.liveBytes / 8, 2 * smallest)
         let suspects: [UInt32] = files.owner.directory.suspects
         if suspects.contains(where: { $0 == files.buffer.activeFile }) { files.buffer.seal() }
+        let spare: Int = space.spareBytes(sharedBy: files.budget.stateCount, isShort: isShort)
+        // After a pass, the others get their turn.
+        let usesReserve: Bool =
+            !exchange(&holdsReserve, with: false) && spare < space.reservedBytes
+            && files.budget.claimReserve(for: files.owner)
         let isDue: Bool = files.ledger.chooseFiles(
             required: suspects, smallestFile: smallest, isShortOfSpace: isShort,
-            except: files.buffer.isUnfinished)
+            budget: usesReserve ? space.reservedBytes : spare, except: files.buffer.isUnfinished)
         if isDue { files.pace.begin() }
+        holdsReserve = usesReserve && isDue
+        if !holdsReserve { files.budget.releaseReserve(of: files.owner) }
+        if isShort, files.ledger.hasEmptyFile(except: files.buffer.isUnfinished) { return true }
         return needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated
     }
 

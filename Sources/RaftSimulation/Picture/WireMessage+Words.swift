@@ -93,6 +93,7 @@ extension LogReader.SnapshotJob {
         case .write(.abandon): "abandon a snapshot"
         case .read(let snapshot, let offset, _, let member):
             "read the snapshot after \(snapshot.last.words) from byte \(offset) for \(member)"
+        case .close(let index): "close the snapshot after entry \(index)"
         case .lend(let index, let offset, _):
             "read the snapshot after entry \(index) from byte \(offset) for a client"
         case .receive(_, let offset): "write a received snapshot from byte \(offset)"

@@ -180,6 +180,23 @@ struct ValueFileTests {
         #expect(error?.message.contains(ValueDirectory.path(address.file)) == true)
     }
 
+    @Test(arguments: [false, true])
+    func `a cancelled transfer lets go of its files, unless a backup reads them`(isLent: Bool)
+        throws
+    {
+        let sent = try bench.takeSnapshot(to: disk)
+        let names = disk.fileNames
+        for _ in 0..<2 {
+            if isLent { _ = try disk.snapshots.lend(sent.last.index, from: 0, count: 100) }
+            _ = try disk.snapshots.read(sent, from: 0, count: 100)
+            try fill(0..<200, round: 1)
+            try bench.takeSnapshot(to: disk)
+        }
+        #expect(names.allSatisfy(disk.fileNames.contains))
+        disk.snapshots.close(sent.last.index)
+        #expect(names.contains(where: disk.fileNames.contains) == isLent)
+    }
+
     @Test func `a missing value file is noticed at the start`() throws {
         try bench.takeSnapshot(to: disk)
         try disk.disk.remove("values/\(disk.fileNames[1])")

@@ -208,6 +208,32 @@ def recovery_leaves_out_damage(limit: int) -> None:
         verify(data, member)
 
 
+def recovery_of_a_survivor(limit: int) -> None:
+    """kvd recover keeps the intact keys of a member that has noticed damage and awaits repair."""
+    with cold_cluster(limit, data := small_data()) as cluster:
+        member, *others = cluster.members
+        for other in others:
+            other.kill()
+        damage = Damage(data, member)
+        damage.flip()
+        with member.connect(TIMEOUT) as connection, suppress(wire.ReplyError, wire.Disconnected):
+            connection.call("READONLY")
+            connection.call("GET", damage.key)
+        folder = member.data / "snapshots"
+        wait_until("the snapshots are put aside", lambda: not any(folder.glob("*.state")), TIMEOUT)
+        member.kill()
+        command = [binary("kvd"), "recover", "--data-dir", member.data, "--yes"]
+        output = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        lost = [line for line in output.stdout.splitlines() if line.startswith("Lost: ")]
+        expected = f'Lost: database 0, key "{damage.key.decode()}"'
+        expect(lost == [expected], f"kvd recover printed {lost}: {output.stderr}")
+        with Cluster(1) as restored:
+            restored.members[0].data = member.data
+            with restored.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
+                expect(connection.call("SET", damage.key, damage.value, "NX"), "the key exists")
+            verify(data, restored.members[0])
+
+
 CHECKS = [
     damaged_follower,
     damaged_leader,
@@ -217,4 +243,5 @@ CHECKS = [
     missing_file,
     damaged_only_member,
     recovery_leaves_out_damage,
+    recovery_of_a_survivor,
 ]

@@ -104,6 +104,22 @@ private let epoch = MonotonicTime.zero + .seconds(1)
     }
 }
 
+@Suite struct FullDiskSnapshotTests {
+    @Test func `a snapshot that was to free files is repeated after it has failed`() {
+        var local = LocalSnapshots(newest: nil, logBytes: 0, minimumLogBytes: 100)
+        local.requestToFreeFiles(hasNewFiles: false, at: epoch)
+        #expect(!local.isRequested)
+        local.requestToFreeFiles(hasNewFiles: true, at: epoch)
+        #expect(local.isRequested)
+        local.begin(through: snapshot(5).last, laterLogBytes: 0)
+        local.abandon()
+        local.requestToFreeFiles(hasNewFiles: true, at: epoch + .seconds(1))
+        #expect(!local.isRequested)
+        local.requestToFreeFiles(hasNewFiles: false, at: epoch + .seconds(10))
+        #expect(local.isRequested)
+    }
+}
+
 @Suite struct SnapshotSenderTests {
     private let follower = HearingReplica.ids[1]
     private let file = snapshot(5, bytes: 65)
@@ -150,6 +166,30 @@ private let epoch = MonotonicTime.zero + .seconds(1)
             #expect(reads == [0, 10, 20, 30])
         }
         #expect(waits == [100, 200, 400, 800, 1600, 2000, 2000])
+    }
+
+    @Test func `a transfer is cancelled when its follower is silent, and only then`() {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        let wasSilent = sender.heard(from: follower, at: epoch + .seconds(1))
+        let early = sender.cancelSilent(at: epoch + .seconds(2))
+        #expect(!wasSilent && early.isEmpty && sender.isSending)
+        var closed: [LogIndex] = []
+        for case .snapshot(.close(let index)) in sender.cancelSilent(at: epoch + .seconds(3)) {
+            closed.append(index)
+        }
+        #expect(closed == [file.last.index] && !sender.isSending && sender.deadline == nil)
+        let returns = (0..<2).map { _ in sender.heard(from: follower, at: epoch + .seconds(9)) }
+        #expect(returns == [true, false])
+    }
+
+    @Test func `a follower that has much of a snapshot may be silent while it verifies it`() {
+        var sender = SnapshotSender(partBytes: 1 << 20)
+        let large = snapshot(5, bytes: 1 << 30)
+        _ = sender.start(large, to: follower, at: epoch)
+        _ = sender.acknowledge(1023 << 20, of: large, by: follower, at: epoch)
+        _ = sender.cancelSilent(at: epoch + .seconds(50))
+        #expect(sender.isSending)
     }
 
     @Test func `a leader that steps down forgets its transfers and who waits`() {

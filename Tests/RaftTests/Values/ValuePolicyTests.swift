@@ -18,12 +18,12 @@ import Testing
     }
 
     private mutating func chosen(
-        required: [UInt32] = [], isShort: Bool = false, unfinished: UInt32 = 0
+        required: [UInt32] = [], isShort: Bool = false, budget: Int = .max, unfinished: UInt32 = 0
     ) -> [UInt32] {
         defer { ledger.endCompaction() }
-        _ = ledger.chooseFiles(required: required, smallestFile: 100, isShortOfSpace: isShort) {
-            $0 == unfinished
-        }
+        _ = ledger.chooseFiles(
+            required: required, smallestFile: 100, isShortOfSpace: isShort, budget: budget
+        ) { $0 == unfinished }
         return (1...100).filter(ledger.isBeingCompacted)
     }
 
@@ -39,11 +39,18 @@ import Testing
         #expect(chosen() == [2, 4, 6])
     }
 
-    @Test mutating func `a disk that is short of space compacts one file at a time`() {
-        add(live: [90, 70, 60])
-        #expect(chosen(isShort: true) == [3])
+    @Test mutating func `a disk that is short of space compacts files that are an eighth dead`() {
+        add(live: [90, 80, 60])
+        #expect(chosen(isShort: true) == [2, 3])
         ledger.grow(4, by: 100)
         #expect(chosen(isShort: true) == [], "deleting the empty file takes no space")
+        #expect(chosen(isShort: true, unfinished: 4) == [2, 3])
+    }
+
+    @Test mutating func `compaction copies no more than its budget, emptiest files first`() {
+        add(live: [30, 10, 20, 40])
+        #expect(chosen(budget: 35) == [2, 3])
+        #expect(chosen(required: [4], budget: 0) == [4])
     }
 
     @Test(arguments: [64, 65]) mutating func `many small files are merged`(count: Int) {
@@ -125,5 +132,42 @@ import Testing
     @Test func `compaction copies at its rate, and saves up for a quarter of a second at most`() {
         #expect((1_000_000...1_025_700).contains(copied(appendingPerSecond: 0)))
         #expect((1_500_000...1_525_700).contains(copied(appendingPerSecond: 50_000)))
+    }
+}
+
+@Suite struct ValueSpaceTests {
+    private func space(free: Int?) -> ValueSpace {
+        var space = ValueSpace()
+        space.reserve = ValueSpace.Reserve(snapshotBytes: 10, logBytes: 20, fileBytes: 30)
+        space.measured(freeBytes: free)
+        return space
+    }
+
+    @Test func `writes are refused first, and compaction stops only for the snapshot`() {
+        let spaces = [60, 59, 10, 9].map(space)
+        #expect(spaces.map(\.isBelowReserve) == [false, true, true, true])
+        #expect(spaces.map(\.isExhausted) == [false, false, false, true])
+    }
+
+    @Test func `members share half of the spare space, and one file fits into the reserve`() {
+        let spaces = [1060, 60, 25].map(space)
+        #expect(spaces.map { $0.spareBytes(sharedBy: 2, isShort: false) } == [250, 0, 0])
+        #expect(spaces.map(\.reservedBytes) == [30, 30, 15])
+    }
+
+    @Test func `a file system that does not tell its free space refuses nothing`() {
+        let space = space(free: nil)
+        #expect(!space.isBelowReserve && !space.isExhausted && space.reservedBytes == 30)
+        #expect([false, true].map { space.spareBytes(sharedBy: 1, isShort: $0) } == [.max, 0])
+    }
+
+    @Test func `one member at a time uses the reserve`() {
+        let budget = MemoryBudget(bytes: 1000)
+        let owners = (0..<2).map { _ in ValueJob.Owner(ValueDirectory(StorageDisk())) }
+        #expect(owners.map(budget.claimReserve) == [true, false])
+        budget.releaseReserve(of: owners[1])
+        #expect(!budget.claimReserve(for: owners[1]))
+        budget.close(owners[0])
+        #expect(budget.claimReserve(for: owners[1]))
     }
 }

@@ -118,6 +118,17 @@ extension LocalSnapshots {
         needsFresh = true
     }
 
+    /// Requests a snapshot that lets go of value files on a full disk. No transfer delays it, and one that has failed is repeated.
+    /// - Parameter hasNewFiles: Whether files have become empty since the last snapshot began.
+    mutating func requestToFreeFiles(hasNewFiles: Bool, at now: MonotonicTime) {
+        let hasFailed: Bool = retryLogBytes > 0
+        guard inProgress == nil, hasFailed ? now >= reclaimAttempt.retryAt : hasNewFiles else {
+            return
+        }
+        reclaimAttempt = (logBytes, now + .seconds(10))
+        needsFresh = true
+    }
+
     /// A follower that is being sent the newest snapshot needs it and the log after it, but it may not delay the next for ever.
     private func mayReplaceNewest(isSending: Bool, rank: Int) -> Bool {
         !isSending || logBytes >= 4 * max(logThreshold(rank), contentBytes)

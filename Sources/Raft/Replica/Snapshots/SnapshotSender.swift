@@ -23,6 +23,14 @@ struct SnapshotSender: Sendable {
         var lastActivity: MonotonicTime
         /// Short at first, because a follower that has just started drops the first parts. It then follows the round-trip time.
         var timeout = SnapshotSender.minimumTimeout
+        /// When the follower last sent a frame of any kind.
+        var lastContact: MonotonicTime
+
+        /// The follower may be silent for longer once it has much of the file: it may be verifying it, at 20 MB/s.
+        var contactDeadline: MonotonicTime {
+            lastContact + SnapshotSender.maximumTimeout
+                + Interval(nanoseconds: 50 * UInt64(acknowledged))
+        }
     }
 
     private let partBytes: Int
@@ -30,6 +38,8 @@ struct SnapshotSender: Sendable {
     private var transfers: [Transfer] = []
     /// The followers that wait for the next snapshot, because the newest is damaged.
     private var waiting: [MemberID] = []
+    /// The followers whose transfers were cancelled because they were silent.
+    private var silent: [MemberID] = []
     /// The last snapshot that each follower has acknowledged in full. Never iterated.
     private var delivered: [MemberID: Snapshot] = [:]
 
@@ -41,6 +51,9 @@ struct SnapshotSender: Sendable {
 
     /// True while at least one transfer is in progress.
     var isSending: Bool { !transfers.isEmpty }
+
+    /// True if ``heard(from:at:)`` has anything to do.
+    var tracksContact: Bool { !transfers.isEmpty || !silent.isEmpty }
 
     /// When ``retransmit(at:)`` next has something to do.
     var deadline: MonotonicTime? { transfers.map { $0.lastActivity + $0.timeout }.min() }
@@ -60,7 +73,8 @@ struct SnapshotSender: Sendable {
         _ snapshot: Snapshot, to follower: MemberID, at now: MonotonicTime
     ) -> [LogReader.Job] {
         cancel(follower)
-        transfers.append(Transfer(follower: follower, snapshot: snapshot, lastActivity: now))
+        transfers.append(
+            Transfer(follower: follower, snapshot: snapshot, lastActivity: now, lastContact: now))
         let reads = fillWindow(of: transfers.count - 1)
         // The follower may have rejected this file as corrupt, or only have asked twice. Reading the file tells which,
         // and costs far less than taking a new snapshot.
@@ -107,6 +121,30 @@ struct SnapshotSender: Sendable {
         return reads
     }
 
+    /// Cancels the transfers to followers that are down, so that they do not delay snapshots or keep old files.
+    /// - Returns: The jobs that close the snapshots which no other follower is being sent.
+    mutating func cancelSilent(at now: MonotonicTime) -> [LogReader.Job] {
+        var jobs: [LogReader.Job] = []
+        for transfer in transfers where now >= transfer.contactDeadline {
+            cancel(transfer.follower)
+            silent.append(transfer.follower)
+            guard !transfers.contains(where: { $0.snapshot == transfer.snapshot }) else { continue }
+            jobs.append(.snapshot(.close(transfer.snapshot.last.index)))
+        }
+        return jobs
+    }
+
+    /// Records that a frame has arrived.
+    /// - Returns: True if the sender's last transfer was cancelled because it was silent.
+    mutating func heard(from follower: MemberID, at now: MonotonicTime) -> Bool {
+        if let index = transfers.firstIndex(where: { $0.follower == follower }) {
+            transfers[index].lastContact = now
+        }
+        guard let index = silent.firstIndex(of: follower) else { return false }
+        silent.remove(at: index)
+        return true
+    }
+
     private mutating func fillWindow(of index: Int) -> [LogReader.Job] {
         var transfer = transfers[index]
         var reads: [LogReader.Job] = []
@@ -136,16 +174,21 @@ struct SnapshotSender: Sendable {
         return waiting
     }
 
-    mutating func cancel(_ follower: MemberID) { transfers.removeAll { $0.follower == follower } }
+    mutating func cancel(_ follower: MemberID) {
+        transfers.removeAll { $0.follower == follower }
+        silent.removeAll { $0 == follower }
+    }
 
     /// Cancels the transfers to everyone but the given peers.
     mutating func cancelAll(except peers: [Peer]) {
         transfers.removeAll { transfer in !peers.contains { $0.id == transfer.follower } }
+        silent.removeAll { follower in !peers.contains { $0.id == follower } }
     }
 
     /// Cancels all transfers, including postponed ones.
     mutating func stepDown() {
         transfers.removeAll()
         waiting.removeAll()
+        silent.removeAll()
     }
 }

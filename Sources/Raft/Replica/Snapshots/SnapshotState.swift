@@ -5,4 +5,9 @@ struct SnapshotState: Sendable {
     var local: LocalSnapshots
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
+    /// What a member with value files needs to free space, besides a snapshot. See ``ValueSpace/Reserve``.
+    var valueReserve: Int = 0
+
+    /// The disk space that the log must leave free.
+    var reserve: Int { local.nextSizeBound + valueReserve }
 }

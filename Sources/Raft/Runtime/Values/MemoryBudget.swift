@@ -14,6 +14,8 @@ public final class MemoryBudget: Sendable {
     private struct State {
         var bytes: Int
         var accounts: [(owner: ValueJob.Owner, statistics: ValueStatistics)] = []
+        /// The state whose compaction uses the reserve of disk space. Nodes that share a budget usually share a disk.
+        var reserveHolder: ValueJob.Owner?
     }
 
     /// The most memory for cached values, however much of ``bytes`` is free.
@@ -68,7 +70,23 @@ public final class MemoryBudget: Sendable {
         }
     }
 
+    /// The number of states that use the budget.
+    var stateCount: Int { state.withLock { $0.accounts.count } }
+
+    /// - Returns: False if another state is using the reserve of disk space.
+    func claimReserve(for owner: ValueJob.Owner) -> Bool {
+        state.withLock { state in
+            if state.reserveHolder == nil { state.reserveHolder = owner }
+            return state.reserveHolder === owner
+        }
+    }
+
+    func releaseReserve(of owner: ValueJob.Owner) {
+        state.withLock { if $0.reserveHolder === owner { $0.reserveHolder = nil } }
+    }
+
     func close(_ owner: ValueJob.Owner) {
+        releaseReserve(of: owner)
         state.withLock { $0.accounts.removeAll { $0.owner === owner } }
     }
 }

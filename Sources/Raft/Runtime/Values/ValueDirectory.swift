@@ -219,6 +219,9 @@ package final class ValueDirectory: Sendable {
 
     // MARK: Writing
 
+    /// Asks the file system how much space is free; nil if it does not tell.
+    var freeBytes: Int? { fileSystem.space()?.freeBytes }
+
     /// Writes chunks and makes them durable. After an error, the same chunks can be written again.
     func write(_ chunks: [ValueChunk]) throws(FileError) {
         let createsFile: Bool = chunks.contains { $0.offset == 0 }

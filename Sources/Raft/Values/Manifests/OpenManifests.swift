@@ -7,6 +7,8 @@ struct OpenManifests: Sendable {
         let manifest: Manifest
         /// Whether it has been read since the last snapshot was finished.
         var isInUse: Bool
+        /// Whether a client has read some of it for a backup.
+        let hasClient: Bool
     }
 
     private var open: [Open] = []
@@ -19,11 +21,13 @@ struct OpenManifests: Sendable {
     /// - Returns: nil if the snapshot is not a manifest.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     mutating func read(
-        _ index: LogIndex, from offset: Int, count: Int, in fileSystem: any FileSystem,
-        _ values: ValueDirectory
+        _ index: LogIndex, from offset: Int, count: Int, isForClient: Bool = false,
+        in fileSystem: any FileSystem, _ values: ValueDirectory
     ) throws(RaftError) -> [UInt8]? {
         let manifest: Manifest
+        var hasClient: Bool = isForClient
         if let position = open.firstIndex(where: { $0.index == index }) {
+            if open[position].hasClient { hasClient = true }
             manifest = open.remove(at: position).manifest
         } else if let opened = try Manifest(SnapshotStore.path(index), in: fileSystem, values) {
             manifest = opened
@@ -39,8 +43,19 @@ struct OpenManifests: Sendable {
             throw error
         }
         if open.count == Self.maximumCount { open.removeFirst() }
-        open.append(Open(index: index, manifest: manifest, isInUse: range.upperBound < size))
+        open.append(
+            Open(
+                index: index, manifest: manifest, isInUse: range.upperBound < size,
+                hasClient: hasClient))
         return bytes
+    }
+
+    /// Closes a manifest that only members have read.
+    /// - Returns: Whether it was open.
+    mutating func close(_ index: LogIndex) -> Bool {
+        let count: Int = open.count
+        open.removeAll { $0.index == index && !$0.hasClient }
+        return open.count < count
     }
 
     /// Closes those that have not been read since the last call, have been read to their end, or have failed.

@@ -15,8 +15,8 @@ struct ValueCollector {
         var paths: [String] = try SnapshotStore.indexes(in: fileSystem).map(SnapshotStore.path)
         if paths.isEmpty {
             // Until a peer has repaired the member, its damaged snapshot may be all that is left of the data.
-            paths = ((try? fileSystem.list(SnapshotStore.directory)) ?? [])
-                .filter { $0.hasSuffix(".damaged") }.map { "\(SnapshotStore.directory)/\($0)" }
+            paths = try SnapshotStore.indexes(in: fileSystem, named: SnapshotStore.damagedPath)
+                .map(SnapshotStore.damagedPath)
         }
         var named: Set<UInt32> = []
         for path in paths {

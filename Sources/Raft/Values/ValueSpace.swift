@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Knows the free space on the disk of a member's value files, and how much of it compaction may use.
+///
+/// Freeing space takes space: compaction copies the live values of a file, and only the next snapshot lets go of that file.
+struct ValueSpace {
+    /// What a member must be able to write in order to free space.
+    struct Reserve {
+        /// An upper bound for the next snapshot, with the values that it has to store.
+        var snapshotBytes: Int = 0
+        /// The log of the commands that delete data.
+        var logBytes: Int = 0
+        /// The largest value file, which compaction may have to copy.
+        var fileBytes: Int = 0
+
+        var total: Int { snapshotBytes + logBytes + fileBytes }
+    }
+
+    var reserve: Reserve = Reserve()
+    /// As of the last measurement, less the values that were waiting to be written; nil if the file system does not tell.
+    private(set) var freeBytes: Int?
+    private var isNew: Bool = false
+    private var isMeasurementWanted: Bool = false
+    /// nil before the first measurement.
+    private var nextMeasurement: MonotonicTime?
+
+    private static var measurementInterval: Interval { .milliseconds(200) }
+
+    /// Whether commands that add data must be refused.
+    var isBelowReserve: Bool { freeBytes.map { $0 < reserve.total } ?? false }
+
+    /// Whether compaction must stop, because the snapshot after it might not fit.
+    var isExhausted: Bool { freeBytes.map { $0 < reserve.snapshotBytes } ?? false }
+
+    /// The bytes that the next compaction pass may copy without the reserve.
+    ///
+    /// The members on a disk share half of what is free above the reserve, and leave the other half to writes.
+    func spareBytes(sharedBy memberCount: Int, isShort: Bool) -> Int {
+        guard let freeBytes else { return isShort ? 0 : .max }
+        return max(0, freeBytes - reserve.total) / 2 / max(1, memberCount)
+    }
+
+    /// The bytes that it may copy with the reserve, which only one of those members may use at a time.
+    var reservedBytes: Int {
+        min(reserve.fileBytes, freeBytes.map { $0 - reserve.snapshotBytes } ?? .max)
+    }
+
+    /// Every write measures the free space. A disk that is short of it needs measurements without writes too.
+    mutating func planMeasurement(isShort: Bool, at now: MonotonicTime) {
+        if let nextMeasurement, !isShort || now < nextMeasurement { return }
+        (isMeasurementWanted, nextMeasurement) = (true, now + Self.measurementInterval)
+    }
+
+    mutating func takeMeasurementRequest() -> Bool { exchange(&isMeasurementWanted, with: false) }
+
+    mutating func measured(freeBytes: Int?) { (self.freeBytes, isNew) = (freeBytes, true) }
+
+    /// Returns true once after each measurement.
+    mutating func takeNews() -> Bool { exchange(&isNew, with: false) }
+}
