@@ -22,7 +22,10 @@ extension PackedTree {
             self.init(root: root, secondary: nil)
             return
         }
-        let isTooLarge: Bool = allocator.cache.map { root.extent.bytes > $0.sortBytes } ?? false
+        // Only a restore evicts while it reads. The keys that a move stages are in memory.
+        let isTooLarge: Bool =
+            allocator.cache.map { $0.files.isRestoring && root.extent.bytes > $0.sortBytes }
+            ?? false
         guard let scores = isTooLarge ? ScoreIndex.build(of: root) : Self.buildScoreIndex(of: root)
         else {
             throw DecodingFailure("elements of a \(type.name) in their order", at: start)

@@ -39,7 +39,7 @@ extension TreeNode {
         }
     }
 
-    /// Bytes that begin with the key of the first element below. This never needs the disk.
+    /// Bytes that begin with the key of the first element below, or with its ``FirstKey``. This never needs the disk.
     var firstKey: ByteView {
         var next: Unmanaged<TreeNode> = unsafe .passUnretained(self)
         while unsafe !next._withUnsafeGuaranteedRef({ $0.branches.isEmpty }) {
@@ -48,14 +48,21 @@ extension TreeNode {
                 unsafe .passUnretained($0.branches[0].node)
             }
         }
-        return unsafe next._withUnsafeGuaranteedRef { $0.run?.firstKey ?? $0.page }
+        return unsafe next._withUnsafeGuaranteedRef { $0.run?.firstKey.view ?? $0.page }
+    }
+
+    /// Loads the first run below if ``firstKey`` is too short to be compared with a key of the same word.
+    func loadFirstKey(toCompareWith key: ElementKey) {
+        var node: TreeNode = self
+        while !node.branches.isEmpty { node = node.branches[0].node }
+        if node.run?.firstKey.isTooShort(toCompareWith: key, type) == true { node.use() }
     }
 
     @inline(__always)
     fileprivate var summary: (word: UInt64, extent: Extent, contents: ByteView) {
         guard type != .list else { return (0, extent, page) }
         guard !branches.isEmpty else {
-            let page: ByteView = run?.firstKey ?? page
+            let page: ByteView = run?.firstKey.view ?? page
             return (page.count > 0 ? page[page.run(at: 0)].leadingWord : 0, extent, page)
         }
         guard type != .stream else { return (branches[0].word, extent, branches[0].contents) }

@@ -66,6 +66,7 @@ extension TreeNode {
             let middle = (lower + upper) / 2
             var isBefore = branches[middle].word == key.word
             if isBefore {
+                if allocator.isTiered { branches[middle].node.loadFirstKey(toCompareWith: key) }
                 let first =
                     type == .stream && !allocator.isTiered
                     ? branches[middle].contents : branches[middle].node.firstKey

@@ -68,6 +68,10 @@ extension KVStore: TieredStateMachine {
             $0 + ($1?.store.shards.indexBytes ?? 0)
         }
         cache.gate.unreportedCount = 0
+        // A manifest in progress may have an earlier version.
+        if !cache.shortensFirstKeys, version >= Self.selfHealingVersion {
+            cache.shortensFirstKeys = cache.files.manifest == nil
+        }
         cache.report()
     }
 }

@@ -14,7 +14,7 @@ internal import Raft
 /// | tree | 2, the size of the secondary tree in 8; for a hash with field TTLs, ``FieldExpiry`` in 24 | the runs, and then those of the secondary tree |
 ///
 /// A run is a reference and a note: its element count in 4 bytes, the digest and the power of its ``Extent`` in 8 each, and its
-/// first key. The runs of a sorted set's index are kept without being content.
+/// ``FirstKey``. The runs of a sorted set's index are kept without being content.
 enum ManifestEntry {
     private enum Form: UInt8 { case inline, cell, tree }
 
@@ -107,7 +107,7 @@ enum ManifestEntry {
             $0.write(UInt32(node.extent.count))
             $0.write(node.extent.digest)
             $0.write(node.extent.power)
-            $0.write(counted: run.firstKeyBytes)
+            $0.write(counted: run.firstKey.bytes)
         }
     }
 

@@ -18,10 +18,10 @@ internal import Raft
     @safe @exclusivity(unchecked) private var countedBytes: UInt32 = 0
     @safe @exclusivity(unchecked) var address: ValueAddress?
     var pendingLoad: PendingLoad?
-    /// The first element without its value; empty in a list. Valid while there is an address.
-    private(set) var firstKeyBytes: [UInt8] = []
+    /// Valid while there is an address.
+    private(set) var firstKey: FirstKey = FirstKey()
 
-    /// The memory of this object and its key.
+    /// The memory of this object, without the bytes of its key.
     private static var overheadBytes: Int { 160 }
 
     init(of node: TreeNode, in cache: ValueCache) {
@@ -33,7 +33,8 @@ internal import Raft
 
     init(of node: TreeNode, at address: ValueAddress, firstKey: [UInt8], in cache: ValueCache) {
         unsafe (self.node, self.cache) = (node, cache)
-        (self.address, firstKeyBytes, isCold) = (address, firstKey, true)
+        (self.address, isCold) = (address, true)
+        keep(FirstKey(stored: firstKey, node.type, isShortened: cache.shortensFirstKeys))
         register()
         cache.coldBytes += node.extent.bytes
     }
@@ -54,11 +55,13 @@ internal import Raft
         }
         if let address { cache.files.release(address) }
         cache.unregister(self)
-        cache.allocator.nodeBytes -= Self.overheadBytes
+        cache.allocator.nodeBytes -= Self.overheadBytes + firstKey.bytes.count
     }
 
-    /// Valid until the run is stored again.
-    var firstKey: ByteView { unsafe firstKeyBytes.withUnsafeBytes { unsafe ByteView($0) } }
+    private func keep(_ key: FirstKey) {
+        unsafe cache.allocator.nodeBytes += key.bytes.count - firstKey.bytes.count
+        firstKey = key
+    }
 
     // MARK: Reading and changing
 
@@ -113,13 +116,8 @@ internal import Raft
     func store() -> ValueAddress {
         if let address { return address }
         let node: TreeNode = unsafe node
-        let first: ByteView = node.firstKey
-        firstKeyBytes =
-            switch node.type {
-            case .list, .string, .none: []
-            case .set, .sortedSet: first.element(at: 0, node.type).bytes.bytes
-            case .hash, .stream: first[0..<first.run(at: 0).upperBound].bytes + [0]
-            }
+        keep(
+            FirstKey(ofPage: node.firstKey, node.type, isShortened: unsafe cache.shortensFirstKeys))
         let stored: ValueAddress = unsafe cache.files.append { writer in
             for branch in node.branches {
                 unsafe writer.bytes.append(contentsOf: branch.node.page.buffer)

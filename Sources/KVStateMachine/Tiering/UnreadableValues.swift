@@ -3,7 +3,7 @@
 internal import Raft
 
 extension KVStore {
-    /// Removes each key whose value, or a part of it, cannot be read.
+    /// Removes each key whose value, or a part of it, cannot be read. The index of a sorted set is rebuilt instead.
     /// - Returns: The database and the name of each such key.
     public mutating func removeUnreadableValues() -> [String] {
         guard let files = allocator.cache?.files else { return [] }
@@ -11,7 +11,7 @@ extension KVStore {
         for database in 0..<UInt8(max(1, databases.count)) {
             withDatabase(database) { store in
                 store.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
-                    if !entry.isReadable(from: files) { lost.append((database, entry.key.bytes)) }
+                    if !entry.salvage(from: files) { lost.append((database, entry.key.bytes)) }
                     return true
                 }
             }
@@ -40,16 +40,27 @@ extension KVStore {
 }
 
 extension Entry {
-    fileprivate func isReadable(from files: ValueFiles) -> Bool {
+    /// - Returns: Whether the whole value can be read afterwards.
+    fileprivate func salvage(from files: ValueFiles) -> Bool {
         guard let tree else { return !isEvictable || cell.address.map(files.isReadable) ?? true }
+        guard tree.isRootReadable(from: files) else { return false }
+        guard tree.secondary?.isRootReadable(from: files) == false else { return true }
+        guard tree.type == .sortedSet, let index = ScoreIndex.build(of: tree.root) else {
+            return false
+        }
+        tree.replaceSecondary(with: PackedTree(root: index, secondary: nil))
+        _ = tree.takeRemoved()
+        tree.prepareForEviction()
+        return true
+    }
+}
+
+extension PackedTree {
+    fileprivate func isRootReadable(from files: ValueFiles) -> Bool {
         var isReadable: Bool = true
-        for elements in [tree.elements, tree.secondary?.elements] {
-            elements?.visitRuns(0..<Int.max) { node, _ in
-                if let address = node.run?.address, !files.isReadable(address) {
-                    isReadable = false
-                }
-                return isReadable
-            }
+        elements.visitRuns(0..<Int.max) { node, _ in
+            if let address = node.run?.address { isReadable = files.isReadable(address) }
+            return isReadable
         }
         return isReadable
     }

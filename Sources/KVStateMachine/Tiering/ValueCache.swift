@@ -40,6 +40,8 @@ internal import Raft
     @safe @exclusivity(unchecked) var probe: ValueProbe = ValueProbe()
     @safe @exclusivity(unchecked) var gate: ApplyGate = ApplyGate()
     var compaction: ValueCompaction?
+    /// See ``FirstKey``.
+    var shortensFirstKeys: Bool
     /// All runs, cold or not.
     private(set) var runs: [Evictable] = []
     /// The items that are in memory.
@@ -69,6 +71,7 @@ internal import Raft
         loadBytes = isTiny ? 16 << 10 : min(16 << 20, max(1 << 20, files.budget.bytes / 64))
         commandBytes = isTiny ? loadBytes : 4 * loadBytes
         leases = LeaseTable(limit: loadBytes)
+        shortensFirstKeys = files.restoredVersion >= KVStore.selfHealingVersion
     }
 
     /// The memory for sorting the members of a sorted set during a restore.

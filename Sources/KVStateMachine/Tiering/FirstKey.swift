@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a cold run keeps of its first element, so that a search can tell whether to enter the run.
+///
+/// The bytes are those of the element without its value. From machine version 15 on, a long name is cut off, and one more byte
+/// follows the element to say so. Earlier releases would take such a name in a manifest for the whole one.
+struct FirstKey {
+    /// Empty in a list.
+    private(set) var bytes: [UInt8] = []
+
+    /// The length of a name that has been cut off.
+    private static var prefixBytes: Int { 128 }
+
+    init() {}
+
+    /// Takes the bytes from a manifest.
+    init(stored: [UInt8], _ type: KVType, isShortened: Bool) {
+        bytes = stored
+        guard isShortened, !stored.isEmpty, !isPrefix(type) else { return }
+        self = unsafe stored.withUnsafeBytes {
+            FirstKey(ofPage: unsafe ByteView($0), type, isShortened: true)
+        }
+    }
+
+    /// - Parameter isShortened: Whether a long name may be cut off.
+    init(ofPage page: ByteView, _ type: KVType, isShortened: Bool) {
+        guard type != .list else { return }
+        let element: Element = page.element(at: 0, type)
+        let isCut: Bool = isShortened && element.name.count > Self.prefixBytes
+        let name: ByteView = isCut ? element.name[0..<Self.prefixBytes] : element.name
+        let word: UInt64 = page[page.run(at: 0)].leadingWord
+        bytes = ElementKey(score: word, name).withElement(type) { $0.bytes + (isCut ? [1] : []) }
+    }
+
+    /// Valid as long as this value is unchanged.
+    var view: ByteView { unsafe bytes.withUnsafeBytes { unsafe ByteView($0) } }
+
+    private func isPrefix(_ type: KVType) -> Bool { view.endOfElement(at: 0, type) < bytes.count }
+
+    /// Whether only the whole element can tell if it comes before a key with the same ``ElementKey/word``.
+    func isTooShort(toCompareWith key: ElementKey, _ type: KVType) -> Bool {
+        guard isPrefix(type) else { return false }
+        let prefix: ByteView = view.element(at: 0, type).name
+        return key.name.count > prefix.count && key.name[0..<prefix.count] == prefix
+    }
+}
