@@ -9,8 +9,7 @@ internal import RaftSimulation
 package final class ShardedRun {
     static let command: String = "raftsim sharded"
     static let workload: SimulationWorkload<KVStore> = SimulationWorkload(
-        features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue)
-            + KnownFault.allCases.map(\.rawValue),
+        features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue),
         script: {
             ShardedRun(on: $0, $1).run()
         })

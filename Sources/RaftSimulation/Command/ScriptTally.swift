@@ -7,17 +7,15 @@ struct ScriptTally: Sendable {
     private let features: [String]
     /// The number of seeds that have exercised each two features.
     private var pairs: [[Int]]
-    private var expectedFailures: [(name: String, seeds: Int, first: UInt64?)]
 
     init(like result: ScriptResult) {
         points = result.points.map { ($0.name, (0, 0)) }
         totals = result.totals.map { ($0.name, 0) }
         features = result.features.map(\.name)
         pairs = result.features.map { _ in result.features.map { _ in 0 } }
-        expectedFailures = result.expectedFailures.map { ($0.name, 0, nil) }
     }
 
-    mutating func add(_ result: ScriptResult, of seed: UInt64) {
+    mutating func add(_ result: ScriptResult) {
         for (index, total) in result.totals.enumerated() { totals[index].count += total.count }
         for (index, point) in result.points.enumerated() where point.count > 0 {
             points[index].found.count += point.count
@@ -27,32 +25,18 @@ struct ScriptTally: Sendable {
         for row in exercised {
             for column in exercised { pairs[row][column] += 1 }
         }
-        for (index, failure) in result.expectedFailures.enumerated() where failure.isSeen {
-            expectedFailures[index].seeds += 1
-            expectedFailures[index].first = expectedFailures[index].first ?? seed
-        }
     }
 
-    /// The points, pairs and expected failures that no seed has reached.
+    /// The points and pairs that no seed has reached.
     var missing: [String] {
         let missingPairs: [String] = features.indices.flatMap { row in
             (0..<row).filter { pairs[row][$0] == 0 }.map { "\(features[$0]) with \(features[row])" }
         }
         return points.filter { $0.found.count == 0 }.map(\.name) + missingPairs
-            + expectedFailures.filter {
-                $0.first == nil
-            }.map { "expected failure \($0.name)" }
     }
 
     /// The totals as fields of the summary line, each after a space.
     var totalsText: String { totals.map { " \($0.name)=\($0.count)" }.joined() }
-
-    /// One line for each known fault that a seed has shown.
-    var expectedFailuresText: String {
-        expectedFailures.compactMap { name, seeds, first in
-            first.map { "expected failure \(name): seeds=\(seeds) first_seed=\($0)\n" }
-        }.joined()
-    }
 
     var pairsText: String {
         func cell(_ number: Int, _ width: Int = 6) -> String {

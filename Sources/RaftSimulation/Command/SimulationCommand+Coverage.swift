@@ -23,7 +23,7 @@ extension SimulationCommand where Machine: ~Copyable {
         let sum = tally.withLock { $0 }
         console.output(Self.table(sum))
         if let script = sum.script {
-            console.output(script.pairsText + script.expectedFailuresText)
+            console.output(script.pairsText)
         }
         if let seed = sum.failures.first {
             let replay = replayCommand(seed, profile)

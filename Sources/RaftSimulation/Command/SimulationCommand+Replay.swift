@@ -22,9 +22,7 @@ extension SimulationCommand where Machine: ~Copyable {
             console.output(doubts(about: wanted.simulation, report))
             console.output("shrink:   \(name) shrink \(wanted.argument)\n")
         } else {
-            let expected: [String] =
-                report.script?.expectedFailures.filter(\.isSeen).map(\.name) ?? []
-            console.output(expected.map { "expected failure \($0)\n" }.joined() + "passed\n")
+            console.output("passed\n")
         }
         // Last: what was found must not be lost to a file that cannot be written.
         if let path = arguments.text(.html),

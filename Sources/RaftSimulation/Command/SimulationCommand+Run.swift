@@ -96,7 +96,7 @@ extension SimulationCommand where Machine: ~Copyable {
     private func summary(
         _ sum: SweepTally, _ wall: UInt64, jobs: Int
     ) -> String {
-        var text: String = sum.script?.expectedFailuresText ?? ""
+        var text: String = ""
         if sum.failures.count > Self.shownFailures {
             let others = sum.failures.dropFirst(Self.shownFailures)
             text += "also failed: seeds "

@@ -75,7 +75,7 @@ struct SweepTally: Sendable {
         Self.add(report.crashMarks, to: &crashMarks)
         if let result = report.script {
             script = script ?? ScriptTally(like: result)
-            script?.add(result, of: report.seed)
+            script?.add(result)
         }
         samples.append(
             Sample(

@@ -63,8 +63,6 @@ package struct ScriptResult: Sendable {
     package var points: [(name: String, count: Int)] = []
     /// Whether each feature has had an effect in the run.
     package var features: [(name: String, isExercised: Bool)] = []
-    /// The known faults of the product, each with whether the run has shown it.
-    package var expectedFailures: [(name: String, isSeen: Bool)] = []
 
     package init() {}
 }

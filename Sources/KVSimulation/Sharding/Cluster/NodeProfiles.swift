@@ -48,14 +48,6 @@ extension NamedProfile {
             return profile
         }
         return [sharded, features, careless]
-            + KnownFault.allCases.map { fault in
-                NamedProfile(fault.rawValue, summary: "like sharded, and this known fault fails") {
-                    seed in
-                    var profile: SimulationProfile = sharded.draw(seed)
-                    profile.features.append(fault.rawValue)
-                    return profile
-                }
-            }
     }
 }
 

@@ -32,7 +32,7 @@ final class ShardedCluster {
         scheduler = directory.scheduler
         violations.scheduler = scheduler
         random = SplitMix64(seed: directory.seed).split("processes")
-        findings = Findings(directory.profile, scheduler)
+        findings = Findings(scheduler)
         groups = GroupChecker(scheduler, violations)
         directory.scriptedFront?.serverFactory = { [unowned self] id, _ in startProcess(on: id) }
         follow(directory, as: .directory)

@@ -37,18 +37,13 @@ final class FullDiskDrill {
         if count < limit, isDeleted, succeeds(["SET", key(0), value], withinSeconds: 20) {
             return cluster.findings.reach(.diskFreed)
         }
-        // If the log has no room either, not even the deletion is committed.
-        let isFull: Bool =
-            disks.contains { $0.usedBytes > capacity / 10 * 9 }
-            && ["NOSPACE", "INDOUBT"].contains(lastError)
-        cluster.findings.report(
-            "writes resume after most data on a full disk is deleted",
-            found:
-                "\(lastError ?? "no error"); \(disks.map(\.usedBytes)) of \(capacity) bytes are used after \(count) writes and a \(isDeleted ? "successful" : "failed") DEL",
-            expected: "a successful write within 20 s",
-            as: 1..<limit ~= count && isFull
-                && cluster.directory.profile.valueFiles.isEnabled ? .diskStaysFull : nil
-        )
+        guard !cluster.scheduler.isOver else { return }
+        cluster.scheduler.fail(
+            SimulationFailure(
+                property: "writes resume after most data on a full disk is deleted",
+                found:
+                    "\(lastError ?? "no error"); \(disks.map(\.usedBytes)) of \(capacity) bytes are used after \(count) writes and a \(isDeleted ? "successful" : "failed") DEL",
+                expected: "a successful write within 20 s"))
     }
 
     private func key(_ number: Int) -> String { "filler:\(number)\(ShardedWorkloads.tags[0])" }
