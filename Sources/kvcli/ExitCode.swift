@@ -57,7 +57,7 @@ struct Complaint: Error {
             case .notExecuted(_, let message) where message.contains("skip-command"): ""
             case .notExecuted:
                 "The command had no effect. Repeat it when a majority of the members is up."
-                    + " See: kvcli endpoint status"
+                    + " See: kvcli endpoint status, and in a sharded cluster kvcli group status"
             case .timeout:
                 "The command had no effect. Raise --timeout, or see: kvcli endpoint health"
             case .connectionLost: "The command had no effect, so you can repeat it."

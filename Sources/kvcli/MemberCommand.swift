@@ -63,7 +63,7 @@ struct MemberCommand: Equatable {
                 "added a member at \(words[0]). Start it on that machine with\n"
                     + "  kvd --data-dir DIR --peer-address \(words[0]) --join HOST:PORT\n"
                     + "where HOST:PORT is the peer address of any existing member"
-            case .remove: "removed member \(words[0]); its process exits by itself"
+            case .remove: "removed member \(words[0]); if its process is running, it exits"
             case .promote: "member \(words[0]) becomes a voter as soon as it has caught up"
             case .demote: "member \(words[0]) is now a learner"
             case .move: "the peer address of member \(words[0]) is now \(words[1])"

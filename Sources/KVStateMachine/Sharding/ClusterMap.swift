@@ -38,17 +38,25 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         /// The encoded `Invitation`; empty for an initial member, and once the directory exists.
         package var invitation: [UInt8]
         package var state: State = .planned
-        /// True once the group's leader has reported that the member votes. Otherwise nil.
+        /// True once the group's leader has reported that the member votes. Until then it is false
+        /// for a member that was added at ``KVStore/selfHealingVersion``, and otherwise nil.
         var hasVote: Bool?
 
         /// False if the member may still be catching up as a learner.
         package var isKnownVoter: Bool { addedAt == 0 || hasVote == true }
 
-        package init(node: MemberID, member: MemberID, addedAt: UInt64, invitation: [UInt8]) {
+        /// True if the member was added as a learner, and no leader has reported its vote yet.
+        package var isLearner: Bool { hasVote == false }
+
+        package init(
+            node: MemberID, member: MemberID, addedAt: UInt64, invitation: [UInt8],
+            isLearner: Bool = false
+        ) {
             self.node = node
             self.member = member
             self.addedAt = addedAt
             self.invitation = invitation
+            hasVote = isLearner ? false : nil
         }
     }
 

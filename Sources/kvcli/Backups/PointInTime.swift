@@ -53,7 +53,7 @@ struct PointInTime {
             let limit: Duration = text.hasPrefix("CLUSTERDOWN") ? arguments.timeout : .seconds(600)
             guard reply.isPassingError, failures < 8, .now - start < limit else {
                 throw Complaint(
-                    "cannot get a snapshot of all groups (\(text)). To copy one replica's data, which may be out of date, add --consistency stale",
+                    "cannot get a snapshot of all groups (\(text)). See: kvcli group status. To copy one replica's data, which may be out of date, add --consistency stale",
                     .noLeader)
             }
             for _ in 0...failures { ImportCommand.pause() }

@@ -82,7 +82,7 @@ enum GroupCommand: Equatable {
             )
         case ("group", "repair", _):
             throw Arguments.usage(
-                "usage: group repair ID [--from-backup FILE|--empty] [--force] [--yes]")
+                "usage: group repair ID [--from-backup FILE|--empty] [--force] [--dry-run] [--yes]")
         case ("slots", "move", 3) where has("--to"):
             let group = try Self.number(values["--to"] ?? "", "group ID")
             self = change(.move(try Self.slots(words[2]), to: group))

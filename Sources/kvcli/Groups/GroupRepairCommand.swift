@@ -47,7 +47,8 @@ struct GroupRepairCommand {
         case .nothing: request.append("EMPTY")
         case .backup(let path):
             parts = try self.parts(
-                in: path, for: try call(request + ["EMPTY", "DRYRUN"], on: link))
+                in: BackupFolder.backup(at: path),
+                for: try call(request + ["EMPTY", "DRYRUN"], on: link))
             notes = parts.prefix(1).map {
                 "the data comes from the backup of \(Timestamp(milliseconds: $0.snapshot.entry.time.milliseconds))"
             }
@@ -67,7 +68,8 @@ struct GroupRepairCommand {
         if !flags.isConfirmed {
             guard FileDescriptor.standardInput.isTerminal else {
                 throw Complaint(
-                    "nothing was changed: add --yes if the lost replicas are stopped", .failure)
+                    "nothing was changed: add --yes if the lost replicas are stopped or their data is gone",
+                    .failure)
             }
             try StandardInput.confirm(
                 "Are the lost replicas stopped, and should the group be repaired?")

@@ -184,6 +184,9 @@ import Testing
                 "no other node can take the replicas of node 3: restart it, or add a node",
             ])
         #expect(
+            ClusterWarnings(map: map, downNodes: [nodeID(2), nodeID(3)]).all.contains(
+                "the replicas of node 2 cannot be rebuilt in groups without a majority"))
+        #expect(
             ClusterWarnings(map: map, downNodes: [nodeID(2), nodeID(3)]).all.dropLast().last
                 == "group 2 has no majority: 1 of 3 replicas are reachable")
         map = try ClusterMap(runningOn: 2)

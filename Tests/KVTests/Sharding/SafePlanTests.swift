@@ -61,6 +61,18 @@ import Testing
         #expect(mayRemove())
     }
 
+    @Test func `a dead learner does not count against the majority of its group`() throws {
+        var map = try ClusterMap(runningOn: 6)
+        let learner = ClusterMap.Replica(
+            node: nodeID(4), member: nodeID(4), addedAt: 9, invitation: [], isLearner: true)
+        try map.require(.replicaAdded(group: 1, learner))
+        try map.require(.replicaState(group: 1, member: nodeID(4), .created))
+        let dead: Set<MemberID> = [nodeID(3), nodeID(4)]
+        #expect(map.group(1)?.hasMajority(without: dead) == true)
+        try map.require(.replicaVotes(group: 1, member: nodeID(4), term: 1, plan: map.planNumber))
+        #expect(map.group(1)?.hasMajority(without: dead) == false)
+    }
+
     @Test func `the directory's votes go to other zones, and leave dead nodes`() {
         let map = ClusterMap(zones: "aaaaaaabbbccc".map(String.init))
         var voters = (1...7).map(nodeID)

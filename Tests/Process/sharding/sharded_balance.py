@@ -5,13 +5,15 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 45
+# seconds = 110
 # settings = ["io-threads", "cold"]
 
 import argparse
+import shutil
+import time
 
 import _harness  # noqa: F401
-from cluster import wait_until
+from cluster import free_ports, wait_until
 from script import run, say
 from sharded import (
     TIMEOUT,
@@ -23,7 +25,7 @@ from sharded import (
     select_checks,
     slot_of,
 )
-from sharded_load import contents
+from sharded_load import contents, fill
 
 
 def fill_unevenly(cluster: Sharded) -> None:
@@ -69,8 +71,44 @@ def by_itself() -> None:
         expect_equal(len(contents(cluster)), 8000, "the keys")
 
 
+def small_node() -> None:
+    """With --auto-rebalance, a new node gets only the replicas for which it has room."""
+    settings = {"max_memory": "16mb", "max_memory_policy": "allkeys-lru"}
+    with Sharded(3, 4, auto_rebalance="on", **settings) as cluster:
+        data = fill(cluster.start(), 2000, "v" * 4000)
+        small = cluster.newcomer(*free_ports(2))
+        cluster.configure(small)
+        small.environment["KVD_MAX_MEMORY"] = "3mb"
+        cluster.restart(small)
+
+        def count() -> int:
+            return sum(small.id in group.members for group in cluster.groups())
+
+        wait_until("a replica on the new node", count, TIMEOUT, interval=0.5)
+        cluster.settle()
+        expect_equal(count(), 1, "the new node's replicas")
+        expect_equal(len(contents(cluster)), len(data), "the keys")
+
+
+def node_without_volume() -> None:
+    """With --auto-rebalance, a node does not get back the replicas that it has failed to store."""
+    with Sharded(4, 4, auto_rebalance="on", replace_after="5s") as cluster:
+        broken = cluster.start().followers()[0]
+        broken.kill()
+        shutil.rmtree(broken.data / "groups")
+        (broken.data / "groups").symlink_to(broken.data / "no" / "volume")
+        cluster.restart(broken)
+        wait_until("the healing", lambda: cluster.progress()["steps"], TIMEOUT, interval=0.1)
+        cluster.settle()
+        for _ in range(30):
+            time.sleep(0.5)
+            steps = cluster.progress()["steps"]
+            expect_equal([step for step in steps if b"add a replica" in step], [], "the steps")
+
+
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([on_request, by_itself], options.names))
+    checks = [on_request, by_itself, small_node, node_without_volume]
+    run_checks(select_checks(checks, options.names))
 
 
 if __name__ == "__main__":

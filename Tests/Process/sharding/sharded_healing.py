@@ -140,7 +140,8 @@ def from_backup() -> None:
     """A repair from a backup restores the slots that the group owns now, from whichever group had them."""
     with Sharded(5, 5, replicas=1) as cluster:
         backed_up = fill(cluster.start(), value="old" * 2000)
-        cluster.kvcli("snapshot", "save", cluster.folder / "backup")
+        (backups := cluster.folder / "backups").mkdir()
+        cluster.kvcli("snapshot", "save", backups)
         for move in ((0, 999, 5), (15_000, 16_383, 1)):
             cluster.admin("MOVE", *move)
             cluster.settle()
@@ -150,7 +151,7 @@ def from_backup() -> None:
         text = cluster.kvcli("member", "remove", *groups[4].members, code=1)
         expect("kvcli group repair 5" in text, text)
         expect("--from-backup" in cluster.kvcli("group", "repair", 5, code=1), "no advice")
-        text = repair(cluster, groups[4], "--from-backup", cluster.folder / "backup")
+        text = repair(cluster, groups[4], "--from-backup", backups)
         expect("rebuilt as groups 6, 7" in text, text)
         repair(cluster, groups[3], "--empty")
         data |= {key: value for key, value in backed_up.items() if groups[4].owns(key)}
@@ -292,9 +293,9 @@ def hanging_nodes() -> None:
             member.resume()
 
 
-def full_nodes() -> None:
+def full_nodes(policy: str = "noeviction") -> None:
     """Healing waits for room instead of filling the remaining nodes."""
-    with Sharded(4, 4, replace_after="3s", max_memory="6mb") as cluster:
+    with Sharded(4, 4, replace_after="3s", max_memory="6mb", max_memory_policy=policy) as cluster:
         fill(cluster.start(), 1700, "v" * 4000)
         cluster.kill(4)
         cluster.wait_warning("a node with room")
@@ -303,6 +304,11 @@ def full_nodes() -> None:
             wait_healed(cluster, 4)
         expect("OOM" not in str(writer.errors), str(writer.errors[:3]))
         expect_equal(sum(new.id in g.members for g in cluster.groups()), 3, "the new replicas")
+
+
+def full_nodes_without_ttls() -> None:
+    """Healing also waits if the eviction policy finds no keys to evict."""
+    full_nodes("volatile-lru")
 
 
 def body(options: argparse.Namespace) -> None:
@@ -319,6 +325,7 @@ def body(options: argparse.Namespace) -> None:
                 failed_repair,
                 hanging_nodes,
                 full_nodes,
+                full_nodes_without_ttls,
             ],
             options.names,
         )

@@ -28,7 +28,10 @@ struct ClusterWarnings {
             ? "restart it, or run kvcli member remove \(node)"
             : "restart it, or repair its groups and remove it"
         let planner: ClusterPlanner = ClusterPlanner(map, absent: Set(downNodes))
-        if held.contains(where: { planner.replacement(for: node, in: $0.id) == nil }) {
+        if !haveMajorities {
+            warnings.append(
+                "the replicas of node \(node) cannot be rebuilt in groups without a majority")
+        } else if held.contains(where: { planner.replacement(for: node, in: $0.id) == nil }) {
             warnings.append(
                 "no other node can take the replicas of node \(node): restart it, or add a node")
         } else if !held.isEmpty, !deadNodes.contains(node) {
@@ -36,7 +39,7 @@ struct ClusterWarnings {
                 replaceAfter.map {
                     "the replicas of node \(node) are rebuilt once it has been down for \($0.nanoseconds / 1_000_000_000) s"
                 } ?? "--replace-after is off, so node \(node) keeps its replicas: \(removal)")
-        } else if !held.isEmpty, haveMajorities {
+        } else if !held.isEmpty {
             warnings.append(
                 "the replicas of node \(node) wait for other rebuilds, or for a node with room below its --max-memory"
             )

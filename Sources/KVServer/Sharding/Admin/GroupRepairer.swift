@@ -91,6 +91,11 @@ struct GroupRepairer {
             notes.append(
                 "these nodes are up, but their replicas have not loaded their data: \(starting.list())"
             )
+            if request.parts.isEmpty, !running.isEmpty {
+                notes.append(
+                    "they may have newer writes: to use one of them, stop the nodes of the running replicas first"
+                )
+            }
         }
         guard request.isConfirmed || request.isDryRun else {
             return ticket.refuse(

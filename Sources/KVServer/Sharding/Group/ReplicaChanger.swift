@@ -39,7 +39,7 @@ struct ReplicaChanger {
         }
         let isReporting: Bool = reportVoters(roster)
         if let node = roster.nodeWithoutMember {
-            if beginStep() { add(node, to: record.id) }
+            if beginStep() { add(node, to: record.id, reportsVotes: roster.table.supportsHealing) }
             return .time
         }
         let spare: [MemberID] = roster.spareMembers
@@ -95,7 +95,7 @@ struct ReplicaChanger {
     }
 
     /// A member at the same address is replaced, unless it is running.
-    private func add(_ node: MemberID, to group: GroupNumber) {
+    private func add(_ node: MemberID, to group: GroupNumber, reportsVotes: Bool) {
         member.node.changeMembers([.add(address: "\(node)")], after: nil) { [changes] result in
             guard let outcome = try? result.get(), let invitation = outcome.invitations.first else {
                 return
@@ -104,7 +104,7 @@ struct ReplicaChanger {
             invitation.write(to: &writer)
             let replica: ClusterMap.Replica = ClusterMap.Replica(
                 node: node, member: invitation.member, addedAt: outcome.index.rawValue,
-                invitation: writer.bytes)
+                invitation: writer.bytes, isLearner: reportsVotes)
             changes.propose(.replicaAdded(group: group, replica))
         }
     }

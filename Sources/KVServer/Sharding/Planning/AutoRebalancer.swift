@@ -7,6 +7,7 @@ internal import Raft
 final class AutoRebalancer {
     private let member: MemberState
     private let calls: GroupCalls
+    private let survey: CapacitySurvey
     private let onPlan: (ClusterPlan) -> Void
     /// The times in milliseconds of the next check, and before which no slots are planned.
     private var nextCheck: UInt64 = 0
@@ -23,17 +24,23 @@ final class AutoRebalancer {
 
     init(_ member: MemberState, _ calls: GroupCalls, onPlan: @escaping (ClusterPlan) -> Void) {
         (self.member, self.calls, self.onPlan) = (member, calls, onPlan)
+        survey = CapacitySurvey(member, calls)
     }
 
-    func review(_ map: ClusterMap, absent: Set<MemberID>) {
+    /// - Parameter failing: Nodes that get no replicas, because healing would take them away again.
+    func review(_ map: ClusterMap, absent: Set<MemberID>, failing: Set<MemberID>) {
         guard map.isSettled, map.owners.count(of: .directory) == 0,
             member.clusterTime >= map.pausedUntil,
             !map.groups.contains(where: { $0.placement.nodes.contains(where: absent.contains) })
         else { return (nextCheck, unevenCount) = (member.now + Self.interval, 0) }
-        guard member.now >= nextCheck, let table = calls.table else { return }
+        guard member.now >= nextCheck, let table = calls.table,
+            survey.refresh(map.nodes.map(\.id).filter { !absent.contains($0) })
+        else { return }
         nextCheck = member.now + Self.interval
         var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
-        planner.balanceReplicas()
+        planner.balanceReplicas { node, group, placements in
+            !failing.contains(node) && survey.hasRoom(on: node, for: group, in: placements)
+        }
         guard !planner.hasChanges else { return onPlan(planner.plan) }
         guard member.now >= restsUntil, member.view.supports(KVStore.selfHealingVersion) else {
             return

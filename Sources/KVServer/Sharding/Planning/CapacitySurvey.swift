@@ -11,11 +11,19 @@ struct NodeCapacity: Codable, Sendable {
     }
 
     let limit: Int?
+    /// True if the node's policy can evict nearly all of its keys.
     let evicts: Bool
     let replicas: [Replica]
 
     init(_ dataLimit: DataLimit, _ reports: [GroupReport]) {
-        (limit, evicts) = (dataLimit.own, dataLimit.policy != .noEviction)
+        let keys: Int = reports.reduce(0) { $0 + $1.statistics.keys }
+        let keysWithTTL: Int = reports.reduce(0) { $0 + $1.statistics.keysWithDeadline }
+        limit = dataLimit.own
+        switch dataLimit.policy {
+        case .noEviction: evicts = false
+        case .volatileTTL, .volatileLRU: evicts = 10 * keysWithTTL > 9 * keys
+        case .allKeysLRU: evicts = true
+        }
         replicas = reports.map { Replica(group: $0.group, bytes: $0.statistics.datasetBytes) }
     }
 }
@@ -59,10 +67,12 @@ final class CapacitySurvey {
     }
 
     /// True if a node's planned replicas and one more fill at most nine tenths of its limit.
-    func hasRoom(on node: MemberID, for group: GroupNumber, in plan: ClusterPlan) -> Bool {
+    func hasRoom(on node: MemberID, for group: GroupNumber, in placements: [ClusterMap.Placement])
+        -> Bool
+    {
         guard let capacity = nodes[node] else { return !isSupported }
         guard let limit = capacity.limit else { return true }
-        let held: [ClusterMap.Placement] = plan.placements.filter {
+        let held: [ClusterMap.Placement] = placements.filter {
             $0.group == group || $0.nodes.contains(node)
         }
         return held.reduce(0) { $0 + sizes[$1.group, default: 0] } <= 0.9 * Double(limit)

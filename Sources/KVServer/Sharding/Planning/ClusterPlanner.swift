@@ -81,8 +81,10 @@ package struct ClusterPlanner {
         balanceSlots()
     }
 
-    mutating func balanceReplicas() {
-        placer.balanceReplicas(&plan.placements)
+    mutating func balanceReplicas(
+        where isFit: (MemberID, GroupNumber, [ClusterMap.Placement]) -> Bool = { _, _, _ in true }
+    ) {
+        placer.balanceReplicas(&plan.placements, where: isFit)
         placer.balanceLeaders(&plan.placements)
     }
 

@@ -6,14 +6,16 @@ internal import Raft
 // What the map says about a group's majority. The map lags behind the group's own log.
 extension ClusterMap.Group {
     /// The replicas that have been created, and how many of them are on nodes that are present.
+    ///
+    /// A learner that is not running is left out, because the group does not need it.
     func replicaCounts(without absent: Set<MemberID>) -> (running: Int, all: Int) {
-        let members: [ClusterMap.Replica] = replicas.filter {
-            $0.state != .planned || $0.addedAt == 0
-        }
-        let running: Int = members.count {
+        let running: [ClusterMap.Replica] = replicas.filter {
             ($0.state == .created || $0.state == .leaving) && !absent.contains($0.node)
         }
-        return (running, members.count)
+        let missing: Int = replicas.count {
+            !running.contains($0) && !$0.isLearner && ($0.state != .planned || $0.addedAt == 0)
+        }
+        return (running.count, running.count + missing)
     }
 
     /// True if the group probably has a majority. That is good enough to report on it, and to add replicas.

@@ -62,7 +62,7 @@ struct MapCoordinator {
             return
         }
         heal(map, status)
-        rebalancer?.review(map, absent: health.absent)
+        rebalancer?.review(map, absent: health.absent, failing: healer.failingNodes)
         removeRetiredGroups(map)
         if member.clusterTime >= map.pausedUntil { startMoves(map, places) }
     }

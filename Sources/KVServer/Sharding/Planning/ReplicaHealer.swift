@@ -15,6 +15,8 @@ struct ReplicaHealer {
     private let survey: CapacitySurvey
     /// Since when each planned replica has had no working directory, in milliseconds. Only looked up.
     private var missingSince: [Place: UInt64] = [:]
+    /// The nodes that have failed to store a replica since they were last absent. Only looked up.
+    private(set) var failingNodes: Set<MemberID> = []
 
     /// The most replicas that healing lets one node copy at a time.
     static var rebuildsPerNode: Int { 2 }
@@ -27,6 +29,7 @@ struct ReplicaHealer {
 
     /// - Returns: The new plan; nil if nothing has to change.
     mutating func review(_ map: ClusterMap, _ health: NodeHealth, at now: UInt64) -> ClusterPlan? {
+        failingNodes.subtract(health.absent)
         var planner: ClusterPlanner = ClusterPlanner(map, absent: health.absent)
         for succession in health.successions where map.node(succession.new) != nil {
             for group in map.groups {
@@ -55,6 +58,7 @@ struct ReplicaHealer {
             else { continue }
             planner.replace(place.node, by: new, in: place.group)
             rebuilds.append(new)
+            if !health.absent.contains(place.node) { failingNodes.insert(place.node) }
         }
         return planner.hasChanges ? planner.plan : nil
     }
@@ -62,7 +66,7 @@ struct ReplicaHealer {
     /// A full node would refuse the writes of all its groups. A cache is always full, and makes room.
     private func replacement(for place: Place, _ planner: ClusterPlanner) -> MemberID? {
         planner.replacement(for: place.node, in: place.group) {
-            survey.hasRoom(on: $0, for: place.group, in: planner.plan)
+            survey.hasRoom(on: $0, for: place.group, in: planner.plan.placements)
         }
             ?? planner.replacement(for: place.node, in: place.group, where: survey.evicts)
     }

@@ -62,7 +62,11 @@ struct ReplicaPlacer {
     }
 
     /// Moves single replicas for as long as that spreads a group over more zones, or evens out two nodes.
-    func balanceReplicas(_ placements: inout [ClusterMap.Placement]) {
+    /// - Parameter isFit: Whether a node may get a replica of a group, given the placements so far.
+    func balanceReplicas(
+        _ placements: inout [ClusterMap.Placement],
+        where isFit: (MemberID, GroupNumber, [ClusterMap.Placement]) -> Bool
+    ) {
         var load: [MemberID: Int] = Self.count(
             placements.filter { !$0.isRetiring }.flatMap(\.nodes))
         var hasMoved: Bool = true
@@ -78,7 +82,10 @@ struct ReplicaPlacer {
                             shared(old, rest) - shared(new, rest),
                             load[old, default: 0] - load[new, default: 0] - 1
                         )
-                        if gain > best?.gain ?? (0, 0) { best = (gain, position, new) }
+                        guard gain > best?.gain ?? (0, 0) else { continue }
+                        if isFit(new, placements[index].group, placements) {
+                            best = (gain, position, new)
+                        }
                     }
                 }
                 guard let (_, position, node) = best else { continue }
