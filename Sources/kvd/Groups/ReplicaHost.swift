@@ -45,7 +45,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         host = try RaftHost(
             transport: transport,
             threads: options.sharding.threadCount ?? min(max(2, UsableCores.ofProcess()), 16))
-        storedReplicas = try directories.list()
+        storedReplicas = try directories.recover()
         repairs = RepairFiles(in: options.dataDirectory, budget: budget)
         // The folder records that the first start had the option, in case that start is interrupted.
         if options.sharding.groupCount > 1,

@@ -24,6 +24,13 @@ package struct ReplicaDirectories<Folder: ReplicaFolder> {
 
     package init(_ folder: Folder) { self.folder = folder }
 
+    /// Lists the replicas for a node that starts, and makes them durable: a killed process may have left a name unsynced.
+    package func recover() throws(RaftError) -> [ReplicaName] {
+        let names: [ReplicaName] = try list()
+        if !names.isEmpty { try folder.sync() }
+        return names
+    }
+
     package func list() throws(RaftError) -> [ReplicaName] {
         try folder.list().compactMap { entry in
             let parts: [Substring] = entry.split(separator: "-")

@@ -24,7 +24,7 @@ final class NodeProcess: NodeServices {
         self.cluster = cluster
         id = process.host.id
         directories = ReplicaDirectories(SimulatedFolder(volume: process.host.volume))
-        storedReplicas = (try? directories.list()) ?? []
+        storedReplicas = (try? directories.recover()) ?? []
         directory = DirectoryServer(on: id, in: cluster, random: random, now: process.now)
         process.onShutDown = { [weak self] in self?.shutDown() }
         directory.onEvent = { [weak self] event in
