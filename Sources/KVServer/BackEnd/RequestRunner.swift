@@ -70,6 +70,14 @@ final class RequestRunner {
             ticket.refuse(error)
             return .done
         }
+        // Until the group is upgraded, its log has no stamps. A write must not pass where an earlier read was redirected.
+        if request.route.definitions != .none, !member.view.supports(KVStore.selfHealingVersion),
+            request.route.isRouted,
+            request.route.definitions.isOlder(than: member.node.inspect { $0.definitionsVersion })
+        {
+            ticket.redirect()
+            return .done
+        }
         switch request.body {
         case .read(let command, let consistency):
             return unsafe read(command, bytes, consistency, ticket)

@@ -94,6 +94,38 @@ struct ReplicaScenarios {
         #expect(replies[0].contains("WRONGPASS") && replies[1] == "x")
     }
 
+    @Test("a group that has yet to be upgraded redirects outdated writes, as it does reads")
+    func revokedUserDuringUpgrade() throws {
+        var far: [MemberID] = []
+        let script = try MoveScript(prepare: { cluster in
+            cluster.directory.hosting?.drops = { _, to, message in
+                guard case .frame(let frame, let group) = message else { return false }
+                guard group != nil else { return far.contains(to) }
+                guard case .versionQuestion? = try? WireMessage.decode(frame.head, frame.tail).1
+                else { return false }
+                return true
+            }
+        })
+        let cluster = script.cluster
+        let near = script.nodes(of: script.target)[0]
+        cluster.directory.inject(.transfer(asking: .leader, to: .member(near)))
+        try script.run { cluster.directory.leader == near }
+        script.call("SET k{a} x")
+        let admin = script.connect(to: try script.leader(of: script.source))
+        script.call("ACL SETUSER app on >secret ~* +@all", on: admin)
+        let followers = try script.followers(of: script.source)
+        let user = script.connect(to: followers[0])
+        #expect(script.call("AUTH app secret", on: user) == ["OK"])
+        far = followers
+        script.call("ACL DELUSER app", on: admin)
+        // A script makes the group log the users.
+        script.call("EVAL return(1) 1 k{a}", on: admin)
+        let version = cluster.leader(of: script.source)?.status.machineVersion
+        #expect(try #require(version) < KVStore.selfHealingVersion)
+        #expect(try script.send("SET k{a} y", on: user)() != "OK")
+        #expect(script.call("GET k{a}", on: admin) == ["x"])
+    }
+
     @Test("the barrier of a backup that has died delays replies, and then ends by itself")
     func abandonedBarrier() throws {
         let script = try MoveScript()
