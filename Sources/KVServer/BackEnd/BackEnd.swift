@@ -182,7 +182,7 @@ package final class BackEnd {
             watchers.record(changes, at: index)
             tracking.record(changes)
             pubSub.publishKeyEvents(changes.bytes)
-            service?.responder.relayKeyEvents(changes.bytes)
+            service?.relayKeyEvents(changes.bytes)
         }
         tracking.finishEntry(at: index, store.news)
         // Fewer keys are waited for than have changed.

@@ -122,13 +122,25 @@ struct FunctionLibraries {
         for library in all { writer.write(counted: library.text) }
     }
 
-    init(restoring reader: inout ByteReader, secret: PlaceSecret) throws(DecodingFailure) {
+    /// - Parameter known: Libraries that were restored earlier. Their texts are not compiled again.
+    init(restoring reader: inout ByteReader, secret: PlaceSecret, reusing known: [Library] = [])
+        throws(DecodingFailure)
+    {
         let machine = ScriptMachine(secret: secret)
+        // Only looked up.
+        var compiled: [[UInt8]: Library] = [:]
+        for library in known { compiled[library.text] = library }
         for _ in 0..<(try reader.read(UInt32.self)) {
             let start = reader.position
             let text = try reader.readCounted()
             do throws(KVError) {
-                try add(Library(restoring: text, on: machine), mayReplace: false, in: .boundedWork)
+                let library: Library
+                if let same = compiled[text] {
+                    library = same
+                } else {
+                    library = try Library(restoring: text, on: machine)
+                }
+                try add(library, mayReplace: false, in: .boundedWork)
             } catch {
                 throw DecodingFailure("a library, not one with \(error.message)", at: start)
             }

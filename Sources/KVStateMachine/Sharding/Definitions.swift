@@ -73,7 +73,8 @@ package final class Definitions: Sendable {
         do throws(DecodingFailure) {
             let (version, flushes): (UInt64, UInt64) = (try reader.read(), try reader.read())
             guard version > state.definitionsVersion else { return }
-            let libraries = try FunctionLibraries(restoring: &reader, secret: store.secret)
+            let libraries = try FunctionLibraries(
+                restoring: &reader, secret: store.secret, reusing: store.libraries.all)
             store.users = reader.remaining == 0 ? .empty : try UserTable(restoring: &reader)
             store.libraries = libraries
             if flushes != state.scriptFlushes { store.scripts = ScriptCache() }

@@ -9,8 +9,10 @@
 # settings = ["io-threads", "cold"]
 
 import argparse
+import select
 import statistics
 import subprocess
+import time
 from pathlib import Path
 
 import _harness  # noqa: F401
@@ -58,6 +60,51 @@ def ordered_writes() -> None:
     )
 
 
+def announced_writes() -> None:
+    """No backup has a subscriber's reaction to a message without the write that has sent it."""
+    script = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'news', '')"
+    wrong = []
+    for channel in ("news", "__keyevent@0__:set"):
+        with Sharded(5, 2) as cluster:
+            first, second = cluster.start().groups()
+            expect_equal([first.members, second.members], [[1, 2, 3], [1, 4, 5]], "the nodes")
+            if cluster.leader().id != 1:
+                cluster.kvcli("move-leader", 1)
+            a, b, delayer, slow = first.key("a"), second.key("b"), *map(cluster.node, (3, 5))
+            with (
+                cluster.node(2).connect(15) as backup,
+                cluster.proxy(cluster.node(1)) as producer,
+                cluster.proxy(cluster.node(1)) as listener,
+                cluster.proxy(cluster.node(4)) as consumer,
+            ):
+                listener.call("SUBSCRIBE", channel)
+                # Node 5 is chosen for the second group, and then begins its snapshot late.
+                delayer.pause()
+                backup.send("KV.GROUP", "SNAPSHOT", 2000, 2, 3, 5)
+                time.sleep(0.2)
+                slow.pause()
+                delayer.resume()
+                time.sleep(0.2)
+                producer.send("EVAL", script, 1, a)
+                if select.select([listener.socket], [], [], 0.3)[0]:
+                    consumer.call("HSET", b, 1, 1)
+                slow.resume()
+                reply = backup.receive()
+                expect(isinstance(reply, list), f"the snapshots: {reply}")
+                expect_equal(listener.receive()[1], channel.encode(), "the channel")
+            found = [has_key(cluster, *reply[1], a), has_key(cluster, *reply[2], b)]
+            if found == [False, True]:
+                wrong.append(channel)
+    expect_equal(wrong, [], "the channels with which a backup has b without a")
+
+
+def has_key(cluster: Sharded, group: int, node: int, index: int, key: str) -> bool:
+    with cluster.node(node).connect(15) as connection:
+        connection.call("KV.GROUP", "SELECT", group)
+        connection.call("KV.SNAPSHOT", "WAIT", index)
+        return key.encode() in connection.call("KV.SNAPSHOT", "READ", index, 0, 65_536)
+
+
 def later_snapshots() -> None:
     """The snapshots of a backup stay readable while newer ones replace them."""
     with Sharded() as cluster:
@@ -75,7 +122,7 @@ def later_snapshots() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([ordered_writes, later_snapshots], options.names))
+    run_checks(select_checks([ordered_writes, announced_writes, later_snapshots], options.names))
 
 
 if __name__ == "__main__":

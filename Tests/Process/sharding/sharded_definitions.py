@@ -11,6 +11,7 @@
 import argparse
 
 import _harness  # noqa: F401
+import usage
 from cluster import expect, wait_until
 from script import run
 from sharded import (
@@ -49,6 +50,21 @@ def at_once() -> None:
             expect_error(caller, ["EVALSHA", name, 1, "key:199"], "NOSCRIPT")
 
 
+def many_libraries() -> None:
+    """A change of the definitions does not make the groups load the other libraries again."""
+    slow = "#!lua name=l{0}\nfor i=1,100000 do end redis.register_function('f{0}', function() end)"
+    with Sharded(1) as cluster, cluster.start().proxy() as proxy:
+
+        def load(number: int) -> float:
+            start = usage.cpu_seconds(cluster.node(1).process.pid)
+            proxy.call("FUNCTION", "LOAD", slow.format(number))
+            return usage.cpu_seconds(cluster.node(1).process.pid) - start
+
+        times = [load(number) for number in range(60)]
+        first, last = min(times[:3]), min(times[-10:])
+        expect(last < 5 * first, f"a load took {first:.3f} s of CPU, and later {last:.3f} s")
+
+
 def group_is_down() -> None:
     """Without one group a change is in doubt, and it holds there when the group returns."""
     with Sharded(5) as cluster:
@@ -65,6 +81,10 @@ def group_is_down() -> None:
             lost = [g for g in cluster.groups() if {2, 3} <= set(g.members)]
             slots = sum(last - first + 1 for g in lost for first, last in g.slots)
             expect(f"cluster_slots_fail:{slots}\r" in info, info)
+            served = next(g for g in cluster.groups() if g not in lost).key("k")
+            proxy.call("SET", served, 1)
+            expect_error(proxy, "FLUSHALL", "CLUSTERDOWN")
+            expect_reply(proxy, ["EXISTS", served], 1)
             cluster.restart(cluster.node(2), cluster.node(3))
             cluster.settle()
             expect_reply(proxy, f"FCALL version 1 {group.key('k')}", 2)
@@ -99,7 +119,8 @@ def denials() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([at_once, group_is_down, directory_is_down, denials], options.names))
+    checks = [at_once, many_libraries, group_is_down, directory_is_down, denials]
+    run_checks(select_checks(checks, options.names))
 
 
 if __name__ == "__main__":

@@ -90,6 +90,39 @@ def broadcast() -> None:
                 expect_equal(listener.receive()[2], [group.key("k").encode()], "the invalidation")
 
 
+def opt_in() -> None:
+    """With OPTIN, as rueidis uses it, only the reads after CLIENT CACHING are tracked."""
+    with Sharded() as cluster:
+        group = cluster.start().groups()[0]
+        plain, cached = group.key("plain"), group.key("cached")
+        with (
+            cluster.node(group.leader).connect(15) as listener,
+            cluster.node(group.leader).connect(15) as reader,
+            cluster.proxy() as writer,
+        ):
+            reader.call(
+                "CLIENT", "TRACKING", "ON", "OPTIN", "REDIRECT", listener.call("CLIENT", "ID")
+            )
+            listener.call("SUBSCRIBE", "__redis__:invalidate")
+            transaction = [["MULTI"], ["PTTL", cached], ["GET", cached], ["EXEC"]]
+            pipeline(reader, [["GET", plain], ["CLIENT", "CACHING", "YES"], *transaction])
+            pipeline(writer, [["SET", plain, 1], ["SET", cached, 1]])
+            expect_equal(listener.receive()[2], [cached.encode()], "the first invalidation")
+
+
+def acknowledged_numbers() -> None:
+    """ACK reaches only the group of its command, and no write of a session runs twice."""
+    with Sharded() as cluster, cluster.start().proxy() as proxy:
+        first, second, third = (group.key("n") for group in cluster.groups())
+        session = proxy.call("KV.SESSION", "NEW")
+        expect_reply(proxy, f"KV.ONCE {session} 1 INCR {first}", 1)
+        expect_reply(proxy, f"KV.ONCE {session} 3 ACK 2 INCR {second}", 1)
+        expect_reply(proxy, f"KV.ONCE {session} 1 INCR {first}", 1)
+        expect_error(proxy, f"KV.ONCE {session} 2 INCR {second}", "acknowledged")
+        for _ in range(2):
+            expect_reply(proxy, f"KV.ONCE {session} 2 INCR {third}", 1)
+
+
 def waits() -> None:
     """WAIT and WAITAOF count the replicas of the groups that the connection has written to."""
     with Sharded(5, 2) as cluster, cluster.start().proxy(cluster.node(5)) as proxy:
@@ -107,7 +140,7 @@ def waits() -> None:
 
 
 def roles() -> None:
-    """ROLE, CLUSTER REPLICAS, MYSHARDID and LINKS agree with CLUSTER NODES."""
+    """ROLE, CLUSTER REPLICAS, MYSHARDID, LINKS and the reply to a flush agree with CLUSTER NODES."""
     with Sharded(3, 2) as cluster:
         leaders = [group.leader for group in cluster.start().groups()]
         with next(m for m in cluster.members if m.id not in leaders).connect() as replica:
@@ -115,6 +148,8 @@ def roles() -> None:
             expect_equal(role, b"slave", "the role of a node without slots")
             name = replica.call("CLUSTER", "MYID")
             expect_error(replica, ["CLUSTER", "REPLICAS", name], "not a master")
+            for _ in range(2):
+                expect_error(replica, "FLUSHALL", "every master")
             expect_error(replica, "CLUSTER REPLICAS nobody", "Unknown node")
             with wire.Wire(port) as master:
                 lines = master.call("CLUSTER", "REPLICAS", master.call("CLUSTER", "MYID"))
@@ -137,6 +172,25 @@ def notifications() -> None:
             cluster.move("news")
             expect_equal(subscriber.receive(), [b"sunsubscribe", b"news", 0], "the message")
             expect_error(subscriber, "SSUBSCRIBE news", "MOVED")
+
+
+def hanging_source() -> None:
+    """Keyspace events come from another replica when the node that sent them hangs."""
+    with Sharded(5) as cluster:
+        group = next(g for g in cluster.start().groups() if 5 not in g.members)
+        node, source, key = cluster.node(5), cluster.node(group.leader), group.key("k")
+        with cluster.proxy(node) as listener, cluster.proxy(node) as writer:
+            listener.call("SUBSCRIBE", "__keyevent@0__:set")
+            source.pause()
+
+            def is_notified() -> bool:
+                writer.send("SET", key, 1)
+                writer.receive()
+                listener.send("PING")
+                return bool(list(iter(listener.receive, [b"pong", b""])))
+
+            wait_until("an event", is_notified, TIMEOUT, interval=0.2)
+            source.resume()
 
 
 def returning_master() -> None:
@@ -164,6 +218,22 @@ def returning_master() -> None:
         expect_equal(contents(cluster), {}, "the keys after the flush")
 
 
+def overlapping_scans() -> None:
+    """A scan stays complete when its client begins another scan after a node's return."""
+    with Sharded() as cluster:
+        data, node = fill(cluster.start()), cluster.node(3)
+        cluster.kill(3)
+        cluster.settle()
+        client = cluster.cluster_client()
+        scan = client.scan_iter(count=10)
+        first = {next(scan)}
+        cluster.restart(node)
+        cluster.settle()
+        for _ in range(2):
+            expect_equal(len(set(client.scan_iter())), len(data), "the keys of a later scan")
+        expect_equal(len(first | set(scan)), len(data), "the keys of the first scan")
+
+
 def flush_during_moves() -> None:
     """A flush that succeeds during moves leaves no key."""
     with Sharded() as cluster, cluster.start().proxy() as proxy:
@@ -184,10 +254,14 @@ def body(options: argparse.Namespace) -> None:
             [
                 client_cache,
                 broadcast,
+                opt_in,
+                acknowledged_numbers,
+                hanging_source,
                 waits,
                 roles,
                 notifications,
                 returning_master,
+                overlapping_scans,
                 flush_during_moves,
             ],
             options.names,

@@ -40,6 +40,10 @@ final class Switchboard: Sendable {
     let memory: NodeMemory = NodeMemory()
     /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.
     let reportedReturn: Atomic<UInt32> = Atomic(0)
+    /// The earliest ``LedSlots/generation`` from which a cluster client has begun a scan.
+    ///
+    /// It is signed, because `Atomic.min` of Swift 6.3 compares unsigned numbers as signed ones.
+    let firstScan: Atomic<Int> = Atomic(.max)
     /// The directory's log index up to which ``definitions`` are current.
     let directoryIndex: Atomic<UInt64> = Atomic(0)
     let definitions: Mutex<Definitions?> = Mutex(nil)

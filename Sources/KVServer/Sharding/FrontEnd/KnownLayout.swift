@@ -37,13 +37,20 @@ struct KnownLayout {
     }
 
     /// A scan may repeat keys, so it covers the slots that have left the node instead of failing.
-    mutating func beginScan(_ slots: LedSlots) -> Bool {
+    mutating func beginScan(_ slots: LedSlots, _ switchboard: Switchboard) -> Bool {
         scanGeneration = generation
+        _ = switchboard.firstScan.min(Int(generation), ordering: .relaxed)
         return exchange(&generation, with: slots.generation) >= slots.lastNewMaster
     }
 
     /// The first slot from `start` on that a scan has to cover on this node.
-    func nextSlot(from start: UInt16, _ slots: LedSlots, at now: UInt64) -> UInt16? {
-        slots.firstSlot(from: start, since: scanGeneration ?? slots.generationBeforeScans(at: now))
+    func nextSlot(
+        from start: UInt16, _ slots: LedSlots, at now: UInt64, _ switchboard: Switchboard
+    ) -> UInt16? {
+        let oldest: UInt32 = slots.generationBeforeScans(at: now)
+        guard let own = scanGeneration else { return slots.firstSlot(from: start, since: oldest) }
+        // The cursor may belong to an earlier scan, which has begun on any connection.
+        let first: UInt32 = UInt32(clamping: switchboard.firstScan.load(ordering: .relaxed))
+        return slots.firstSlot(from: start, since: min(own, max(oldest, first)))
     }
 }

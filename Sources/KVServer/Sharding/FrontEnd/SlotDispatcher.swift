@@ -211,8 +211,17 @@ private struct Command {
         if let lost = groups.first(where: \.replicas.isEmpty) {
             return reject(ErrorText.unreachable(lost.id))
         }
+        // A flush that cannot be completed must not begin. A group that is starting is waited for.
+        if !isRead,
+            let down = groups.first(where: {
+                table.map.group($0.id)?.leader != nil && !table.isServing($0)
+            })
+        {
+            return reject(ErrorText.noMajority(down.id))
+        }
         guard !groups.isEmpty else {
-            guard isRead else { return connection.answerOK() }
+            // The client takes this node for a master.
+            guard isRead else { return reject(ErrorText.layoutChanged) }
             return connection.answer {
                 $1 += FanOut.combine([], of: id, version: $0.version, choosingBy: 0)
             }
@@ -232,13 +241,15 @@ private struct Command {
         router.next.isForwarded = true
         let led: LedSlots = connection.context.view.ledSlots
         guard mayRoute else { return .wait }
-        if !router.forwards, cursor.rawValue == 0, !router.layout.beginScan(led) {
+        let switchboard: Switchboard = router.links.switchboard
+        if !router.forwards, cursor.rawValue == 0, !router.layout.beginScan(led, switchboard) {
             return reject(ErrorText.layoutChanged)
         }
         guard
             let slot = router.forwards
                 ? cursor.slot
-                : router.layout.nextSlot(from: cursor.slot, led, at: connection.context.now)
+                : router.layout.nextSlot(
+                    from: cursor.slot, led, at: connection.context.now, switchboard)
         else {
             return connection.answer {
                 $0.append(.array([.bytes(Array("0".utf8)), .array([])]), to: &$1)
@@ -308,6 +319,10 @@ extension RoutingTable {
 extension ErrorText {
     static func unreachable(_ group: GroupNumber) -> String {
         "CLUSTERDOWN no replica of group \(group) is reachable: retry, and check its nodes with kvcli group list; not executed"
+    }
+
+    fileprivate static func noMajority(_ group: GroupNumber) -> String {
+        "CLUSTERDOWN group \(group) has no majority: retry, and check its nodes with kvcli group list; not executed"
     }
 
     static func notServed(_ target: ConnectionRouter.Target) -> String {

@@ -203,9 +203,19 @@ final class GroupService {
         for message in messages where !message.isSharded {
             if let command = try? KVCommand([Array("publish".utf8), message.channel, message.text])
             {
-                calls.call(.directory, command) { _ in }
+                if gate.isClosed {
+                    gate.postpone { [calls] in calls.call(.directory, command) { _ in } }
+                } else {
+                    calls.call(.directory, command) { _ in }
+                }
             }
         }
+    }
+
+    /// Keyspace notifications show a write as its reply does, so they wait for a backup too.
+    func relayKeyEvents(_ changes: [UInt8]) {
+        guard gate.isClosed else { return responder.relayKeyEvents(changes) }
+        gate.postpone { [responder] in responder.relayKeyEvents(changes) }
     }
 
     /// The directory's back end keeps the node's `ACL LOG`.

@@ -21,6 +21,7 @@ struct ReplyGate {
     private var barrier: BackupBarrier?
     private var state: State = .open
     private var held: [(link: LinkID, batch: ReplyBatch)] = []
+    private var postponed: [() -> Void] = []
 
     init(_ switchboard: Switchboard) { self.switchboard = switchboard }
 
@@ -30,6 +31,11 @@ struct ReplyGate {
         case .closing, .closed: held.append((link, batch))
         }
     }
+
+    var isClosed: Bool { state == .closing || state == .closed }
+
+    /// Withholds something else that shows a write to clients. Call it only while ``isClosed``.
+    mutating func postpone(_ body: @escaping () -> Void) { postponed.append(body) }
 
     /// Takes the barrier of the applied state.
     mutating func observe(_ new: BackupBarrier?) {
@@ -52,6 +58,7 @@ struct ReplyGate {
     }
 
     private mutating func release() {
+        for body in exchange(&postponed, with: []) { body() }
         for (link, batch) in exchange(&held, with: []) {
             switchboard.send(.replies(link, batch), to: link.node)
         }

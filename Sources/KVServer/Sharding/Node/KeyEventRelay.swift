@@ -31,10 +31,10 @@ struct KeyEventRelay {
         renewal = (table, isDue ? now + 1000 : renewal.at)
         let old: [GroupNumber: MemberID] = exchange(&sources, with: [:])
         for group in table.groups {
-            // A change of the source can lose or repeat events.
-            guard
-                let node = group.replicas.first(where: { $0 == old[group.id] })
-                    ?? group.replicas.first
+            // A change of the source can lose or repeat events. So it stays, unless its node is
+            // offline. A node that hangs keeps its connections, and so stays in the list.
+            let kept: MemberID? = table.announcedPlace(of: old[group.id])?.id
+            guard let node = group.replicas.first(where: { $0 == kept }) ?? group.replicas.first
             else { continue }
             sources[group.id] = node
             if node != table.node, table.supportsHealing, isDue || node != old[group.id] {
