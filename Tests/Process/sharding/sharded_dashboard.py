@@ -79,6 +79,18 @@ def check_sharding(page, cluster, pictures):
     look("groups")
 
 
+def check_first_paint(page, cluster):
+    """A page that does not know the groups yet shows nothing of an unsharded cluster."""
+    held = []
+    page.route("**/v1/groups", lambda route: held.append(route))
+    page.reload()
+    verdict = page.locator("#verdict h1")
+    see(verdict).to_have_text("Loading the groups")
+    see(page.locator("#score")).to_be_hidden()
+    page.unroute("**/v1/groups")
+    see(verdict).to_have_text(f"{len(cluster.groups())} groups serve all slots")
+
+
 def body(options):
     environment.require_tools("chromium")
     see.set_options(timeout=30_000)
@@ -89,6 +101,7 @@ def body(options):
         page, errors = browser.new_page(), []
         page.on("pageerror", lambda error: errors.append(str(error)))
         check_sharding(page, cluster.start(), options.pictures)
+        check_first_paint(page, cluster)
         expect(not errors, f"the page has failed: {errors}")
         browser.close()
     say("groups, planned and running moves, and a lost majority are shown")

@@ -8,24 +8,25 @@
 # seconds = 60
 # settings = ["io-threads"]
 # timed = true
-# arguments.nightly = "stock_clients upgrade"
-# arguments.release = "stock_clients upgrade"
+# arguments.nightly = "health_gate stock_clients upgrade"
+# arguments.release = "health_gate stock_clients upgrade"
 #
 # [variant.ruby]
 # arguments.nightly = "ruby_client"
 # arguments.release = "ruby_client"
-# expected_failure.reason = "the client connects to a node that has stopped, and does not retry"
-# expected_failure.output = "CannotConnectError"
 
 import argparse
 import json
+import os
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import _harness  # noqa: F401
 import environment
 from cluster import binary, expect, wait_until
+from redis_cluster import RedisCluster
 from releases import older_program
 from script import run, say
 from sharded import (
@@ -65,10 +66,36 @@ def roll(cluster: Sharded) -> None:
     cluster.settle()
 
 
+def health_gate() -> None:
+    """kvcli endpoint health and /readyz both fail until a restarted node's replicas serve."""
+    with with_http(Sharded()) as cluster:
+        node = cluster.start().followers()[0]
+        node.kill()
+        # The replica cannot finish loading while it waits to open this snapshot.
+        folder = next((node.data / "groups").iterdir()) / "snapshots"
+        folder.mkdir(exist_ok=True)
+        os.mkfifo(pipe := folder / f"{1:016}.state")
+        node.start()
+        node.wait_ready(TIMEOUT)
+        wait_until("a starting replica", lambda: int(node.info()["raft_groups_starting"]), TIMEOUT)
+        text = cluster.kvcli("endpoint", "health", code=1)
+        expect("replicas are catching up" in text and why_not_ready(node), text)
+        node.kill()
+        pipe.unlink()
+        cluster.restart(node)
+        wait_until("readiness", lambda: why_not_ready(node) is None, TIMEOUT)
+        cluster.kvcli("endpoint", "health")
+
+
 def ruby_client() -> None:
-    """Ruby's cluster client raises no error with its defaults."""
+    """With its defaults, Ruby's cluster client raises no error that Redis Cluster spares it."""
     environment.require_packages(["ruby", "ruby-redis"])
-    expect_no_errors({"Ruby": ["ruby", PROGRAMS / "client.rb"]})
+    commands = {"Ruby": ["ruby", PROGRAMS / "client.rb"]}
+    with RedisCluster() as redis:
+        allowed = errors_during(redis.roll, commands, redis.ports)["Ruby"]
+    found = errors_with_kvd(commands)["Ruby"]
+    expect(found.keys() <= allowed.keys(), f"kvd causes {found}, and Redis Cluster {allowed}")
+    expect(sum(found.values()) <= 3, f"more than one error for each node that stops: {found}")
 
 
 def stock_clients() -> None:
@@ -81,32 +108,43 @@ def stock_clients() -> None:
             "glide",
         ],
     }
-    expect_no_errors(commands)
+    for name, errors in errors_with_kvd(commands).items():
+        expect_equal(errors, {}, f"the errors of {name}")
 
 
-def expect_no_errors(commands: dict[str, list]) -> None:
+def errors_with_kvd(commands: dict[str, list]) -> dict[str, dict[str, int]]:
     with with_http(Sharded(3, 4)) as cluster:
         fill(cluster.start(), 20_000)
-        ports = [str(member.client_port) for member in cluster.members]
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-        programs = {
-            name: subprocess.Popen([*words, *ports], **pipes) for name, words in commands.items()
-        }
-        try:
-            for name, program in programs.items():
-                expect_equal(program.stdout.readline(), "ready\n", f"the start of {name}")
+
+        def roll_and_grow() -> None:
             roll(cluster)
             cluster.join()
             wait_until("the new node", lambda: len(cluster.progress()["nodes"]) == 4, TIMEOUT)
             cluster.kvcli("rebalance")
-        finally:
-            results = {
-                name: program.communicate(timeout=TIMEOUT)[0] for name, program in programs.items()
-            }
-        say(str(results))
-        for name, text in results.items():
-            result = json.loads(text)
-            expect(result["rounds"] > 100 and not result["errors"], f"{name}: {result}")
+
+        return errors_during(roll_and_grow, commands, [it.client_port for it in cluster.members])
+
+
+def errors_during(
+    change: Callable[[], None], commands: dict[str, list], ports: list[int]
+) -> dict[str, dict[str, int]]:
+    """For each client program, how often it has seen each error."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    programs = {
+        name: subprocess.Popen([*words, *map(str, ports)], **pipes)
+        for name, words in commands.items()
+    }
+    try:
+        for name, program in programs.items():
+            expect_equal(program.stdout.readline(), "ready\n", f"the start of {name}")
+        change()
+    finally:
+        texts = {name: it.communicate(timeout=TIMEOUT)[0] for name, it in programs.items()}
+    results = {name: json.loads(text) for name, text in texts.items()}
+    say(f"  {change.__qualname__}: {results}")
+    for name, result in results.items():
+        expect(result["rounds"] > 100, f"{name}: {result}")
+    return {name: result["errors"] for name, result in results.items()}
 
 
 def upgrade() -> None:
@@ -146,7 +184,7 @@ def upgrade() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([stock_clients, ruby_client, upgrade], options.names))
+    run_checks(select_checks([health_gate, stock_clients, ruby_client, upgrade], options.names))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ until IO.select([$stdin], nil, nil, 0.002)
     client.set("ruby:#{rounds % 500}", rounds)
     errors["a wrong value"] += 1 if client.get("ruby:#{rounds % 500}").to_i != rounds
   rescue StandardError => error
-    errors[error.inspect[0, 120]] += 1
+    errors["#{error.class}: #{error.message.gsub(/[0-9]+/, "N")[0, 100]}"] += 1
   end
 end
 puts JSON.generate(rounds: rounds, errors: errors)
