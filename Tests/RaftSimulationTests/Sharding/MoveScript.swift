@@ -31,7 +31,7 @@ final class MoveScript {
         cluster = ShardedCluster(settings, profile)
         prepare(cluster)
         cluster.directory.start()
-        try settle()
+        try waitUntilSettled()
         try #require(owner == source && nodes(of: target).map(\.rawValue) == [1, 2, 3])
     }
 
@@ -129,6 +129,10 @@ final class MoveScript {
     /// Ends the network faults, and requires that the plan is carried out and no stray key remains.
     func settle(sourceLocation: SourceLocation = #_sourceLocation) throws {
         cluster.directory.hosting?.drops = nil
+        try waitUntilSettled(sourceLocation: sourceLocation)
+    }
+
+    private func waitUntilSettled(sourceLocation: SourceLocation = #_sourceLocation) throws {
         cluster.directory.healNetwork()
         let checker: SettlementChecker = SettlementChecker(cluster: cluster)
         if checker.settle(within: .seconds(20)) { checker.checkKeys() }
