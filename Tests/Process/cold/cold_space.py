@@ -41,14 +41,13 @@ def write(connection: wire.Wire, numbers: range, size: int) -> list[int]:
     return accepted
 
 
-def fill(connection: wire.Wire, first: int, size: int) -> list[int]:
-    """Writes until nothing is accepted for 3 s: a snapshot may free some space before that."""
+def fill(connection: wire.Wire, first: int, size: int, most: int, seconds: float) -> list[int]:
+    """Writes `most` keys, or until nothing is accepted for so many seconds."""
     keys: list[int] = []
     last = time.monotonic()
-    while time.monotonic() - last < 3:
+    while len(keys) < most and time.monotonic() - last < seconds:
         accepted = write(connection, range(first, first + 200), size)
         keys += accepted
-        expect(len(keys) * size < 400 * MIB, "the disk never gets full")
         if accepted:
             first, last = first + 200, time.monotonic()
         else:
@@ -72,21 +71,16 @@ def deletes_free_a_full_disk(groups: int = 1) -> None:
             member.data = disk.mountpoint / "data"
             tiering.configure(member, LIMIT)
             with cluster.start().proxy(member, TIMEOUT) as connection:
-                keys = fill(connection, 0, size)
-            expect(len(keys) * size > 100 * MIB, f"the disk took only {len(keys):,} values")
+                keys = fill(connection, 0, size, most=60_000, seconds=3)
+            expect(25_000 < len(keys) < 60_000, f"the disk took {len(keys):,} values")
             kept = keys[::4]
             with restart() as connection:
                 pipeline(connection, [["DEL", key] for key in sorted(set(keys) - set(kept))])
-                start, probes = time.monotonic(), range(-20, 0)
-
-                def have_resumed() -> bool:
-                    return len(write(connection, probes, size)) == len(probes)
-
-                wait_until("writes resume", have_resumed, 30, 0.5)
-                seconds = time.monotonic() - start
-                added = fill(connection, 1_000_000, size)
-            say(f"  {len(keys):,} values fit, and {len(added):,} more after {seconds:.1f} s")
-            expect(len(added) > len(keys) / 2, f"only {len(added):,} more values fit")
+                start = time.monotonic()
+                added = fill(connection, 1_000_000, size, most=len(keys) // 2, seconds=30)
+            seconds = time.monotonic() - start
+            say(f"  {len(keys):,} values fit, and {len(added):,} more within {seconds:.1f} s")
+            expect(len(added) >= len(keys) // 2, f"only {len(added):,} more values fit")
             with restart() as connection:
                 found = pipeline(connection, [["GET", key] for key in kept + added])
             expect(found == [value(key, size) for key in kept + added], "some values are wrong")

@@ -225,7 +225,7 @@ def bulk_writes(limit: int) -> None:
             for number in range(count):
                 connection.call("SET", "key", b"%0*d" % (size, number))
         ratio = usage.io_counters(member.process.pid)["wchar"] / (count * size)
-        power_outage.cut(cluster, [disk], [0])
+        expect(power_outage.cut(cluster, [disk], [0]), "unsynced data survived the power cut")
         expect(ratio < 1.5, f"the member wrote {ratio:.2f} bytes for each byte of its log")
         with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
             expect_reply(connection, "GET key", b"%0*d" % (size, count - 1))

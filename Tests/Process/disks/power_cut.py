@@ -28,8 +28,9 @@ ROUNDS = [(0, 1), (1, 2), (0, 1, 2), (2, 0), (0, 1), (0, 1, 2)]
 
 
 def rounds(cluster, disks, ledger, options):
-    for number in range(options.rounds):
-        chosen = ROUNDS[number % len(ROUNDS)]
+    done = 0
+    for number in range(options.rounds + 3):
+        chosen = ROUNDS[done % len(ROUNDS)]
         for disk in disks:
             disk.plant()
         before = ledger.acknowledged_count
@@ -37,13 +38,20 @@ def rounds(cluster, disks, ledger, options):
             wait_until(
                 "writes are acknowledged",
                 lambda: ledger.acknowledged_count >= before + options.writes, 30)
-            cut(cluster, disks, chosen)
+            is_real = cut(cluster, disks, chosen)
         cluster.start(timeout=20)
         cluster.wait_equal()
         for member in cluster.members:
             figures = ledger.check(member)
         names = ", ".join(str(cluster.members[index].id) for index in chosen)
         say(f"power cut under members {names}: {figures}")
+        if not is_real:
+            say("unsynced data survived, so this cut proves nothing and is repeated")
+            continue
+        done += 1
+        if done == options.rounds:
+            return
+    expect(False, f"only {done} cuts lost the unsynced data")
 
 
 def body(options):

@@ -125,7 +125,7 @@ class Disk:
         return self.image.with_suffix(".copy")
 
     def check_cut(self):
-        """Fails unless the mounted copy has what was synced and lacks what was not."""
+        """Fails unless the mounted copy has what was synced. True if it lacks what was not."""
         probe = (self.mountpoint / "probe").read_bytes()
-        expect(probe != _NEW, f"{self.name}: unsynced data survived, so the cut proves nothing")
-        expect(probe == _OLD, f"{self.name}: the file system lost synced data")
+        expect(probe in (_OLD, _NEW), f"{self.name}: the file system lost synced data")
+        return probe == _OLD

@@ -25,7 +25,11 @@ def stop_all(cluster):
 
 
 def cut(cluster, disks, chosen):
-    """The cut itself. Nothing here syncs: what is in memory only is meant to be lost."""
+    """The cut itself. Nothing here syncs: what is in memory only is meant to be lost.
+
+    Returns False if unsynced data survived, so that the cut proves nothing. Any process on the
+    machine can cause that with sync(2).
+    """
     stop_all(cluster)
     for index in chosen:
         disks[index].copy()
@@ -33,4 +37,4 @@ def cut(cluster, disks, chosen):
         member.kill()
     for index in chosen:
         disks[index].use_copy()
-        disks[index].check_cut()
+    return all([disks[index].check_cut() for index in chosen])
