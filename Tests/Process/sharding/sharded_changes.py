@@ -27,16 +27,24 @@ from sharded import (
 from sharded_load import Writer, contents, fill
 
 
-def removal() -> None:
+def removal(hangs: bool = False) -> None:
     """While one node of a group is down, a second one cannot be removed."""
     with Sharded(5) as cluster:
         leader = cluster.start().leader()
         down, second, *_ = (node for node in cluster.groups()[0].members if node != leader.id)
-        cluster.kill(down)
+        if hangs:
+            cluster.node(down).pause()
+        else:
+            cluster.kill(down)
         with leader.connect(15) as connection:
             expect_error(connection, f"KV.MEMBER REMOVE {second}", "would lose its majority")
-        nodes = map(fields, cluster.progress()["nodes"])
+        nodes = map(fields, cluster.progress(leader)["nodes"])
         expect(not any(node["draining"] for node in nodes), "the refusal has left a node draining")
+
+
+def removal_beside_a_hanging_node() -> None:
+    """That holds from the moment at which the first node stops answering."""
+    removal(hangs=True)
 
 
 def quick_removals() -> None:
@@ -182,6 +190,7 @@ def body(options: argparse.Namespace) -> None:
         select_checks(
             [
                 removal,
+                removal_beside_a_hanging_node,
                 quick_removals,
                 dead_node,
                 missing_volumes,

@@ -14,6 +14,8 @@ struct NodeChange {
     /// The nodes that this change has marked as draining.
     var marked: [MemberID] = []
     var attemptCount: Int = 0
+    /// The nodes that did not answer when this change began; nil until they have been asked.
+    var silent: Set<MemberID>?
 
     private static var maximumAttempts: Int { 16 }
 
@@ -40,19 +42,42 @@ struct NodeChange {
         let replaced: [MemberID] = configuration.members.filter { peer in
             changes.contains { if case .add(peer.address, _) = $0 { true } else { false } }
         }.map(\.id)
+        if silent == nil, !(removed + replaced).isEmpty,
+            admin.member.view.supports(KVStore.selfHealingVersion)
+        {
+            return probe(map.nodes.map(\.id).filter { !admin.health.absent.contains($0) }, admin)
+        }
+        let absent: Set<MemberID> = admin.health.absent.union(silent ?? [])
         for node in removed + replaced {
-            if let text = Self.refusal(toRemove: node, from: map, absent: admin.health.absent) {
+            if let text = Self.refusal(toRemove: node, from: map, absent: absent) {
                 return refuse(text, admin)
             }
         }
-        var planner: ClusterPlanner = ClusterPlanner(map, absent: admin.health.absent)
+        var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
         for node in removed { planner.vacate(node) }
         guard !planner.hasChanges else { return mark(removed, by: planner.plan, in: map, admin) }
         let voters: DirectoryVoters = DirectoryVoters(
-            configuration.futureVoters, in: map, absent: admin.health.absent)
+            configuration.futureVoters, in: map, absent: absent)
         submit(
             replaced.isEmpty ? adjusted(to: voters) : changes,
             after: (removed + replaced).isEmpty ? nil : status.configuredAt, admin)
+    }
+
+    /// A node that has only just stopped answering still counts as present, so a removal needs an answer from each.
+    private func probe(_ nodes: [MemberID], _ admin: GroupAdmin) {
+        var (next, silent): (NodeChange, Set<MemberID>) = (self, [])
+        let all: Countdown = Countdown { [weak admin] in
+            next.silent = silent
+            if let admin { next.start(admin) }
+        }
+        for node in nodes {
+            all.enter()
+            admin.calls.ask(.applied(0), of: .directory, on: node, timeout: 1000) { reply in
+                if reply == nil { silent.insert(node) }
+                all.leave()
+            }
+        }
+        all.leave()
     }
 
     /// The error for removing a node that a group cannot spare; nil if all can.
