@@ -235,9 +235,18 @@ def _replay(events: list[Record]) -> tuple[dict[str, str], list[Record]]:
     copy: dict[str, str] = {}
     misplaced = []
     previous = None
+    # During an initial sync, the last change of each key. Keys that it has yet to send have none.
+    syncing: dict[str, int] | None = None
     for event in events:
         if event["event"] == "begin":
-            copy, previous = {}, None
+            copy, previous, syncing = {}, None, {}
+        elif event["event"] == "ready":
+            syncing = None
+        elif event["event"] == "set" and syncing is not None:
+            number = int(event["value"].split(":")[0])
+            if number <= syncing.get(event["key"], 0):
+                misplaced.append(event)
+            syncing[event["key"]] = number
         elif event["event"] == "set":
             # Write n causes the changes 2n and 2n + 1.
             position = 2 * int(event["value"].split(":")[0]) + (event["key"] != WATCHED_COUNTER)
@@ -249,7 +258,7 @@ def _replay(events: list[Record]) -> tuple[dict[str, str], list[Record]]:
             if not is_next:
                 misplaced.append(event)
             previous = position
-        elif event["event"] not in ("key", "ready"):
+        elif event["event"] != "key":
             misplaced.append(event)
         if event["key"]:
             copy[event["key"]] = event["value"]

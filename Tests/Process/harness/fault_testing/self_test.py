@@ -117,12 +117,29 @@ def run() -> int:
         history = list(VALID[workload])
         history[index] = history[index] | fields
         _expect_violation(CHECKERS[workload](history), words)
+    violations = CHECKERS["watchers"](_changed_during_sync("2:b")).violations
+    expect(not violations, f"the watchers checker rejects changes during a sync: {violations}")
+    _expect_violation(CHECKERS["watchers"](_changed_during_sync("1:a")), "repeated")
     shared = [(0, [], "too few"), (100, [{"undocumented_error": True}], "undocumented")]
     for successes, history, words in shared:
         verdict = Verdict({"writes": successes})
         require_progress(verdict, history, minutes=1)
         _expect_violation(verdict, words)
-    return len(CORRUPTIONS) + len(shared)
+    return len(CORRUPTIONS) + len(shared) + 1
+
+
+def _changed_during_sync(second_value: str) -> list[dict[str, Any]]:
+    """One key changes twice before the initial sync has reached the counter."""
+    return sequential(
+        ("write", {"key": "{watched}:0", "value": "a", "number": 1}),
+        ("write", {"key": "{watched}:0", "value": "b", "number": 2}),
+        event("begin"),
+        event("set", "0", "1:a"),
+        event("set", "0", second_value),
+        event("key", "count", "2"),
+        event("ready"),
+        ("final", {"state": {"{watched}:count": "2", "{watched}:0": "2:b"}}),
+    )
 
 
 def _expect_violation(verdict: Verdict, words: str) -> None:
