@@ -10,6 +10,8 @@ import threading
 import time
 from dataclasses import dataclass
 
+from saved_runs import SavedRuns
+
 #: A seed that takes longer does not end, in seconds of CPU time: the machine may be busy.
 SEED_LIMIT = 60
 #: What does not even use CPU time stands still, after so many times as long.
@@ -46,6 +48,7 @@ class Hunter:
         #: Seeds that were tried without a mutant: None for those that pass.
         self.unmutated = {}
         self._lock = threading.Lock()
+        self._saved = SavedRuns(program, package)
 
     def hunt(self, number, limit=None):
         """Runs seeds in order with a mutant at work, 0 for none, until one fails; fewer than usual, if `limit` says so.
@@ -84,6 +87,10 @@ class Hunter:
 
     def _run(self, number, low, high):
         """The first seed of a range that fails, the property and what it said; None if all pass."""
+        inputs = [*self.command[1:], *self.options, number, low, high]
+        return self._saved.result(inputs, lambda: self._run_range(number, low, high))
+
+    def _run_range(self, number, low, high):
         result = self._simulate(number, low, high, SEED_LIMIT + 10 * (high - low))
         if result is None or result.returncode not in (0, 1):
             # Which of the seeds it was that crashed or hung is told by running them one by one.
@@ -114,6 +121,9 @@ class Hunter:
                      "SWIFT_BACKTRACE": "enable=no", **variables})
         except subprocess.TimeoutExpired:
             return None
+        # An interrupted run must not be saved as a crash of the mutant.
+        if -result.returncode in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            raise KeyboardInterrupt
         return None if result.returncode == -signal.SIGXCPU else result
 
     def _trap(self, number, seed, code):

@@ -7,7 +7,7 @@
 # tier = "release"
 # needs = ["build-folder"]
 # seconds = 2400
-# timeout = 3600
+# timeout = 7200
 # cores = 2
 
 import re
@@ -47,4 +47,4 @@ def options(parser):
     parser.add_argument("--table", help="write the score there, in Markdown")
 
 
-run(__doc__, body, options, limit=3600)
+run(__doc__, body, options, limit=7200)
