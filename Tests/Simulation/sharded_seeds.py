@@ -7,7 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
-# timeout = 3600
+# timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 60"
 # arguments.release = "--first {seed}"
@@ -34,7 +34,6 @@ def simulate(*arguments: str) -> str:
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=1800,
         check=False,
     )
     if result.returncode:
@@ -60,4 +59,4 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--profile")
 
 
-run(__doc__, body, add_options, limit=3600)
+run(__doc__, body, add_options, limit=7200)

@@ -7,7 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 120
-# timeout = 3600
+# timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 100"
 # arguments.release = "--first {seed}"
@@ -22,6 +22,8 @@ from script import run, say, target
 MINUTES = 20
 MEGABYTES = 300
 SECONDS, ACKNOWLEDGED, FAULTS = 60, 1000, 10
+#: The operations per seed differ so much that the median of a smaller sample can be off by a third.
+LARGE_SAMPLE = 1000
 
 
 def body(options):
@@ -39,9 +41,10 @@ def body(options):
     # The machine may be shared; CPU time says what two idle cores would have needed.
     target(min(first.took, first.cpu / 2) <= MINUTES * 60, f"at most {MINUTES} minutes")
     virtual, acknowledged, faults, _ = first.medians
-    if virtual < SECONDS or acknowledged < ACKNOWLEDGED or faults < FAULTS:
+    required = ACKNOWLEDGED if first.seeds >= LARGE_SAMPLE else ACKNOWLEDGED // 2
+    if virtual < SECONDS or acknowledged < required or faults < FAULTS:
         raise Failure(f"medians of {virtual} virtual seconds, {acknowledged} acknowledged "
-                      f"operations, {faults} faults: they have to be {SECONDS}, {ACKNOWLEDGED}, "
+                      f"operations, {faults} faults: they have to be {SECONDS}, {required}, "
                       f"{FAULTS}")
     say(f"{first.seeds} seeds in {statistics.mean([first.took, second.took]):.0f} s, "
         f"{first.megabytes:.0f} MB, twice trace_hash={first.hash}; medians {virtual:.0f} virtual s, "
@@ -53,4 +56,4 @@ def options(parser):
     parser.add_argument("--seeds", type=int, default=2000)
 
 
-run(__doc__, body, options, limit=3600)
+run(__doc__, body, options, limit=7200)

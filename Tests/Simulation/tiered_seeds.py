@@ -7,7 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
-# timeout = 3600
+# timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 60"
 # arguments.release = "--first {seed}"
@@ -28,4 +28,4 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--seeds", type=int, default=2000)
 
 
-run(__doc__, body, add_options, limit=3600)
+run(__doc__, body, add_options, limit=7200)

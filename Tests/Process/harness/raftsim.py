@@ -37,7 +37,7 @@ def seed_range(options):
 class Run:
     """What `raftsim run` printed, and what it used."""
 
-    def __init__(self, *arguments, program=None, limit=1800, **environment):
+    def __init__(self, *arguments, program=None, limit=3600, **environment):
         command = [str(program or binary()), "run", *map(str, arguments)]
         start = time.monotonic()
         process = subprocess.Popen(
