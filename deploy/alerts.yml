@@ -136,8 +136,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} holds {{ $value | humanize1024 }}B of data, over 90% of its share of the limit"
-          description: At the limit, the group's writes that add data fail with -OOM. Move slots to other groups, or raise `--max-memory`.
+          summary: "Group {{ $labels.group }} holds {{ $value | humanize1024 }}B of data, over 90% of what the other groups leave free"
+          description: At the limit, the group's writes that add data fail with -OOM. Rebalance, add nodes, or raise `--max-memory`.
       - alert: KvdMovesAreStuck
         expr: min by (job) (kv_sharding_remaining_slots) > 0 unless max by (job) (changes(kv_sharding_remaining_slots[10m])) > 0
         for: 15m

@@ -121,9 +121,9 @@ def stopped(cluster, count, entries=0):
 
 @contextmanager
 def full_group(cluster):
-    # Each node has three groups, which share its limit equally.
+    # A group may use all that the other groups of its node leave free.
     with cluster.proxy() as connection:
-        connection.call("SET", "much", "x" * (MEMORY // 3 * 95 // 100))
+        connection.call("SET", "much", "x" * (MEMORY * 95 // 100))
         yield
         connection.call("DEL", "much")
 
@@ -168,7 +168,7 @@ def check_all(cluster, reasons, text):
 def check_sharded(text):
     with with_http(Sharded(groups=3, max_memory=MEMORY)) as cluster:
         return check_all(cluster.start(), [
-            ({"KvdGroupIsNearlyFull"}, full_group(cluster)),
+            ({"KvdGroupIsNearlyFull", "KvdIsNearlyFull"}, full_group(cluster)),
             ({"KvdMovesAreStuck"}, paused_move(cluster)),
             ({"KvdGroupBearsNoMoreFailure", "KvdReplicaIsBehind"}, stopped_replicas(cluster, 1, entries=10_100)),
             ({"KvdGroupHasNoLeader"}, stopped_replicas(cluster, 2)),
