@@ -10,6 +10,7 @@ import socket
 import subprocess
 import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import environment
@@ -44,6 +45,15 @@ def wait_until(what, condition, timeout, interval=0.01):
         if time.monotonic() >= deadline:
             raise Failure(f"{what}: not within {timeout:g} s")
         time.sleep(interval)
+
+
+def is_stopped(pid):
+    """True once the stop has begun: then no thread of the process returns from the kernel."""
+    for task in os.listdir(f"/proc/{pid}/task"):
+        with suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{task}/stat") as file:
+            if file.read().rsplit(")", 1)[1].split()[0] == "T":
+                return True
+    return False
 
 
 _binaries = None
@@ -232,7 +242,9 @@ class Member:
         self.process.send_signal(number)
 
     def pause(self):
+        """Returns when the process has stopped. On a busy machine, its threads run on after the signal."""
         self.signal(signal.SIGSTOP)
+        wait_until(f"member {self.id} stopped", lambda: not self.is_alive or is_stopped(self.process.pid), 30, 0.001)
 
     def resume(self):
         self.signal(signal.SIGCONT)

@@ -4,16 +4,7 @@
 import os
 import signal
 
-from cluster import wait_until
-
-
-def is_stopped(pid):
-    """True once the stop has begun: then no thread of the process returns from the kernel."""
-    for task in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{task}/stat") as file:
-            if file.read().rsplit(")", 1)[1].split()[0] == "T":
-                return True
-    return False
+from cluster import is_stopped, wait_until
 
 
 def stop_all(cluster):

@@ -20,7 +20,7 @@ import _harness  # noqa: F401
 import environment
 import tiering
 import wire
-from cluster import Cluster, expect, free_ports
+from cluster import Cluster, expect, free_ports, wait_until
 from dashboard_page import SAVED, Dashboard, add_options
 from playwright.sync_api import expect as see
 from playwright.sync_api import sync_playwright
@@ -237,11 +237,20 @@ def check_looks(ui, pictures):
                 ui.page.screenshot(path=f"{pictures}/{key}-{width}.png", full_page=True)
 
 
-def check_cold_values(ui):
+def check_cold_values(ui, member):
     """Only the member with a memory limit has a row, and it shows reads that went to disk."""
     rows = ui.page.locator("#resident-table tbody tr")
     see(rows).to_have_count(1)
-    see(rows).to_contain_text(re.compile(r"Member 1.*\d %.*\d ms"))
+    with member.connect(timeout=30) as redis:
+        redis.call("SET", "cold", "x" * 100)
+
+        # The row covers only the last 10 seconds.
+        def shows_read():
+            redis.call("GET", "cold")
+            return re.search(r"Member 1.*\d %.*\d ms", rows.text_content())
+
+        wait_until("a hit rate and a load latency", shows_read, 30, 0.1)
+        redis.call("DEL", "cold")
 
 
 def check_refusals(ui):
@@ -285,7 +294,7 @@ def body(options):
             ui.select(3)
             for check in (check_string, check_hash, check_other_types):
                 check(ui)
-            check_cold_values(ui)
+            check_cold_values(ui, cluster.members[0])
             say("editing: keys of six types were created, changed and deleted in database 3")
             check_conflicts(ui)
             say("conflicts: no change of another client was overwritten without a warning")
