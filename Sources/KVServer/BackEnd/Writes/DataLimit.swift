@@ -15,9 +15,11 @@ final class DataLimit {
     }
 
     var keys: KeyLimit
-    /// A data group's members whose nodes are down or starting. What they have logged is out of date.
-    var absentMembers: [MemberID] = [] {
-        didSet { if absentMembers != oldValue { findOthers() } }
+    /// The members whose limits count; nil for all.
+    ///
+    /// In a data group, the logged limit of a member that is down, starting or removed is out of date.
+    var presentMembers: [MemberID]? {
+        didSet { if presentMembers != oldValue { findOthers() } }
     }
 
     private let member: MemberState
@@ -109,7 +111,9 @@ final class DataLimit {
     }
 
     private func findOthers() {
-        let ignored: [MemberID] = absentMembers + [source.member].compactMap { $0 }
+        let ignored: [MemberID] = (source.limits.data.members + source.limits.keys.members).filter {
+            $0 == source.member || presentMembers?.contains($0) == false
+        }
         others = source.limits.data.smallest(excluding: ignored)
         keys.others = source.limits.keys.smallest(excluding: ignored)
     }

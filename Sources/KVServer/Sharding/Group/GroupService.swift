@@ -243,8 +243,8 @@ final class GroupService {
         if isLeader, backEnd.hasCaughtUp { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
-        backEnd.dataLimit.absentMembers = (status.configuration?.members ?? []).map(\.id).filter {
-            table.announcedPlace(of: status.node(of: $0)) == nil
+        backEnd.dataLimit.presentMembers = status.configuration?.members.map(\.id).filter {
+            table.announcedPlace(of: status.node(of: $0)) != nil
         }
         let isBusy: Bool = steward.review(
             status, table, mayAct: isLeader && backEnd.isServing && !isRetiring)
