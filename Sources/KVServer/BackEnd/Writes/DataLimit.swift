@@ -55,11 +55,19 @@ final class DataLimit {
         allowance.limit(own: own, others: others)
     }
 
+    /// The ``effective`` limit, for a comparison with the size of the store at this moment.
+    ///
+    /// An entry that is half applied may have staged keys, which do not count and have not been measured yet.
+    func remeasured() -> Int? {
+        if share != nil { member.node.withStore { learn(from: $0) } }
+        return effective
+    }
+
     /// True if the limits follow the node's free memory.
     var isShared: Bool { share != nil }
 
     var isExceeded: Bool {
-        guard let limit = effective else { return false }
+        guard let limit = remeasured() else { return false }
         return member.node.inspect { $0.datasetBytes } > limit
     }
 

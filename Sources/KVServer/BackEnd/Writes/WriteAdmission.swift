@@ -150,8 +150,9 @@ final class WriteAdmission {
         header: inout CommandID?
     ) -> Step? {
         var text = ErrorText.diskFull
-        if !member.refusesGrowth, let limit = dataLimit.effective {
+        if !member.refusesGrowth, var limit = dataLimit.effective {
             let size = member.node.inspect { $0.datasetBytes } + byteCount
+            if size + inFlight.bytes > limit { limit = dataLimit.remeasured() ?? .max }
             if size + inFlight.bytes <= limit { return nil }
             let freed = evictor.makeRoom(for: byteCount)
             if size + inFlight.bytes - freed <= limit { return nil }
