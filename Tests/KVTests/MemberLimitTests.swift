@@ -25,6 +25,16 @@ import Testing
         #expect(client.call("SET b \(String(repeating: "x", count: 2000))") == "+OK")
     }
 
+    @Test func `a data group ignores the limit of a member that is down or removed`() throws {
+        let limit = harness.backEnd.dataLimit
+        limit.presentMembers = [1, 2, 3].compactMap { MemberID($0) }
+        try harness.commitElsewhere("KV.DATALIMIT 1000 2")
+        try harness.commitElsewhere("KV.DATALIMIT 2000 3")
+        #expect(limit.effective == 1000)
+        limit.presentMembers?.remove(at: 1)
+        #expect(limit.effective == 2000)
+    }
+
     @Test func `a member without a limit lifts nobody else's`() throws {
         let client = harness.connect()
         try harness.commitElsewhere("KV.DATALIMIT 1000 2")

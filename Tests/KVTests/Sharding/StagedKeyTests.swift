@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Raft
 import Testing
 
+@testable import KVServer
 @testable import KVStateMachine
+@testable import Raft
 
 @Suite struct StagedKeyTests {
     let source: GroupBench
@@ -33,6 +34,24 @@ import Testing
         #expect(try target.apply(#require(eviction())) == .integer(1))
         try move.finish()
         #expect(try target.apply(#require(eviction())) == .integer(50))
+    }
+
+    @Test func `keys that a half-applied entry has staged do not count against the limit`() {
+        var limits = DatasetOptions()
+        limits.maximumBytes = target.leader.store.stagedBytes.data / 2
+        let harness = GatewayHarness { $0.dataset = limits }
+        harness.backEnd.dataLimit.share(limits, of: NodeMemory(), among: 1, isDirectory: false)
+        let client = harness.connect()
+        // The back end is told only when an entry is complete.
+        let context = ApplyContext(
+            index: LogIndex(1), term: Term(1), now: .zero,
+            version: KVStore.machineVersions.upperBound)
+        for command in target.log { _ = harness.node.applier.machine.apply(command, context) }
+        let staged = harness.node.applier.machine.stagedBytes.data
+        #expect(staged > limits.maximumBytes ?? .max)
+        client.send("SET own value\r\n")
+        harness.turn()
+        #expect(harness.writes.count == 1)
     }
 
     @Test func `staged keys count as memory but not as keys`() throws {
