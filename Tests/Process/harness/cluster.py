@@ -10,11 +10,11 @@ import socket
 import subprocess
 import tempfile
 import time
-from contextlib import suppress
 from pathlib import Path
 
 import environment
 import wire
+from process_state import is_stopped
 
 environment.require_tools("setpriv")
 
@@ -45,15 +45,6 @@ def wait_until(what, condition, timeout, interval=0.01):
         if time.monotonic() >= deadline:
             raise Failure(f"{what}: not within {timeout:g} s")
         time.sleep(interval)
-
-
-def is_stopped(pid):
-    """True once the stop has begun: then no thread of the process returns from the kernel."""
-    for task in os.listdir(f"/proc/{pid}/task"):
-        with suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{task}/stat") as file:
-            if file.read().rsplit(")", 1)[1].split()[0] == "T":
-                return True
-    return False
 
 
 _binaries = None

@@ -4,7 +4,8 @@
 import os
 import signal
 
-from cluster import is_stopped, wait_until
+from cluster import wait_until
+from process_state import is_stopped
 
 
 def stop_all(cluster):
