@@ -8,8 +8,8 @@
 # seconds = 60
 # settings = ["io-threads"]
 # timed = true
-# arguments.nightly = "health_gate stock_clients upgrade"
-# arguments.release = "health_gate stock_clients upgrade"
+# arguments.nightly = "health_gate stock_clients upgrade removal_during_upgrade"
+# arguments.release = "health_gate stock_clients upgrade removal_during_upgrade"
 #
 # [variant.ruby]
 # arguments.nightly = "ruby_client"
@@ -34,6 +34,7 @@ from sharded import (
     Sharded,
     add_check_names,
     expect_equal,
+    expect_error,
     run_checks,
     select_checks,
     why_not_ready,
@@ -183,8 +184,30 @@ def upgrade() -> None:
         cluster.kvcli("member", "remove", 5)
 
 
+def removal_during_upgrade() -> None:
+    """An upgraded node refuses a removal while a node of 0.2.0 hangs, and accepts it afterwards."""
+    with Sharded(5) as cluster:
+        for member in cluster.members:
+            member.command = [str(older_program("762ec3ee"))]
+        upgraded = cluster.start().node(1)
+        upgraded.terminate(TIMEOUT)
+        upgraded.command = [binary("kvd")]
+        cluster.restart(upgraded)
+        cluster.settle()
+        leader = cluster.leader().id
+        others = [node for node in cluster.groups()[0].members if node != upgraded.id]
+        hanging, second, *_ = sorted(others, key=lambda node: node == leader)
+        cluster.node(hanging).pause()
+        with upgraded.connect(15) as connection:
+            expect_error(connection, f"KV.MEMBER REMOVE {second}", "would lose its majority")
+            cluster.node(hanging).resume()
+            cluster.settle()
+            connection.call("KV.MEMBER", "REMOVE", second)
+
+
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([health_gate, stock_clients, ruby_client, upgrade], options.names))
+    checks = [health_gate, stock_clients, ruby_client, upgrade, removal_during_upgrade]
+    run_checks(select_checks(checks, options.names))
 
 
 if __name__ == "__main__":

@@ -42,9 +42,7 @@ struct NodeChange {
         let replaced: [MemberID] = configuration.members.filter { peer in
             changes.contains { if case .add(peer.address, _) = $0 { true } else { false } }
         }.map(\.id)
-        if silent == nil, !(removed + replaced).isEmpty,
-            admin.member.view.supports(KVStore.selfHealingVersion)
-        {
+        if silent == nil, !(removed + replaced).isEmpty {
             return probe(map.nodes.map(\.id).filter { !admin.health.absent.contains($0) }, admin)
         }
         let absent: Set<MemberID> = admin.health.absent.union(silent ?? [])
@@ -72,7 +70,8 @@ struct NodeChange {
         }
         for node in nodes {
             all.enter()
-            admin.calls.ask(.applied(0), of: .directory, on: node, timeout: 1000) { reply in
+            // Every release answers a request for the number of keys, so this also works during an upgrade.
+            admin.calls.call(.directory, on: node, nil, timeout: 1000) { reply in
                 if reply == nil { silent.insert(node) }
                 all.leave()
             }
