@@ -4,6 +4,7 @@ import KVSimulation
 import SwiftRaftPlatform
 
 let arguments: [String] = Array(CommandLine.arguments.dropFirst())
+let helpWords: [String?] = ["--help", "-h", "help"]
 if arguments.first == "coverage" {
     LastWords.enable()
     let table: CachingCoverageTable = CachingCoverageTable()
@@ -14,11 +15,16 @@ if arguments.first == "coverage" {
 }
 if arguments.first == "sharded" {
     LastWords.enable()
-    Process.exit(
-        arguments == ["sharded", "scale"]
-            ? ScaleTable.run() : ShardedRun.main(Array(arguments.dropFirst())))
+    if arguments == ["sharded", "scale"] { Process.exit(ScaleTable.run()) }
+    let code: Int32 = ShardedRun.main(Array(arguments.dropFirst()))
+    if helpWords.contains(arguments.dropFirst().first) {
+        Console.write(
+            "\nraftsim sharded scale\n    Grow one cluster to 48 nodes, and print its costs at each size.\n",
+            to: .standardOutput)
+    }
+    Process.exit(code)
 }
-if ["--help", "-h", "help"].contains(arguments.first) {
+if helpWords.contains(arguments.first) {
     let code: Int32 = RaftSim.run(arguments) { _ in }
     Console.write(
         "\nraftsim sharded COMMAND|scale\n    Simulate whole nodes with several groups. See raftsim sharded --help.\n",

@@ -30,7 +30,7 @@ const AILMENTS = [
   [r => r.datasetLimit && r.datasetBytes > .9 * r.datasetLimit,
     () => 'The data is near the memory limit', 'At the limit, writes that add data are refused. Delete keys or raise --max-memory.'],
   [r => r.replicas?.some(g => g.datasetLimit && g.datasetBytes > .9 * g.datasetLimit),
-    () => 'A group is near its share of the memory limit', 'At the limit, it refuses writes that add data. Move slots or raise --max-memory.'],
+    () => 'A group is near its memory limit', 'At the limit, it refuses writes that add data. Move slots or raise --max-memory.'],
   [r => r.residentMemory && r.residentMemory.keyBytes > .9 * r.residentMemory.keyLimit,
     () => 'The keys are near their memory limit', 'At the limit, writes that add keys are refused. Delete keys or raise --resident-memory.'],
   [r => r.clockAlarm,
