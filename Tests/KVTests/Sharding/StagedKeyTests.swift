@@ -54,6 +54,31 @@ import Testing
         #expect(harness.writes.count == 1)
     }
 
+    @Test func `a replica that lags behind a move leaves room for the others, unless it is stuck`()
+        throws
+    {
+        let (node, limit) = (NodeMemory(), 1 << 20)
+        var (lagging, other) = (MemoryShare(of: node), MemoryShare(of: node))
+        other.limits.maximumBytes = limit
+        func used(at now: UInt64) -> Int? {
+            lagging.measure(source.leader.store, at: now)
+            return other.dataRoom.map { limit - $0 }
+        }
+        try source.run("SET staying value")
+        let before = source.leader.store.datasetBytes
+        // A map that is older than the replica proves nothing.
+        lagging.lag.mapOwners = SlotOwners(.directory)
+        #expect(used(at: 0) == before)
+        lagging.lag.mapOwners?.assign("moving".slots, to: 2, epoch: 4)
+        #expect(used(at: 1000) == 0)
+        #expect(used(at: 61_000) == before)
+        try move.finish()
+        let after = source.leader.store.datasetBytes
+        #expect(used(at: 62_000) == after)
+        lagging.lag.mapOwners?.assign("staying".slots, to: 2, epoch: 5)
+        #expect(used(at: 63_000) == 0)
+    }
+
     @Test func `staged keys count as memory but not as keys`() throws {
         let staged = target.leader.store.statistics
         #expect(staged.keys == 0 && staged.keysWithDeadline == 0)

@@ -22,6 +22,15 @@ final class DataLimit {
         didSet { if presentMembers != oldValue { findOthers() } }
     }
 
+    /// The owners of the slots according to the map; nil unless the cluster is sharded.
+    var slotOwners: SlotOwners? {
+        didSet {
+            guard share != nil, slotOwners != oldValue else { return }
+            share?.lag.mapOwners = slotOwners
+            member.node.withStore { learn(from: $0) }
+        }
+    }
+
     private let member: MemberState
     private let writes: WriteBatcher
     /// nil unless the cluster is sharded and the node has a limit.
@@ -87,6 +96,7 @@ final class DataLimit {
         share = share ?? MemoryShare(of: node)
         share?.limits = limits
         share?.replicaCount = count
+        share?.lag.mapOwners = slotOwners
         logsShare = !isDirectory
         if policy != limits.evictionPolicy { policy = limits.evictionPolicy }
         member.node.withStore { learn(from: $0) }

@@ -127,6 +127,7 @@ final class GroupService {
             calls.fail(to: node)
         case .table(let table):
             calls.table = table
+            backEnd.dataLimit.slotOwners = table.map.owners
             let state = table.map.group(group)?.replica(on: table.node)?.state
             backEnd.blocked.isLeaving = isRetiring || state == .leaving
             if backEnd.member.view.isLeader { nextCheck = 0 }

@@ -16,13 +16,18 @@ final class NodeMemory: Sendable {
 ///
 /// Keys that move are in two groups for a moment, and the other nodes learn late that the source has freed them. So they
 /// do not count while they are staged, nor for a few seconds after they have arrived.
+/// A replica that lags behind a move holds them for longer, so it does not count for the others while it catches up.
 struct MemoryShare {
     var limits: DatasetOptions = DatasetOptions()
     var replicaCount: Int = 1
+    var lag: MoveLag = MoveLag()
     /// The bytes of the store that do not count.
     private(set) var exempt: (data: Int, keys: Int) = (0, 0)
 
     private let node: NodeMemory
+    /// The bytes of the store that are not exempt.
+    private var held: (data: Int, keys: Int) = (0, 0)
+    /// What has been added to ``node``.
     private var counted: (data: Int, keys: Int) = (0, 0)
     private var staged: (data: Int, keys: Int) = (0, 0)
     private var arrivals: [(data: Int, keys: Int, until: UInt64)] = []
@@ -36,8 +41,7 @@ struct MemoryShare {
     /// The data that this node has room for in the replica; nil if there is no limit.
     var dataRoom: Int? {
         limits.maximumBytes.map { limit in
-            let total: Int = max(counted.data, node.data.load(ordering: .relaxed))
-            var left: Int = limit - (total - counted.data)
+            var left: Int = limit - dataOfOthers
             if limits.evictionPolicy != .noEviction, left < limit / replicaCount {
                 // A small group may overfill the node a little, which makes the large ones evict.
                 left += min(limit / replicaCount - left, limit / 16)
@@ -46,12 +50,14 @@ struct MemoryShare {
         }
     }
 
+    private var dataOfOthers: Int { max(0, node.data.load(ordering: .relaxed) - counted.data) }
+
     /// All groups of an overfull node evict at once, so each frees only its part of the excess. nil on other nodes.
     private var proportionalShare: Int? {
-        let total: Int = max(counted.data, node.data.load(ordering: .relaxed))
+        let total: Int = held.data + dataOfOthers
         guard let limit = limits.maximumBytes, total > limit, limits.evictionPolicy != .noEviction
         else { return nil }
-        return Int(Double(counted.data) / Double(total) * Double(limit))
+        return Int(Double(held.data) / Double(total) * Double(limit))
     }
 
     var keyRoom: Int? {
@@ -83,7 +89,8 @@ struct MemoryShare {
         exempt = arrivals.reduce(staged) {
             (min(size.data, $0.data + $1.data), min(size.keys, $0.keys + $1.keys))
         }
-        count((size.data - exempt.data, size.keys - exempt.keys))
+        held = (size.data - exempt.data, size.keys - exempt.keys)
+        count(lag.isCatchingUp(store.slots, at: now) ? (0, 0) : held)
         if now >= kept?.until ?? 0 { kept = proportionalShare.map { ($0, now + 1000) } }
     }
 
