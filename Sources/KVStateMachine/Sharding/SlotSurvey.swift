@@ -27,9 +27,7 @@ package struct SlotSurvey {
             _ = index.visit(slot, from: next.position) { position in
                 next.position = position
                 guard budget > 0, measuredCount * oneIn < count else { return false }
-                store.shards.visit(slot, at: position) {
-                    bytes[next.slot] += 64 + $0.payloadBytes + ($0.tree?.countedBytes ?? 0)
-                }
+                bytes[next.slot] += Self.measure(slot, at: position, in: store)
                 (budget, measuredCount, next.position) = (
                     budget - 1, measuredCount + 1, position &+ 1
                 )
@@ -40,5 +38,36 @@ package struct SlotSurvey {
             (next, measuredCount) = ((next.slot + 1, 0), 0)
         }
         return true
+    }
+
+    /// The bytes of data and of keys in some slots, from a small sample that has a key of every slot.
+    package static func estimate(_ ranges: [SlotRange], in store: borrowing KVStore) -> (
+        data: Int, keys: Int
+    ) {
+        guard !ranges.isEmpty, let index = store.shards.slotIndex else { return (0, 0) }
+        let keyCount: Int = ranges.joined().reduce(0) { $0 + index.count(in: $1) }
+        guard keyCount > 0 else { return (0, 0) }
+        let oneIn: Int = keyCount / keysPerStep + 1
+        var data: Int = 0
+        for slot in ranges.joined() {
+            let count: Int = index.count(in: slot)
+            var sample: (bytes: Int, count: Int) = (0, 0)
+            _ = index.visit(slot, from: 0) { position in
+                sample = (sample.bytes + measure(slot, at: position, in: store), sample.count + 1)
+                return sample.count * oneIn < count
+            }
+            if sample.count > 0 { data += sample.bytes / sample.count * count }
+        }
+        return (data, store.shards.keyBytes / max(keyCount, store.count) * keyCount)
+    }
+
+    private static func measure(_ slot: UInt16, at position: UInt64, in store: borrowing KVStore)
+        -> Int
+    {
+        var bytes: Int = 0
+        store.shards.visit(slot, at: position) {
+            bytes += 64 + $0.payloadBytes + ($0.tree?.countedBytes ?? 0)
+        }
+        return bytes
     }
 }

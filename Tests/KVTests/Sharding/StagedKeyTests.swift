@@ -54,29 +54,28 @@ import Testing
         #expect(harness.writes.count == 1)
     }
 
-    @Test func `a replica that lags behind a move leaves room for the others, unless it is stuck`()
-        throws
-    {
+    @Test func `moved keys on a lagging replica do not count, unless it is stuck`() throws {
         let (node, limit) = (NodeMemory(), 1 << 20)
         var (lagging, other) = (MemoryShare(of: node), MemoryShare(of: node))
         other.limits.maximumBytes = limit
-        func used(at now: UInt64) -> Int? {
+        func usedKilobytes(at now: UInt64) -> Int {
             lagging.measure(source.leader.store, at: now)
-            return other.dataRoom.map { limit - $0 }
+            return (limit - (other.dataRoom ?? 0)) / 10_000 * 10
         }
-        try source.run("SET staying value")
-        let before = source.leader.store.datasetBytes
+        try source.run("SETRANGE staying 22000 x")
+        try source.run("SETRANGE {moving}large 50000 x")
         // A map that is older than the replica proves nothing.
         lagging.lag.mapOwners = SlotOwners(.directory)
-        #expect(used(at: 0) == before)
+        #expect(usedKilobytes(at: 0) == 70)
         lagging.lag.mapOwners?.assign("moving".slots, to: 2, epoch: 4)
-        #expect(used(at: 1000) == 0)
-        #expect(used(at: 61_000) == before)
+        #expect(usedKilobytes(at: 1000) == 20)
+        #expect(usedKilobytes(at: 61_000) == 70)
         try move.finish()
-        let after = source.leader.store.datasetBytes
-        #expect(used(at: 62_000) == after)
-        lagging.lag.mapOwners?.assign("staying".slots, to: 2, epoch: 5)
-        #expect(used(at: 63_000) == 0)
+        #expect(usedKilobytes(at: 62_000) == 20)
+        lagging.lag.mapOwners?.assign("empty".slots, to: 2, epoch: 5)
+        #expect(usedKilobytes(at: 63_000) == 20)
+        lagging.lag.mapOwners?.assign("staying".slots, to: 2, epoch: 6)
+        #expect(usedKilobytes(at: 64_000) == 0)
     }
 
     @Test func `staged keys count as memory but not as keys`() throws {

@@ -76,8 +76,9 @@ final class DataLimit {
     var isShared: Bool { share != nil }
 
     var isExceeded: Bool {
-        guard let limit = remeasured() else { return false }
-        return member.node.inspect { $0.datasetBytes } > limit
+        guard let limit = effective else { return false }
+        let size: Int = member.node.inspect { $0.datasetBytes }
+        return size > limit && size > remeasured() ?? .max
     }
 
     /// Takes the limits from the replicated state.

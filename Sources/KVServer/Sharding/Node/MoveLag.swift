@@ -2,37 +2,58 @@
 
 internal import KVStateMachine
 
-/// Detects that a replica still holds slots that the map has since given to another group.
+/// Estimates how much a replica will hold once it has applied the moves that the map already shows.
 struct MoveLag {
+    typealias Size = (data: Int, keys: Int)
+
     /// The owners according to the map; nil until it is known.
-    var mapOwners: SlotOwners? { didSet { compared = nil } }
+    var mapOwners: SlotOwners? { didSet { nextEstimate = 0 } }
 
-    /// The replica's owners at the latest comparison.
-    private var compared: SlotOwners?
-    /// Since when the replica has been lagging, in milliseconds.
-    private var since: UInt64?
+    private var ownOwners: SlotOwners?
+    /// nil unless the replica lags.
+    private var estimate: Size?
+    /// Times in milliseconds.
+    private var nextEstimate: UInt64 = 0
+    private var stuckAt: UInt64 = 0
 
-    /// A replica that lags for longer is taken to be stuck.
+    /// A replica that applies no move for this long is stuck, and all of its keys count again.
     private static var catchUpMilliseconds: UInt64 { 60_000 }
+    private static var estimateMilliseconds: UInt64 { 250 }
 
-    mutating func isCatchingUp(_ slots: GroupSlots?, at now: UInt64) -> Bool {
-        guard let slots, let mapOwners else { return false }
-        if slots.owners != compared {
-            compared = slots.owners
-            since = Self.lags(slots, behind: mapOwners) ? since ?? now : nil
+    /// The part of `held` that is not in slots which have moved to other groups.
+    mutating func remaining(of held: Size, in store: borrowing KVStore, at now: UInt64) -> Size {
+        guard let mapOwners, let slots = store.slots else { return held }
+        let hasProgressed: Bool = slots.owners != ownOwners
+        if hasProgressed || estimate == nil { stuckAt = now + Self.catchUpMilliseconds }
+        guard now < stuckAt else { return held }
+        if hasProgressed || now >= nextEstimate {
+            ownOwners = slots.owners
+            let lost: [SlotRange] = Self.lostSlots(of: slots, by: mapOwners)
+            // Deleting the keys of released slots takes several iterations.
+            let released: [SlotRange] =
+                estimate == nil
+                ? [] : slots.owners.runs.filter { $0.group != slots.group }.map(\.slots)
+            let moved: Size = SlotSurvey.estimate(lost + released, in: store)
+            estimate =
+                lost.isEmpty && moved.data == 0
+                ? nil : (max(0, held.data - moved.data), max(0, held.keys - moved.keys))
+            nextEstimate = estimate == nil ? .max : now + Self.estimateMilliseconds
         }
-        return since.map { now < $0 + Self.catchUpMilliseconds } ?? false
+        return estimate.map { (min(held.data, $0.data), min(held.keys, $0.keys)) } ?? held
     }
 
-    private static func lags(_ slots: GroupSlots, behind map: SlotOwners) -> Bool {
+    private static func lostSlots(of slots: GroupSlots, by map: SlotOwners) -> [SlotRange] {
+        var lost: [SlotRange] = []
         for own in slots.owners.runs where own.group == slots.group {
             var slot: UInt16 = own.slots.lowerBound
             while slot <= own.slots.upperBound {
                 let current: SlotOwners.Run = map[slot]
-                if current.group != own.group, current.epoch > own.epoch { return true }
+                if current.group != own.group, current.epoch > own.epoch {
+                    lost.append(current.slots.clamped(to: own.slots))
+                }
                 slot = current.slots.upperBound + 1
             }
         }
-        return false
+        return lost
     }
 }

@@ -16,7 +16,7 @@ final class NodeMemory: Sendable {
 ///
 /// Keys that move are in two groups for a moment, and the other nodes learn late that the source has freed them. So they
 /// do not count while they are staged, nor for a few seconds after they have arrived.
-/// A replica that lags behind a move holds them for longer, so it does not count for the others while it catches up.
+/// A replica that lags behind a move holds them for longer, and they do not count for the others while it catches up.
 struct MemoryShare {
     var limits: DatasetOptions = DatasetOptions()
     var replicaCount: Int = 1
@@ -90,7 +90,7 @@ struct MemoryShare {
             (min(size.data, $0.data + $1.data), min(size.keys, $0.keys + $1.keys))
         }
         held = (size.data - exempt.data, size.keys - exempt.keys)
-        count(lag.isCatchingUp(store.slots, at: now) ? (0, 0) : held)
+        count(lag.remaining(of: held, in: store, at: now))
         if now >= kept?.until ?? 0 { kept = proportionalShare.map { ($0, now + 1000) } }
     }
 
