@@ -103,6 +103,15 @@ private func describe(_ event: TransportEvent) -> String {
         #expect(try two.receive(message, fromHost: 2).isEmpty)
     }
 
+    @Test func `combines control frames into one envelope for each host`() throws {
+        let third = try Endpoint(member: 3)
+        third.transport.send(
+            try [1, 2, 1].map { Frame(peer: try id($0), channel: .control, bytes: [7]) })
+        let sent = third.base.takeSent()
+        try #require(sent.map(\.peer.rawValue) == [3, 1])
+        #expect(sent[0].byteCount > sent[1].byteCount)
+    }
+
     @Test func `answers a member that its configuration does not list yet`() throws {
         let two = try Endpoint(member: 2)
         _ = try two.receive(try Endpoint(member: 5).envelope(to: 2), fromHost: 8)
