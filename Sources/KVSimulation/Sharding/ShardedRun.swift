@@ -134,6 +134,7 @@ package final class ShardedRun {
             cluster.callUntilServed([["CONFIG", "SET", "maxmemory", "0"]], through: node)
         }
         cluster.scheduler.run(for: .seconds(1))
+        SettlementChecker(cluster: cluster).settle(within: profile.settlingTime)
     }
 
     private var result: ScriptResult {

@@ -185,14 +185,15 @@ import Testing
             ])
         #expect(
             ClusterWarnings(map: map, downNodes: [nodeID(2), nodeID(3)]).all.contains(
-                "the replicas of node 2 cannot be rebuilt in groups without a majority"))
+                "the replicas of node 2 cannot be rebuilt in groups without a majority: 1, 2"))
         #expect(
             ClusterWarnings(map: map, downNodes: [nodeID(2), nodeID(3)]).all.dropLast().last
                 == "group 2 has no majority: 1 of 3 replicas are reachable")
         map = try ClusterMap(runningOn: 2)
         #expect(
             ClusterWarnings(map: map, downNodes: []).all.first
-                == "group 1 has nodes for only 2 of 3 replicas: add a node")
+                == "group 1 has nodes for only 2 of 3 replicas: add a node, or raise --max-memory if the nodes are full"
+        )
     }
 
     @Test func `replaces the replicas of a removed node, and adds those that had no node`() throws {

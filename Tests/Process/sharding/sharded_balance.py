@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 110
+# seconds = 140
 # settings = ["io-threads", "cold"]
 
 import argparse
@@ -90,6 +90,31 @@ def small_node() -> None:
         expect_equal(len(contents(cluster)), len(data), "the keys")
 
 
+def small_node_and_skewed_data() -> None:
+    """With --auto-rebalance, a small node's groups do not outgrow it when their slots are evened out."""
+    settings = {"max_memory": "32mb", "max_memory_policy": "allkeys-lru"}
+    with Sharded(3, 4, auto_rebalance="on", **settings) as cluster:
+        first = cluster.start().groups()[0]
+        cluster.admin("PAUSE", 600_000)
+        keys = list(filter(first.owns, (f"key:{number}" for number in range(12_000))))
+        with cluster.proxy() as proxy:
+            pipeline(proxy, [["SET", key, "v" * 4000] for key in keys])
+        small = cluster.newcomer(*free_ports(2))
+        cluster.configure(small)
+        small.environment["KVD_MAX_MEMORY"] = "4mb"
+        cluster.restart(small)
+        cluster.admin("PAUSE", 0)
+        wait_until(
+            "moved slots",
+            lambda: cluster.groups()[0].slots != first.slots,
+            2 * TIMEOUT,
+            interval=0.5,
+        )
+        cluster.settle()
+        expect_equal(sum(small.id in g.members for g in cluster.groups()), 1, "its replicas")
+        expect_equal(len(contents(cluster)), len(keys), "the keys")
+
+
 def node_without_volume() -> None:
     """With --auto-rebalance, a node does not get back the replicas that it has failed to store."""
     with Sharded(4, 4, auto_rebalance="on", replace_after="5s") as cluster:
@@ -107,7 +132,7 @@ def node_without_volume() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    checks = [on_request, by_itself, small_node, node_without_volume]
+    checks = [on_request, by_itself, small_node, small_node_and_skewed_data, node_without_volume]
     run_checks(select_checks(checks, options.names))
 
 

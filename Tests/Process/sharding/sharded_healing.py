@@ -5,7 +5,7 @@
 # topic = "sharding"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 160
+# seconds = 220
 # settings = ["io-threads", "cold"]
 
 import argparse
@@ -134,6 +134,42 @@ def old_replicas_return() -> None:
         for member in old:
             with cluster.proxy(member) as proxy:
                 expect_reply(proxy, f"GET {key}", b"new")
+
+
+def old_replicas_meet_stale_node() -> None:
+    """Old replicas that return do not serve a node that has missed the repair."""
+    with Sharded(7, 2) as cluster:
+        lost = cluster.start().groups()[0]
+        key, stale = lost.key("k"), cluster.node(4)
+        old, others = list(map(cluster.node, (2, 3))), list(map(cluster.node, (1, 5, 6, 7)))
+        if cluster.leader().id != 1:
+            cluster.kvcli("move-leader", 1)
+        stale.pause()
+        for member in old:
+            member.kill()
+        with cluster.proxy(others[0]) as proxy:
+            # These fill the paused node's socket, so that the repair never reaches it.
+            for _ in range(30):
+                proxy.call("PUBLISH", "channel", "x" * 500_000)
+            wait_lost(cluster, lost)
+            cluster.admin("REPAIR", lost.id, "CONFIRM", on=others[0])
+            wait_until("the new group", lambda: cluster.groups(others[0])[-1].leader, TIMEOUT)
+            proxy.call("SET", key, "new")
+        for member in others:
+            member.kill()
+        stale.resume()
+        for member in old:
+            member.start()
+        # Each refusal takes 3 seconds, in which the old replicas elect a leader.
+        for _ in range(3):
+            with cluster.proxy(stale) as proxy:
+                expect_error(proxy, f"SET {key} lost", "not executed")
+        cluster.restart(*others)
+        for member in old:
+            member.wait_ready(TIMEOUT)
+        cluster.settle()
+        with cluster.proxy(stale) as proxy:
+            expect_reply(proxy, f"GET {key}", b"new")
 
 
 def from_backup() -> None:
@@ -311,12 +347,58 @@ def full_nodes_without_ttls() -> None:
     full_nodes("volatile-lru")
 
 
+def expect_writable(cluster: Sharded) -> None:
+    with cluster.proxy() as proxy:
+        for group in cluster.groups():
+            expect_reply(proxy, ["SET", group.key("w"), "v" * 100], "OK")
+
+
+def removal_on_full_nodes() -> None:
+    """After a removal, groups run with fewer replicas until a node has room for them."""
+    with Sharded(4, 4, replace_after="off", max_memory="6mb") as cluster:
+        fill(cluster.start(), 1700, "v" * 4000)
+        cluster.kill(4)
+        cluster.wait_warning("node 4 is unreachable")
+        cluster.kvcli("member", "remove", 4)
+        cluster.settle()
+        cluster.wait_warning("raise --max-memory")
+        expect_writable(cluster)
+        cluster.join()
+        wait_healed(cluster, 4)
+        expect_writable(cluster)
+
+
+def repair_on_full_nodes() -> None:
+    """A repair goes to a node with room, and says if the group gets too few replicas."""
+    with Sharded(3, 3, replicas=1, max_memory="5mb") as cluster:
+        data = fill(cluster.start(), 2700, "v" * 4000)
+        cluster.kvcli("snapshot", "save", cluster.folder / "backup")
+        spare = cluster.join()
+        cluster.settle()
+        lost = next(group for group in cluster.groups() if group.members == [3])
+        cluster.kill(3)
+        repair(cluster, lost, "--from-backup", cluster.folder / "backup")
+        expect_equal(cluster.groups()[-1].members, [spare.id], "the new group's nodes")
+        expect_equal(contents(cluster), data, "the keys")
+        expect_writable(cluster)
+    with Sharded(5, 5, max_memory="6mb") as cluster:
+        data = fill(cluster.start(), 2000, "v" * 4000)
+        groups = [group for group in cluster.groups() if {2, 3} <= set(group.members)]
+        cluster.kill(2, 3)
+        for lost in groups:
+            text = repair(cluster, lost)
+            expect("gets only 1 of 3 replicas" in text, text)
+        expect_equal(contents(cluster), data, "the keys")
+        expect_writable(cluster)
+
+
 def body(options: argparse.Namespace) -> None:
     run_checks(
         select_checks(
             [
                 dead_node_then_lost_group,
                 old_replicas_return,
+                old_replicas_meet_stale_node,
                 from_backup,
                 successor,
                 broken_replicas,
@@ -326,6 +408,8 @@ def body(options: argparse.Namespace) -> None:
                 hanging_nodes,
                 full_nodes,
                 full_nodes_without_ttls,
+                removal_on_full_nodes,
+                repair_on_full_nodes,
             ],
             options.names,
         )

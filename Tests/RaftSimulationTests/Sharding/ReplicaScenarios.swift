@@ -66,6 +66,27 @@ struct ReplicaScenarios {
         #expect(script.call("GET k{a}") == ["x"])
     }
 
+    @Test("restarted replicas serve other nodes only after their own node has a current map")
+    func restartWithoutDirectory() throws {
+        let script = try MoveScript()
+        let cluster = script.cluster
+        let (near, far) = (script.nodes(of: script.target)[0], script.nodes(of: script.source))
+        try #require(!far.contains(near))
+        script.call("SET k{a} x")
+        cluster.directory.hosting?.drops = { _, to, message in
+            if case .frame(_, nil) = message { far.contains(to) } else { false }
+        }
+        for node in far {
+            cluster.directory.inject(.crash(.member(node), .kill, downFor: .milliseconds(1)))
+        }
+        script.run(milliseconds: 100)
+        try script.run { cluster.leader(of: script.source)?.backEnd?.isServing == true }
+        script.run(milliseconds: 1000)
+        #expect(script.call("SET k{a} y", on: script.connect(to: near)) == ["TRYAGAIN"])
+        try script.settle()
+        #expect(script.call("GET k{a}") == ["x"])
+    }
+
     @Test("nodes that are cut off from the directory refuse a deleted user, and serve the others")
     func revokedUser() throws {
         let script = try MoveScript()

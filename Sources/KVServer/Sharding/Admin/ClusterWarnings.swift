@@ -22,24 +22,30 @@ struct ClusterWarnings {
     private func warnings(aboutNode node: MemberID) -> [String] {
         var warnings: [String] = ["node \(node) is unreachable"]
         let held: [ClusterMap.Group] = map.groups.filter { $0.placement.nodes.contains(node) }
-        let haveMajorities: Bool = held.allSatisfy { $0.hasMajority(without: Set(downNodes)) }
+        let (lost, intact): ([ClusterMap.Group], [ClusterMap.Group]) = (
+            held.filter { !$0.hasMajority(without: Set(downNodes)) },
+            held.filter { $0.hasMajority(without: Set(downNodes)) }
+        )
         let removal: String =
-            haveMajorities
+            lost.isEmpty
             ? "restart it, or run kvcli member remove \(node)"
             : "restart it, or repair its groups and remove it"
         let planner: ClusterPlanner = ClusterPlanner(map, absent: Set(downNodes))
-        if !haveMajorities {
+        if !lost.isEmpty {
+            let ids: String = lost.map { "\($0.id)" }.joined(separator: ", ")
             warnings.append(
-                "the replicas of node \(node) cannot be rebuilt in groups without a majority")
-        } else if held.contains(where: { planner.replacement(for: node, in: $0.id) == nil }) {
+                "the replicas of node \(node) cannot be rebuilt in groups without a majority: \(ids)"
+            )
+        }
+        if intact.contains(where: { planner.replacement(for: node, in: $0.id) == nil }) {
             warnings.append(
                 "no other node can take the replicas of node \(node): restart it, or add a node")
-        } else if !held.isEmpty, !deadNodes.contains(node) {
+        } else if !intact.isEmpty, !deadNodes.contains(node) {
             warnings.append(
                 replaceAfter.map {
                     "the replicas of node \(node) are rebuilt once it has been down for \($0.nanoseconds / 1_000_000_000) s"
                 } ?? "--replace-after is off, so node \(node) keeps its replicas: \(removal)")
-        } else if !held.isEmpty {
+        } else if !intact.isEmpty {
             warnings.append(
                 "the replicas of node \(node) wait for other rebuilds, or for a node with room below its --max-memory"
             )
@@ -71,10 +77,12 @@ struct ClusterWarnings {
         if 2 * running <= all {
             warnings.append(
                 "group \(group.id) has no majority: \(running) of \(all) replicas are reachable")
-            warnings.append("if the others are lost for good, run kvcli group repair \(group.id)")
+            warnings.append(
+                "if the other replicas of group \(group.id) are lost for good, run kvcli group repair \(group.id)"
+            )
         } else if group.placement.nodes.count < map.replicaCount {
             warnings.append(
-                "group \(group.id) has nodes for only \(group.placement.nodes.count) of \(map.replicaCount) replicas: add a node"
+                "group \(group.id) has nodes for only \(group.placement.nodes.count) of \(map.replicaCount) replicas: add a node, or raise --max-memory if the nodes are full"
             )
         }
         return warnings

@@ -114,12 +114,23 @@ final class GroupAdmin {
     private static let notSharded: String =
         "ERR the cluster has only one group: add groups with kvcli group add"
 
+    /// What a plan is made from, besides the map.
+    private struct Measurements {
+        var usage: SlotUsage?
+        var room: NodeRoom = .unlimited
+    }
+
+    /// The nodes that are neither unreachable nor offline.
+    func presentNodes(of map: ClusterMap) -> [MemberID] {
+        map.nodes.map(\.id).filter { !health.absent.contains($0) }
+    }
+
     private func measure(
         for change: GroupRequest.Change, _ options: GroupRequest.Options, _ ticket: Ticket
     ) {
         guard change.balancesSlots, let table = calls.table,
             member.view.supports(KVStore.selfHealingVersion)
-        else { return refresh { $0.plan(change, options, nil, isCurrent: $1, ticket) } }
+        else { return refresh { $0.plan(change, options, Measurements(), isCurrent: $1, ticket) } }
         SlotUsage.gather(measuresSlots: true, table, calls) { [weak self] usage in
             // Equal numbers of slots could undo the balance that the operator asks for.
             if usage == nil, case .rebalance = change {
@@ -127,14 +138,19 @@ final class GroupAdmin {
                     "TRYAGAIN a group has not reported its size: check kvcli group list, and retry; not executed"
                 )
             }
-            self?.refresh { $0.plan(change, options, usage, isCurrent: $1, ticket) }
+            guard let self else { return }
+            // The map may not be current yet, so ask every node that is connected.
+            let nodes: [MemberID] = (member.locate?() ?? []).filter { !$0.isDown }.map(\.id)
+            CapacitySurvey.ask(nodes, member, calls) { [weak self] room in
+                let measured: Measurements = Measurements(usage: usage, room: room)
+                self?.refresh { $0.plan(change, options, measured, isCurrent: $1, ticket) }
+            }
         }
     }
 
     private func plan(
-        _ change: GroupRequest.Change, _ options: GroupRequest.Options, _ usage: SlotUsage?,
-        isCurrent: Bool,
-        _ ticket: Ticket
+        _ change: GroupRequest.Change, _ options: GroupRequest.Options, _ measured: Measurements,
+        isCurrent: Bool, _ ticket: Ticket
     ) {
         guard isCurrent else { return ticket.refuse(Self.noLeader) }
         do throws(KVError) {
@@ -142,7 +158,7 @@ final class GroupAdmin {
                 return try enable(change, options, ticket)
             }
             var planner: ClusterPlanner = ClusterPlanner(map, absent: health.absent)
-            planner.usage = usage
+            (planner.usage, planner.room) = (measured.usage, measured.room)
             if let count = options.replicaCount { try planner.setReplicaCount(count) }
             switch change {
             case .add(let count): try planner.addGroups(count)
@@ -161,7 +177,7 @@ final class GroupAdmin {
                         "ERR the directory has refused the plan: check KV.GROUP STATUS; not executed"
                     )
                 }
-                self?.refresh { $0.plan(change, options, usage, isCurrent: $1, ticket) }
+                self?.refresh { $0.plan(change, options, measured, isCurrent: $1, ticket) }
             }
         } catch {
             ticket.refuse(error.text)

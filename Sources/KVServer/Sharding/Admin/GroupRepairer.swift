@@ -27,8 +27,8 @@ struct GroupRepairer {
         guard let group = map.group(request.group) else {
             return ticket.refuse("ERR there is no data group \(request.group): see KV.GROUP LIST")
         }
-        var answers: [Answer] = []
-        let all: Countdown = Countdown { decide(group, answers) }
+        var (answers, room): ([Answer], NodeRoom) = ([], .unlimited)
+        let all: Countdown = Countdown { decide(group, answers, room) }
         for replica in group.replicas where isReachable(replica.node) {
             all.enter()
             admin.calls.askState(of: group.id, on: replica.node) { state in
@@ -36,7 +36,10 @@ struct GroupRepairer {
                 all.leave()
             }
         }
-        all.leave()
+        CapacitySurvey.ask(admin.presentNodes(of: map), admin.member, admin.calls) {
+            room = $0
+            all.leave()
+        }
     }
 
     private func isReachable(_ node: MemberID) -> Bool {
@@ -44,7 +47,7 @@ struct GroupRepairer {
             && !admin.health.unreachable().contains(node)
     }
 
-    private func decide(_ group: ClusterMap.Group, _ answers: [Answer]) {
+    private func decide(_ group: ClusterMap.Group, _ answers: [Answer], _ room: NodeRoom) {
         let name: String = "group \(group.id)"
         let running: [Answer] = answers.filter { !$0.state.voters.isEmpty }.sorted {
             ($0.state.lastTerm, $0.state.lastIndex, $1.replica.node) > (
@@ -54,7 +57,10 @@ struct GroupRepairer {
         let voters: [MemberID] = running.first?.state.voters ?? []
         // A replica that is starting, or waiting for a snapshot, does not know the voters.
         let starting: [MemberID] = group.replicas.filter { replica in
-            (replica.state == .created || replica.state == .leaving) && isReachable(replica.node)
+            let isBeingRepaired: Bool =
+                replica.state == .planned && replica.addedAt == 0 && group.repair != nil
+            return (replica.state == .created || replica.state == .leaving || isBeingRepaired)
+                && isReachable(replica.node)
                 && !running.contains { $0.replica == replica }
         }.map(\.node)
         guard !running.contains(where: \.state.hasLeader),
@@ -69,7 +75,7 @@ struct GroupRepairer {
                 || starting.isEmpty
         else {
             return ticket.refuse(
-                "ERR \(name) may yet get a majority, because the replicas on these nodes have not loaded their data: \(starting.list()). Wait, or add --force if their logs say that they are damaged; not executed"
+                "ERR \(name) may yet get a majority, because the data on \(starting.named) has not been loaded yet. Wait, or add --force if the log there says that it is damaged; not executed"
             )
         }
 
@@ -84,16 +90,18 @@ struct GroupRepairer {
         let parts: [RepairPlan.Part] =
             request.parts.isEmpty
             ? [RepairPlan.Part(source: .survivors(survivors), slots: [])] : request.parts
-        let nodes: [MemberID] = ClusterPlanner(map, absent: admin.health.absent).nodes(
-            replacing: group.id, from: first)
-        var notes: [String] = consequences(for: group, running, parts[0].source)
+        let placement: RepairPlacement = RepairPlacement(
+            of: group.id, from: parts[0].source, on: first, in: map, absent: admin.health.absent,
+            room: room)
+        let nodes: [MemberID] = placement.nodes
+        var notes: [String] = consequences(for: group, running, parts[0].source) + placement.notes
         if !starting.isEmpty {
             notes.append(
-                "these nodes are up, but their replicas have not loaded their data: \(starting.list())"
+                "the data on \(starting.named) has not been loaded, although kvd is running there"
             )
             if request.parts.isEmpty, !running.isEmpty {
                 notes.append(
-                    "they may have newer writes: to use one of them, stop the nodes of the running replicas first"
+                    "it may have newer writes: to use it, stop the nodes of the running replicas first"
                 )
             }
         }
@@ -111,6 +119,9 @@ struct GroupRepairer {
                 }),
             "cluster": .text(admin.member.status?.cluster?.description ?? ""),
             "notes": .array(notes.map(KVReply.text)),
+            "roomier_node": admin.calls.table?.place(of: placement.roomierNode).map {
+                .text($0.host.contains(":") ? "[\($0.host)]:\($0.port)" : "\($0.host):\($0.port)")
+            } ?? .null,
         ])
         guard !request.isDryRun else { return ticket.send(.output(reply)) }
         let proceed: () -> Void = {
@@ -182,13 +193,13 @@ struct GroupRepairer {
             .map(\.node).filter(isReachable)
         if !missing.isEmpty {
             notes.append(
-                "these nodes cannot find or start their replicas, so check their volumes first: \(missing.list())"
+                "the replica on \(missing.named) is missing or cannot start: check that its volume is mounted"
             )
         }
         let unreachable: [MemberID] = group.replicas.map(\.node).filter { !isReachable($0) }
         if !unreachable.isEmpty {
             notes.append(
-                "these nodes must be stopped, not only cut off, or they go on acknowledging writes: \(unreachable.list())"
+                "\(unreachable.named) must be stopped: a node that is only cut off goes on acknowledging writes"
             )
         }
         return notes + [

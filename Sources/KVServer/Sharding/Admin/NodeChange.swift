@@ -16,6 +16,7 @@ struct NodeChange {
     var attemptCount: Int = 0
     /// The nodes that did not answer when this change began; nil until they have been asked.
     var silent: Set<MemberID>?
+    var room: NodeRoom = .unlimited
 
     private static var maximumAttempts: Int { 16 }
 
@@ -43,7 +44,7 @@ struct NodeChange {
             changes.contains { if case .add(peer.address, _) = $0 { true } else { false } }
         }.map(\.id)
         if silent == nil, !(removed + replaced).isEmpty {
-            return probe(map.nodes.map(\.id).filter { !admin.health.absent.contains($0) }, admin)
+            return probe(admin.presentNodes(of: map), admin)
         }
         let absent: Set<MemberID> = admin.health.absent.union(silent ?? [])
         for node in removed + replaced {
@@ -52,6 +53,7 @@ struct NodeChange {
             }
         }
         var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
+        planner.room = room
         for node in removed { planner.vacate(node) }
         guard !planner.hasChanges else { return mark(removed, by: planner.plan, in: map, admin) }
         let voters: DirectoryVoters = DirectoryVoters(
@@ -76,7 +78,10 @@ struct NodeChange {
                 all.leave()
             }
         }
-        all.leave()
+        CapacitySurvey.ask(nodes, admin.member, admin.calls) { room in
+            next.room = room
+            all.leave()
+        }
     }
 
     /// The error for removing a node that a group cannot spare; nil if all can.

@@ -143,10 +143,13 @@ final class GroupService {
         }
     }
 
+    /// True if a current map lists the group. A repair may have replaced it while this node was stopped.
+    private var isListed: Bool { group == .directory || calls.table?.map.group(group) != nil }
+
     /// A halted replica takes requests too, unless another replica can serve them.
     private var acceptsLinks: Bool {
         if case .installingSnapshot = backEnd.member.status?.halt?.resolution { return false }
-        return backEnd.member.view.isServing
+        return backEnd.member.view.isServing && isListed
     }
 
     private func receive(_ batch: RequestBatch, on id: LinkID) {
@@ -180,7 +183,7 @@ final class GroupService {
         let finish: (KVReply?) -> Void = { [switchboard] in
             switchboard.send(.result(id, $0), to: id.node)
         }
-        guard backEnd.hasCaughtUp else { return finish(nil) }
+        guard backEnd.hasCaughtUp, isListed else { return finish(nil) }
         guard let command else { return finish(.number(backEnd.member.node.inspect { $0.count })) }
         backEnd.writes.append(own: command, completion: finish)
     }
@@ -240,7 +243,7 @@ final class GroupService {
         report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
-        guard let table = calls.table else { return }
+        guard let table = calls.table, isListed else { return }
         if isLeader, backEnd.hasCaughtUp { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }

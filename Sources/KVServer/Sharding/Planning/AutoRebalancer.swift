@@ -38,9 +38,13 @@ final class AutoRebalancer {
         else { return }
         nextCheck = member.now + Self.interval
         var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
-        planner.balanceReplicas { node, group, placements in
-            !failing.contains(node) && survey.hasRoom(on: node, for: group, in: placements)
+        planner.room = survey.room
+        // A later plan gives each group an equal share, so a small group needs the room for that.
+        let total: Double = map.groups.reduce(0) { $0 + survey.room.sizes[$1.id, default: 0] }
+        for group in map.groups {
+            planner.room.expect(total / Double(map.groups.count), in: group.id)
         }
+        planner.balanceReplicas(skipping: failing, mayEvict: false)
         guard !planner.hasChanges else { return onPlan(planner.plan) }
         guard member.now >= restsUntil, member.view.supports(KVStore.selfHealingVersion) else {
             return
@@ -60,12 +64,12 @@ final class AutoRebalancer {
         (unevenCount, restsUntil, rest) = (
             0, member.now + rest, min(2 * rest, Self.rests.upperBound)
         )
-        SlotUsage.gather(measuresSlots: true, table, calls) { [onPlan] usage in
-            guard let balancer = usage.flatMap({ SlotBalancer($0, among: map.groups.map(\.id)) })
-            else { return }
-            var plan: ClusterPlan = ClusterPlan(of: map)
-            plan.goal = balancer.balanced(map.owners)
-            if !plan.goal.differences(from: map.owners).isEmpty { onPlan(plan) }
+        SlotUsage.gather(measuresSlots: true, table, calls) { [onPlan, room = survey.room] usage in
+            guard let usage else { return }
+            var planner: ClusterPlanner = ClusterPlanner(map)
+            planner.room = room
+            planner.balanceSlotsWithinRoom(usage)
+            if !planner.plan.goal.differences(from: map.owners).isEmpty { onPlan(planner.plan) }
         }
     }
 }

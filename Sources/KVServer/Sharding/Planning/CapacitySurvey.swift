@@ -14,7 +14,9 @@ struct NodeCapacity: Codable, Sendable {
     /// True if the node's policy can evict nearly all of its keys.
     let evicts: Bool
     let replicas: [Replica]
+}
 
+extension NodeCapacity {
     init(_ dataLimit: DataLimit, _ reports: [GroupReport]) {
         let keys: Int = reports.reduce(0) { $0 + $1.statistics.keys }
         let keysWithTTL: Int = reports.reduce(0) { $0 + $1.statistics.keysWithDeadline }
@@ -24,17 +26,18 @@ struct NodeCapacity: Codable, Sendable {
         case .volatileTTL, .volatileLRU: evicts = 10 * keysWithTTL > 9 * keys
         case .allKeysLRU: evicts = true
         }
-        replicas = reports.map { Replica(group: $0.group, bytes: $0.statistics.datasetBytes) }
+        // A replica that has yet to load its data does not know its size.
+        replicas = reports.filter { $0.isServing || $0.statistics.keys > 0 }.map {
+            Replica(group: $0.group, bytes: $0.statistics.datasetBytes)
+        }
     }
 }
 
 /// Owns what the directory's leader has recently learned about the nodes' memory.
 final class CapacitySurvey {
+    private(set) var room: NodeRoom = .unlimited
     private let member: MemberState
     private let calls: GroupCalls
-    /// The nodes that have answered, and the largest size that each group has on them. Only looked up.
-    private var nodes: [MemberID: NodeCapacity] = [:]
-    private var sizes: [GroupNumber: Double] = [:]
     /// In milliseconds.
     private var validUntil: UInt64 = 0
     private var isAsking: Bool = false
@@ -44,41 +47,36 @@ final class CapacitySurvey {
     /// Asks the nodes again if their answers are old.
     /// - Returns: False until they have answered.
     func refresh(_ present: [MemberID]) -> Bool {
-        guard isSupported, member.now >= validUntil else { return true }
+        guard member.now >= validUntil else { return true }
         guard !exchange(&isAsking, with: true) else { return false }
-        (nodes, sizes) = ([:], [:])
-        let all: Countdown = Countdown { [self] in
-            (isAsking, validUntil) = (false, member.now + 2000)
+        Self.ask(present, member, calls) { [self] in
+            (room, isAsking, validUntil) = ($0, false, member.now + 2000)
         }
-        for node in present {
+        return !isAsking
+    }
+
+    /// Asks some nodes once. A node that does not answer has no room.
+    /// - Parameter completion: Called at once if the cluster's machine version is too old for the question.
+    static func ask(
+        _ nodes: [MemberID], _ member: MemberState, _ calls: GroupCalls,
+        completion: @escaping (NodeRoom) -> Void
+    ) {
+        guard member.view.supports(KVStore.selfHealingVersion) else {
+            return completion(.unlimited)
+        }
+        var answers: [(node: MemberID, capacity: NodeCapacity)] = []
+        let all: Countdown = Countdown { completion(NodeRoom(answers)) }
+        for node in nodes {
             all.enter()
-            calls.ask(.capacity, of: .directory, on: node, timeout: 1000) { [self] reply in
-                if case .bytes(let bytes) = reply {
-                    nodes[node] = try? bytes.decoded() as NodeCapacity
-                }
-                for replica in nodes[node]?.replicas ?? [] {
-                    sizes[replica.group] = max(sizes[replica.group] ?? 0, Double(replica.bytes))
+            calls.ask(.capacity, of: .directory, on: node, timeout: 1000) { reply in
+                if case .bytes(let bytes) = reply,
+                    let capacity = try? bytes.decoded() as NodeCapacity
+                {
+                    answers.append((node, capacity))
                 }
                 all.leave()
             }
         }
         all.leave()
-        return false
     }
-
-    /// True if a node's planned replicas and one more fill at most nine tenths of its limit.
-    func hasRoom(on node: MemberID, for group: GroupNumber, in placements: [ClusterMap.Placement])
-        -> Bool
-    {
-        guard let capacity = nodes[node] else { return !isSupported }
-        guard let limit = capacity.limit else { return true }
-        let held: [ClusterMap.Placement] = placements.filter {
-            $0.group == group || $0.nodes.contains(node)
-        }
-        return held.reduce(0) { $0 + sizes[$1.group, default: 0] } <= 0.9 * Double(limit)
-    }
-
-    func evicts(_ node: MemberID) -> Bool { nodes[node]?.evicts == true }
-
-    private var isSupported: Bool { member.view.supports(KVStore.selfHealingVersion) }
 }

@@ -38,4 +38,7 @@ extension [MemberID] {
     func list(_ separator: String = ", ") -> String {
         sorted().map { "\($0)" }.joined(separator: separator)
     }
+
+    /// Such as `node 2` or `nodes 2, 3`.
+    var named: String { (count == 1 ? "node " : "nodes ") + list() }
 }

@@ -12,6 +12,7 @@ package struct ClusterPlanner {
     private let absent: Set<MemberID>
     /// The size and load of the slots; nil to balance their number.
     var usage: SlotUsage?
+    var room: NodeRoom = .unlimited
 
     /// - Parameter absent: The nodes that are unreachable, or are no longer members. They get no new replicas.
     package init(_ map: ClusterMap, absent: Set<MemberID> = []) {
@@ -25,7 +26,7 @@ package struct ClusterPlanner {
     private var placer: ReplicaPlacer {
         ReplicaPlacer(
             map.nodes.filter { !plan.drainingNodes.contains($0.id) }, absent: absent,
-            replicaCount: plan.replicaCount)
+            replicaCount: plan.replicaCount, room: room)
     }
 
     private var stayingGroups: [GroupNumber] {
@@ -45,15 +46,15 @@ package struct ClusterPlanner {
         }
         let new: ClosedRange<GroupNumber> = map.lastGroup + 1...map.lastGroup + GroupNumber(count)
         plan.placements += new.map { ClusterMap.Placement(group: $0, nodes: []) }
+        balanceSlots()
         try fill()
         placer.balanceLeaders(&plan.placements)
-        balanceSlots()
     }
 
     /// Makes the first plan. The groups of a restored cluster exist already, and keep their slots.
     package mutating func placeInitialGroups() throws(KVError) {
         guard !map.groups.isEmpty else { return try addGroups(map.initialGroupCount) }
-        placer.fill(&plan.placements)
+        placer.fill(&plan.placements, mayOverfill: true)
         placer.balanceLeaders(&plan.placements)
     }
 
@@ -76,15 +77,13 @@ package struct ClusterPlanner {
     /// Spreads the replicas and leaders over the nodes, and the slots over the groups.
     package mutating func rebalance() throws(KVError) {
         try requireNodes()
-        try fill()
-        balanceReplicas()
         balanceSlots()
+        try fill()
+        balanceReplicas(mayEvict: true)
     }
 
-    mutating func balanceReplicas(
-        where isFit: (MemberID, GroupNumber, [ClusterMap.Placement]) -> Bool = { _, _, _ in true }
-    ) {
-        placer.balanceReplicas(&plan.placements, where: isFit)
+    mutating func balanceReplicas(skipping skipped: Set<MemberID> = [], mayEvict: Bool) {
+        placer.balanceReplicas(&plan.placements, skipping: skipped, mayEvict: mayEvict)
         placer.balanceLeaders(&plan.placements)
     }
 
@@ -145,15 +144,19 @@ package struct ClusterPlanner {
             oldest.filter { $0 == group.leader } + oldest.filter { $0 != group.leader }
     }
 
-    /// Replaces the replicas of nodes that have left, and adds those for which there were too few nodes.
+    /// True if a group is planned on a node that has left, or on fewer nodes than it could be.
+    var needsRepair: Bool {
+        let placer: ReplicaPlacer = placer
+        return !placer.nodes.isEmpty && !plan.placements.allSatisfy(placer.isFilled)
+    }
+
+    /// Replaces the replicas of nodes that have left, and adds those for which no node had room.
     /// - Returns: True if that has changed the plan.
     package mutating func repair() -> Bool {
-        let placer: ReplicaPlacer = placer
-        guard !placer.nodes.isEmpty, !plan.placements.allSatisfy(placer.isFilled) else {
-            return false
-        }
-        placer.fill(&plan.placements)
-        return true
+        guard needsRepair else { return false }
+        let old: [ClusterMap.Placement] = plan.placements
+        placer.fill(&plan.placements, mayOverfill: false)
+        return plan.placements != old
     }
 
     /// Takes all replicas off a node that is about to be removed, even if no other node can take them.
@@ -164,12 +167,9 @@ package struct ClusterPlanner {
     }
 
     /// The node that should take over a group's replica; nil if there is none.
-    func replacement(
-        for node: MemberID, in group: GroupNumber, where isFit: (MemberID) -> Bool = { _ in true }
-    ) -> MemberID? {
+    func replacement(for node: MemberID, in group: GroupNumber) -> MemberID? {
         (try? index(of: group)).flatMap {
-            placer.replacement(
-                for: node, in: plan.placements[$0], among: plan.placements, where: isFit)
+            placer.replacement(for: node, in: plan.placements[$0], among: plan.placements)
         }
     }
 
@@ -189,7 +189,7 @@ package struct ClusterPlanner {
         let new: GroupNumber = max(last, map.lastGroup) + 1
         plan.placements[index].isRetiring = true
         plan.placements.append(ClusterMap.Placement(group: new, nodes: []))
-        placer.fill(&plan.placements)
+        placer.fill(&plan.placements, mayOverfill: true)
         for slots in plan.goal.slots(of: group) { plan.goal.assign(slots, to: new) }
     }
 
@@ -199,7 +199,7 @@ package struct ClusterPlanner {
             plan.placements.filter { $0.group != group } + [
                 ClusterMap.Placement(group: group, nodes: [first])
             ]
-        placer.fill(&placements)
+        placer.fill(&placements, mayOverfill: false)
         return [first] + (placements.last?.nodes ?? []).filter { $0 != first }
     }
 
@@ -212,7 +212,7 @@ package struct ClusterPlanner {
     /// - Throws: If absent nodes would cost a group a replica, or leave a new one with a minority of its replicas.
     private mutating func fill() throws(KVError) {
         let wanted: Int = min(plan.replicaCount, placer.nodeCount)
-        placer.fill(&plan.placements)
+        placer.fill(&plan.placements, mayOverfill: true)
         for placement in plan.placements {
             for old in placement.nodes where isAwaited(old, by: placement.group) {
                 if let new = replacement(for: old, in: placement.group) {
@@ -251,12 +251,39 @@ package struct ClusterPlanner {
     }
 
     /// Gives the groups equal numbers of slots, unless that leaves their sizes or loads uneven.
-    mutating func balanceSlots() {
+    ///
+    /// The load counts only if the nodes have room for the sizes that follow from it. Call this before replicas are placed.
+    private mutating func balanceSlots() {
+        balanceSlots(by: usage)
+        guard let usage else { return }
+        if overfillsNode(usage) { balanceSlots(by: usage.withoutLoad) }
+        let sizes: [GroupNumber: Double] = usage.sizes(under: plan.goal)
+        for group in stayingGroups { room.expect(sizes[group] ?? 0, in: group) }
+    }
+
+    private mutating func balanceSlots(by usage: SlotUsage?) {
         equalizeSlotCounts()
         guard let balancer = usage.flatMap({ SlotBalancer($0, among: stayingGroups) }),
             balancer.imbalance(of: plan.goal) > SlotBalancer.tolerance
         else { return }
         plan.goal = balancer.balanced(map.owners)
+    }
+
+    /// Evens out sizes and loads, or else only sizes. It moves nothing if both would overfill a node.
+    mutating func balanceSlotsWithinRoom(_ usage: SlotUsage) {
+        let old: SlotOwners = plan.goal
+        for weights in [usage, usage.withoutLoad] {
+            guard let balancer = SlotBalancer(weights, among: stayingGroups) else { break }
+            plan.goal = balancer.balanced(map.owners)
+            if !overfillsNode(usage) { return }
+        }
+        plan.goal = old
+    }
+
+    private func overfillsNode(_ usage: SlotUsage) -> Bool {
+        room.isOverfilled(
+            from: usage.sizes(under: map.owners), to: usage.sizes(under: plan.goal),
+            in: plan.placements)
     }
 
     /// Each group keeps its first slots up to its share, and the rest go to the groups that have too few.

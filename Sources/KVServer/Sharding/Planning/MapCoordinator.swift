@@ -79,7 +79,10 @@ struct MapCoordinator {
                 let old: [MemberID] = map.group(new.group)?.placement.nodes ?? []
                 services.log(
                     "planning other nodes for a group", isWarning: false,
-                    ["group": "\(new.group)", "old": old.list(","), "new": new.nodes.list(",")])
+                    [
+                        "group": "\(new.group)", "old": old.list(","), "new": new.nodes.list(","),
+                        "unreachable": old.filter(health.absent.contains).list(","),
+                    ])
             }
         }
         guard member.now >= nextVoterCheck, let configuration = status.configuration else { return }

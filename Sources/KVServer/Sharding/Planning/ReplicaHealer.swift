@@ -36,11 +36,15 @@ struct ReplicaHealer {
                 planner.replace(succession.old, by: succession.new, in: group.id)
             }
             // The old node's replicas have already been rebuilt elsewhere.
-            if !planner.hasChanges, map.isSettled { planner.balanceReplicas() }
+            if !planner.hasChanges, map.isSettled { planner.balanceReplicas(mayEvict: true) }
         }
         guard !planner.hasChanges else { return planner.plan }
         guard health.successions.allSatisfy({ map.node($0.new) != nil }) else { return nil }
-        guard !planner.repair() else { return planner.plan }
+        let present: [MemberID] = map.nodes.map(\.id).filter { !health.absent.contains($0) }
+        if planner.needsRepair, survey.refresh(present) {
+            planner.room = survey.room
+            guard !planner.repair() else { return planner.plan }
+        }
 
         let dead: [MemberID] = replaceAfter.map(health.unreachable) ?? []
         let gone: Set<MemberID> = health.absent.subtracting(map.nodes.map(\.id)).union(dead)
@@ -50,10 +54,10 @@ struct ReplicaHealer {
         }
         var rebuilds: [MemberID] = map.groups.filter { $0.hasMajority(without: health.absent) }
             .flatMap(\.copyingNodes)
-        let present: [MemberID] = map.nodes.map(\.id).filter { !health.absent.contains($0) }
         for place in failedPlaces(map, dead: dead, absent: health.absent, at: now)
         where survey.refresh(present) {
-            guard let new = replacement(for: place, planner),
+            planner.room = survey.room
+            guard let new = planner.replacement(for: place.node, in: place.group),
                 rebuilds.count(where: { $0 == new }) < Self.rebuildsPerNode
             else { continue }
             planner.replace(place.node, by: new, in: place.group)
@@ -61,14 +65,6 @@ struct ReplicaHealer {
             if !health.absent.contains(place.node) { failingNodes.insert(place.node) }
         }
         return planner.hasChanges ? planner.plan : nil
-    }
-
-    /// A full node would refuse the writes of all its groups. A cache is always full, and makes room.
-    private func replacement(for place: Place, _ planner: ClusterPlanner) -> MemberID? {
-        planner.replacement(for: place.node, in: place.group) {
-            survey.hasRoom(on: $0, for: place.group, in: planner.plan.placements)
-        }
-            ?? planner.replacement(for: place.node, in: place.group, where: survey.evicts)
     }
 
     /// A group without a majority keeps all of its nodes, because it needs them back.

@@ -10,9 +10,11 @@ struct ReplicaPlacer {
     /// The zones of the nodes that may keep their replicas.
     private let zones: [MemberID: String]
     private let replicaCount: Int
+    private let room: NodeRoom
 
     /// - Parameter absent: Nodes that keep their replicas, but get no others.
-    init(_ usable: [ClusterMap.Node], absent: Set<MemberID>, replicaCount: Int) {
+    init(_ usable: [ClusterMap.Node], absent: Set<MemberID>, replicaCount: Int, room: NodeRoom) {
+        self.room = room
         nodes = usable.map(\.id).filter { !absent.contains($0) }
         zones = Dictionary(uniqueKeysWithValues: usable.map { ($0.id, $0.zone) })
         self.replicaCount = min(replicaCount, usable.count)
@@ -27,18 +29,19 @@ struct ReplicaPlacer {
 
     /// The node that should take over one replica of a group; nil if there is none.
     func replacement(
-        for old: MemberID, in placement: ClusterMap.Placement, among all: [ClusterMap.Placement],
-        where isFit: (MemberID) -> Bool
+        for old: MemberID, in placement: ClusterMap.Placement, among all: [ClusterMap.Placement]
     ) -> MemberID? {
         let load: [MemberID: Int] = Self.count(all.flatMap(\.nodes))
         let rest: [MemberID] = placement.nodes.filter { $0 != old }
-        return nodes.filter { !placement.nodes.contains($0) && isFit($0) }.min {
+        let free: [MemberID] = nodes.filter { !placement.nodes.contains($0) }
+        return room.candidates(among: free, for: placement.group, in: all).min {
             (shared($0, rest), load[$0, default: 0]) < (shared($1, rest), load[$1, default: 0])
         }
     }
 
     /// Gives every group the right number of usable nodes, as far as there are any. Absent nodes are dropped first.
-    func fill(_ placements: inout [ClusterMap.Placement]) {
+    /// - Parameter mayOverfill: True to take a node without room if no other is as good for the zones. A group always gets one node.
+    func fill(_ placements: inout [ClusterMap.Placement], mayOverfill: Bool) {
         for index in placements.indices { placements[index].nodes.removeAll { zones[$0] == nil } }
         var load: [MemberID: Int] = Self.count(placements.flatMap(\.nodes))
         for index in placements.indices {
@@ -51,9 +54,17 @@ struct ReplicaPlacer {
                 chosen.removeAll { $0 == worst }
                 load[worst, default: 0] -= 1
             }
-            while chosen.count < replicaCount,
-                let best = nodes.filter({ !chosen.contains($0) }).min(by: isBetter)
-            {
+            while chosen.count < replicaCount {
+                let free: [MemberID] = nodes.filter { !chosen.contains($0) }
+                let roomy: [MemberID] = room.candidates(
+                    among: free, for: placements[index].group, in: placements)
+                var best: MemberID? = roomy.min(by: isBetter)
+                if mayOverfill || chosen.isEmpty, let any = free.min(by: isBetter),
+                    shared(any, chosen) < best.map({ shared($0, chosen) }) ?? .max
+                {
+                    best = any
+                }
+                guard let best else { break }
                 chosen.append(best)
                 load[best, default: 0] += 1
             }
@@ -62,10 +73,12 @@ struct ReplicaPlacer {
     }
 
     /// Moves single replicas for as long as that spreads a group over more zones, or evens out two nodes.
-    /// - Parameter isFit: Whether a node may get a replica of a group, given the placements so far.
+    /// - Parameters:
+    ///   - placements: The placements to change.
+    ///   - skipped: Nodes that get no replicas.
+    ///   - mayEvict: True if a node of a cache may get a replica that it has to evict keys for.
     func balanceReplicas(
-        _ placements: inout [ClusterMap.Placement],
-        where isFit: (MemberID, GroupNumber, [ClusterMap.Placement]) -> Bool
+        _ placements: inout [ClusterMap.Placement], skipping skipped: Set<MemberID>, mayEvict: Bool
     ) {
         var load: [MemberID: Int] = Self.count(
             placements.filter { !$0.isRetiring }.flatMap(\.nodes))
@@ -77,13 +90,16 @@ struct ReplicaPlacer {
                 var best: (gain: (Int, Int), position: Int, node: MemberID)?
                 for (position, old) in chosen.enumerated() {
                     let rest: [MemberID] = chosen.filter { $0 != old }
-                    for new in nodes where !chosen.contains(new) {
+                    for new in nodes where !chosen.contains(new) && !skipped.contains(new) {
                         let gain: (Int, Int) = (
                             shared(old, rest) - shared(new, rest),
                             load[old, default: 0] - load[new, default: 0] - 1
                         )
                         guard gain > best?.gain ?? (0, 0) else { continue }
-                        if isFit(new, placements[index].group, placements) {
+                        let group: GroupNumber = placements[index].group
+                        if room.fits(group, on: new, in: placements)
+                            || mayEvict && room.accepts(group, on: new, in: placements)
+                        {
                             best = (gain, position, new)
                         }
                     }

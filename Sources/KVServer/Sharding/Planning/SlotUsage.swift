@@ -9,6 +9,15 @@ struct SlotUsage {
     var bytes: [Int] = Array(repeating: 0, count: KeySlot.count)
     var requestsPerMinute: [Int] = Array(repeating: 0, count: KeySlot.count)
 
+    var withoutLoad: SlotUsage { SlotUsage(bytes: bytes) }
+
+    /// The size of each group if the slots had these owners. Only looked up.
+    func sizes(under owners: SlotOwners) -> [GroupNumber: Double] {
+        owners.runs.reduce(into: [:]) { sizes, run in
+            sizes[run.group, default: 0] += run.slots.reduce(0) { $0 + Double(bytes[Int($1)]) }
+        }
+    }
+
     /// For each slot in use: its number in 2 bytes, its size in 8 and its load in 4.
     var encoded: [UInt8] {
         var writer: ByteWriter = ByteWriter()

@@ -100,7 +100,11 @@ struct SettlementChecker {
             else {
                 return "\(leader) leads, but the plan is \(record.placement.nodes)"
             }
-            guard record.replicas.count >= min(map.replicaCount, map.nodes.count { !$0.isDraining })
+            // Full nodes get no replicas, so a run checks their number again after it has lifted the limit.
+            guard
+                cluster.settings.dataset.maximumBytes != nil
+                    || record.replicas.count
+                        >= min(map.replicaCount, map.nodes.count { !$0.isDraining })
             else {
                 return "group \(group) has only \(record.replicas.count) replicas"
             }

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+
+/// Decides which nodes have the memory for a replica. A full node refuses the writes of all its groups, or evicts keys.
+struct NodeRoom {
+    /// For a cluster whose nodes cannot be asked yet.
+    static var unlimited: NodeRoom { NodeRoom() }
+
+    /// The nodes that have answered; nil if every node has room. Only looked up.
+    private var nodes: [MemberID: NodeCapacity]?
+    /// The largest size that each group has on them, in bytes. Only looked up.
+    private(set) var sizes: [GroupNumber: Double] = [:]
+    /// What a group counts for while it is loading its data.
+    private var averageSize: Double = 0
+
+    /// The fraction of a node's limit that a plan may fill.
+    private static var usable: Double { 0.9 }
+
+    private init() {}
+
+    init(_ answers: [(node: MemberID, capacity: NodeCapacity)]) {
+        nodes = Dictionary(answers) { first, _ in first }
+        for replica in answers.flatMap(\.capacity.replicas) {
+            expect(Double(replica.bytes), in: replica.group)
+        }
+        averageSize = sizes.values.sorted().reduce(0, +) / Double(max(1, sizes.count))
+    }
+
+    /// Counts a group with at least this size.
+    mutating func expect(_ bytes: Double, in group: GroupNumber) {
+        sizes[group] = max(sizes[group] ?? 0, bytes)
+    }
+
+    /// True if a node has room for its planned replicas and for one of this group. An unknown size fits no limit.
+    func fits(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
+        -> Bool
+    {
+        guard let nodes else { return true }
+        guard let capacity = nodes[node] else { return false }
+        guard let limit = capacity.limit else { return true }
+        guard sizes[group] != nil else { return false }
+        let held: [ClusterMap.Placement] = placements.filter {
+            $0.group == group || $0.nodes.contains(node)
+        }
+        return held.reduce(0) { $0 + sizes[$1.group, default: averageSize] } <= Self.usable
+            * Double(limit)
+    }
+
+    /// True if the replica fits, or if the node can evict keys for it.
+    ///
+    /// A cache is always full. But a node that is smaller than the group's other nodes would shrink the group on all of them.
+    func accepts(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
+        -> Bool
+    {
+        guard !fits(group, on: node, in: placements) else { return true }
+        guard let capacity = nodes?[node], capacity.evicts, let limit = capacity.limit,
+            sizes[group] != nil
+        else {
+            return false
+        }
+        let others: [MemberID] = placements.first { $0.group == group }?.nodes ?? []
+        return limit >= others.compactMap { nodes?[$0] }.map { $0.limit ?? .max }.min() ?? 0
+    }
+
+    /// The nodes on which a replica fits or, if there are none, those that accept it.
+    func candidates(
+        among free: [MemberID], for group: GroupNumber, in placements: [ClusterMap.Placement]
+    ) -> [MemberID] {
+        let fitting: [MemberID] = free.filter { fits(group, on: $0, in: placements) }
+        return fitting.isEmpty ? free.filter { accepts(group, on: $0, in: placements) } : fitting
+    }
+
+    /// True if a change of the groups' sizes makes a node grow beyond its room.
+    func isOverfilled(
+        from old: [GroupNumber: Double], to new: [GroupNumber: Double],
+        in placements: [ClusterMap.Placement]
+    ) -> Bool {
+        placements.flatMap(\.nodes).contains { node in
+            guard let limit = nodes?[node]?.limit else { return false }
+            let groups: [GroupNumber] = placements.filter { $0.nodes.contains(node) }.map(\.group)
+            let after: Double = groups.reduce(0) { $0 + new[$1, default: 0] }
+            return after > Self.usable * Double(limit)
+                && after > groups.reduce(0) { $0 + old[$1, default: 0] }
+        }
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import Testing
+
+@testable import KVServer
+@testable import KVStateMachine
+
+extension NodeRoom {
+    /// Nodes from 1 on with these limits, and groups from 1 on with these sizes, all in megabytes.
+    fileprivate init(limits: [Int], sizes: [Int], evicts: Bool = false) {
+        let replicas = zip(1..., sizes).map {
+            NodeCapacity.Replica(group: $0, bytes: $1 * 1_000_000)
+        }
+        self.init(
+            zip(1..., limits).map {
+                (
+                    nodeID($0),
+                    NodeCapacity(limit: $1 * 1_000_000, evicts: evicts, replicas: replicas)
+                )
+            })
+    }
+}
+
+@Suite struct `Plans for nodes with memory limits` {
+    /// The replicas that a third node gets when two groups of 10 MB lack one each.
+    private func replicasOfNewNode(limits: [Int], sizes: [Int] = [10, 10], evicts: Bool) throws
+        -> Int
+    {
+        var map = try ClusterMap(runningOn: 2)
+        try map.require(.node(nodeID(3), zone: ""))
+        try map.plan {
+            $0.room = NodeRoom(limits: limits, sizes: sizes, evicts: evicts)
+            _ = $0.repair()
+        }
+        return map.replicaCounts[2]
+    }
+
+    @Test(arguments: [true, false])
+    func `give a new node only the missing replicas that fit`(evicts: Bool) throws {
+        #expect(try replicasOfNewNode(limits: [30, 30, 30], evicts: evicts) == 2)
+        #expect(try replicasOfNewNode(limits: [30, 30, 15], evicts: evicts) == 1)
+        #expect(try replicasOfNewNode(limits: [30, 30, 5], evicts: evicts) == 0)
+        #expect(try replicasOfNewNode(limits: [30, 30], evicts: evicts) == 0)
+        #expect(try replicasOfNewNode(limits: [30, 30, 30], sizes: [10], evicts: evicts) == 1)
+    }
+
+    @Test func `count a group that has not reported its size as an average one`() {
+        let room = NodeRoom(limits: [15], sizes: [10])
+        #expect(room.fits(1, on: nodeID(1), in: [.init(group: 1, nodes: [])]))
+        #expect(
+            !room.fits(
+                1, on: nodeID(1),
+                in: [.init(group: 1, nodes: []), .init(group: 2, nodes: [nodeID(1)])]))
+    }
+
+    @Test func `restore the replicas of a full cache on a node of the same size`() throws {
+        #expect(try replicasOfNewNode(limits: [20, 20, 20], evicts: true) == 2)
+        #expect(try replicasOfNewNode(limits: [20, 20, 20], evicts: false) == 1)
+    }
+
+    @Test func `give a small node only the groups that fit after the slots have moved`() throws {
+        var map = ClusterMap(nodes: 3)
+        try map.plan { try $0.addGroups(4) }
+        try map.moveSlots()
+        try map.require(.node(nodeID(4), zone: ""))
+        try map.plan {
+            $0.usage = SlotUsage(bytes: (0..<16_384).map { $0 < 4000 ? 3000 : 0 })
+            $0.room = NodeRoom(limits: [32, 32, 32, 4], sizes: [12, 0, 0, 0])
+            try $0.rebalance()
+        }
+        #expect(map.replicaCounts[3] == 1 && map.remainingSlotCount > 0)
+    }
+
+    @Test(arguments: [true, false])
+    func `trade size for load only if the nodes have room`(isAutomatic: Bool) throws {
+        var map = ClusterMap(nodes: 3, replicas: 1)
+        try map.plan { try $0.addGroups(3) }
+        try map.moveSlots()
+        var usage = SlotUsage(
+            bytes: Array(repeating: 1600, count: 16_384),
+            requestsPerMinute: Array(repeating: 10, count: 16_384))
+        usage.requestsPerMinute[7] = 160_000
+        func movesSlots(limit: Int) throws -> Bool {
+            var planner = ClusterPlanner(map)
+            planner.room = NodeRoom(limits: [limit, limit, limit], sizes: [9, 9, 9])
+            planner.usage = usage
+            if isAutomatic {
+                planner.balanceSlotsWithinRoom(usage)
+            } else {
+                try planner.rebalance()
+            }
+            return !planner.plan.goal.differences(from: map.owners).isEmpty
+        }
+        #expect(try movesSlots(limit: 20))
+        #expect(try !movesSlots(limit: 10))
+    }
+
+    @Test func `a repair names the nodes that a cache has to evict on, and a node with room`()
+        throws
+    {
+        var map = ClusterMap(nodes: 3, replicas: 1)
+        try map.plan { try $0.addGroups(2) }
+        try map.moveSlots()
+        let placement = RepairPlacement(
+            of: 2, from: .upload(1), on: nodeID(1), in: map, absent: [nodeID(2)],
+            room: NodeRoom(limits: [15, 15, 15], sizes: [10], evicts: true))
+        #expect(placement.roomierNode == nodeID(3))
+        #expect(placement.notes.first?.contains("--max-memory on node 1") == true)
+    }
+}
