@@ -56,7 +56,7 @@ struct Complaint: Error {
             case .outcomeUnknown: "Check whether it took effect before you repeat it."
             case .notExecuted(_, let message) where message.contains("skip-command"): ""
             case .notExecuted:
-                "The command had no effect. Repeat it when a majority of the members is up."
+                "Repeat the command when a majority is up."
                     + " See: kvcli endpoint status, and in a sharded cluster kvcli group status"
             case .timeout:
                 "The command had no effect. Raise --timeout, or see: kvcli endpoint health"

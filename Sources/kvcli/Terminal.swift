@@ -27,8 +27,14 @@ extension Console {
         write(text.escapingControls, to: stream)
     }
 
-    /// Writes an error or a warning to standard error.
-    static func complain(_ text: String) { show("kvcli: \(text)\n", to: .standardError) }
+    /// Writes an error or a warning to standard error. A terminal gets it wrapped, and a log gets it in one line.
+    static func complain(_ text: String) {
+        var message: String = "kvcli: \(text)"
+        if FileDescriptor.standardError.isTerminal, message.count > 80, !message.contains("\n") {
+            message = message.wrapped(to: 78).joined(separator: "\n  ")
+        }
+        show(message + "\n", to: .standardError)
+    }
 
     /// Tells a person what is going on; programs need not know.
     static func note(_ text: String) {

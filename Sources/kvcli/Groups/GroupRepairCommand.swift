@@ -27,7 +27,7 @@ struct GroupRepairCommand {
     func run() throws(Complaint) -> [Int] {
         do {
             // The node that has the uploads has to get the request too.
-            return try run(on: try connect())
+            return try run(on: try connect(to: arguments.endpoints), maySwitch: true)
         } catch let error as RaftError {
             throw Complaint(error)
         } catch let error as ServerLink.Broken {
@@ -39,7 +39,8 @@ struct GroupRepairCommand {
         }
     }
 
-    private func run(on link: ServerLink) throws -> [Int] {
+    /// - Parameter maySwitch: True to go to another node if this one has no room for the backup.
+    private func run(on link: ServerLink, maySwitch: Bool) throws -> [Int] {
         var request: [String] = ["REPAIR", "\(group)"] + (flags.isForced ? ["FORCE"] : [])
         var (parts, notes): ([Part], [String]) = ([], [])
         switch data {
@@ -60,6 +61,10 @@ struct GroupRepairCommand {
             }
         }
         let plan: ReplyFields = try call(request + ["DRYRUN"], on: link)
+        let roomier: String = plan.text("roomier_node")
+        if maySwitch, !roomier.isEmpty, let other = try? connect(to: [roomier]) {
+            return try run(on: other, maySwitch: false)
+        }
         notes += plan.list("notes").compactMap(\.text)
         Console.show(
             "Warning: the repair of group \(group) cannot be undone:\n"
@@ -68,7 +73,7 @@ struct GroupRepairCommand {
         if !flags.isConfirmed {
             guard FileDescriptor.standardInput.isTerminal else {
                 throw Complaint(
-                    "nothing was changed: add --yes if the lost replicas are stopped or their data is gone",
+                    "nothing was changed: add --yes once the lost replicas are stopped",
                     .failure)
             }
             try StandardInput.confirm(
@@ -78,9 +83,9 @@ struct GroupRepairCommand {
         return try call(request + ["CONFIRM"], on: link).numbers("groups")
     }
 
-    private func connect() throws -> ServerLink {
+    private func connect(to endpoints: [String]) throws -> ServerLink {
         var reason: String = ""
-        for endpoint in arguments.endpoints {
+        for endpoint in endpoints {
             let server: ServerLink.Server = ServerLink.Server(
                 place: endpoint, tls: try arguments.tlsContext(), user: arguments.user,
                 password: arguments.password)

@@ -153,7 +153,8 @@ struct GroupRunner: Sendable {
         let waits: Bool = flags.waits && !flags.isDryRun
         if waits {
             Console.show(
-                text + "Ctrl-C only stops waiting. The nodes log what fails.\n", to: .standardError)
+                text + "Ctrl-C only stops waiting. If it does not finish, see the nodes' logs.\n",
+                to: .standardError)
             let failure: @Sendable (PlanStatus) -> String? = { status in
                 status.warnings.first { text in
                     groups.contains { text.hasPrefix("the repair has failed for group \($0):") }

@@ -80,7 +80,17 @@ struct PlanStatus: Equatable {
         let table = Table(header: ["NODE", "ZONE", "DRAINING", "GROUPS", "LEADER OF"], rows: rows)
         return table.text(isBoxed: format == .table) + "\nReplicas per group: \(replicas)\n"
             + (isDone ? "No change is in progress.\n" : "\(progress):\n" + Self.text(of: steps))
-            + warningText
+            + idleText + warningText
+    }
+
+    /// Names the nodes that a rebalance would give their first replicas.
+    private var idleText: String {
+        guard isDone, nodes.contains(where: { $0.groups.count > 1 }) else { return "" }
+        return nodes.filter { node in
+            node.groups.isEmpty && !node.isDraining
+                && !warnings.contains { $0.hasPrefix("node \(node.id) ") }
+        }
+        .map { "Node \($0.id) has no replicas. To give it some: kvcli rebalance\n" }.joined()
     }
 
     private var json: JSON {
