@@ -36,6 +36,25 @@ import Testing
         #expect(map.canRemove(3) && map.placements.prefix(2).allSatisfy { $0.count == 3 })
     }
 
+    @Test(arguments: [true, false], [true, false])
+    func
+        `a cancel that races with a move out of the directory leaves a plan that can be carried out`(
+            isCancelFirst: Bool, isTargetRetiring: Bool
+        ) throws
+    {
+        var map = try ClusterMap(runningOn: 3)
+        try map.require(.startMove(0...9))
+        if isTargetRetiring { try map.plan { try $0.remove(1) } }
+        var planner = ClusterPlanner(map)
+        planner.cancel()
+        let changes: [DirectoryChange] = [
+            .plan(planner.plan), .finishMove(id: map.lastMove, .moved(0...9)),
+        ]
+        for change in isCancelFirst ? changes : changes.reversed() { try map.require(change) }
+        try map.plan { $0.acceptFinishedMoves() }
+        #expect(map.isSettled && map.owners[0].group == 1)
+    }
+
     @Test func `a removal counts only replicas that are present, staying and known to vote`() throws
     {
         var map = try ClusterMap(runningOn: 6)

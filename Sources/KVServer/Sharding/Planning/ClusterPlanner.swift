@@ -127,6 +127,20 @@ package struct ClusterPlanner {
         }
     }
 
+    /// Keeps slots where they have arrived, if a cancel came too late for their move and the plan cannot be carried out.
+    ///
+    /// Slots never return to the directory, and a retiring group that is meant to have slots is never removed.
+    mutating func acceptFinishedMoves() {
+        for (slots, owner, target) in map.owners.differences(from: map.goal)
+        where target == .directory {
+            plan.goal.assign(slots, to: owner)
+        }
+        for (index, placement) in plan.placements.enumerated()
+        where placement.isRetiring && plan.goal.count(of: placement.group) > 0 {
+            plan.placements[index].isRetiring = false
+        }
+    }
+
     /// Places a group on the nodes of its oldest replicas, if it still has enough of them.
     private mutating func keepReplicas(ofGroupAt index: Int) {
         let group: ClusterMap.Group = map.groups[index]

@@ -61,6 +61,8 @@ struct MapCoordinator {
             changes.propose(.plan(planner.plan))
             return
         }
+        planner.acceptFinishedMoves()
+        if planner.hasChanges { changes.propose(.plan(planner.plan)) }
         heal(map, status)
         rebalancer?.review(map, absent: health.absent, failing: healer.failingNodes)
         removeRetiredGroups(map)
