@@ -25,6 +25,8 @@ package final class RoutingTable: Sendable {
     let cluster: ClusterID?
     /// True once the directory has ``KVStore/selfHealingVersion``.
     package let supportsHealing: Bool
+    /// False until the node's directory has caught up after its start. The map may then be of any age.
+    let isCurrent: Bool
     /// The groups whose local replicas know a leader.
     private let ledGroups: [GroupNumber]
     /// The index in `groups` for each group number.
@@ -33,9 +35,9 @@ package final class RoutingTable: Sendable {
     /// - Parameter reports: From the replicas on this node, the directory's included.
     init(
         node: MemberID, map: ClusterMap, places: [MemberPlace], reports: [GroupReport],
-        supportsHealing: Bool = false
+        supportsHealing: Bool = false, isCurrent: Bool = true
     ) {
-        self.supportsHealing = supportsHealing
+        (self.supportsHealing, self.isCurrent) = (supportsHealing, isCurrent)
         ledGroups = reports.filter { $0.leader != nil }.map(\.group)
         self.node = node
         self.map = map

@@ -64,6 +64,8 @@ import Testing
         }
         try source.run("SETRANGE staying 22000 x")
         try source.run("SETRANGE {moving}large 50000 x")
+        // Without a current map, any slot may have moved.
+        #expect(usedKilobytes(at: 0) == 0)
         // A map that is older than the replica proves nothing.
         lagging.lag.mapOwners = SlotOwners(.directory)
         #expect(usedKilobytes(at: 0) == 70)

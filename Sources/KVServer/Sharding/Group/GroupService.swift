@@ -127,7 +127,7 @@ final class GroupService {
             calls.fail(to: node)
         case .table(let table):
             calls.table = table
-            backEnd.dataLimit.slotOwners = table.map.owners
+            backEnd.dataLimit.slotOwners = table.isCurrent ? table.map.owners : nil
             let state = table.map.group(group)?.replica(on: table.node)?.state
             backEnd.blocked.isLeaving = isRetiring || state == .leaving
             if backEnd.member.view.isLeader { nextCheck = 0 }
@@ -144,7 +144,10 @@ final class GroupService {
     }
 
     /// True if a current map lists the group. A repair may have replaced it while this node was stopped.
-    private var isListed: Bool { group == .directory || calls.table?.map.group(group) != nil }
+    private var isListed: Bool {
+        group == .directory
+            || calls.table?.isCurrent == true && calls.table?.map.group(group) != nil
+    }
 
     /// A halted replica takes requests too, unless another replica can serve them.
     private var acceptsLinks: Bool {
@@ -243,15 +246,15 @@ final class GroupService {
         report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
-        guard let table = calls.table, isListed else { return }
-        if isLeader, backEnd.hasCaughtUp { mover.advance() }
+        guard let table = calls.table else { return }
+        if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
         backEnd.dataLimit.presentMembers = status.configuration?.members.map(\.id).filter {
             table.announcedPlace(of: status.node(of: $0)) != nil
         }
         let isBusy: Bool = steward.review(
-            status, table, mayAct: isLeader && backEnd.isServing && !isRetiring)
+            status, table, mayAct: isLeader && backEnd.isServing && !isRetiring && isListed)
         // A member without followers has no heartbeats to wake it.
         if isBusy || status.voters.count == 1 || backEnd.dataLimit.isShared {
             nextCheck = backEnd.member.now + (isBusy ? 50 : 500)

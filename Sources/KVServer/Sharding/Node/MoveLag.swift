@@ -6,7 +6,7 @@ internal import KVStateMachine
 struct MoveLag {
     typealias Size = (data: Int, keys: Int)
 
-    /// The owners according to the map; nil until it is known.
+    /// The owners according to the map; nil until a current one is known.
     var mapOwners: SlotOwners? { didSet { nextEstimate = 0 } }
 
     private var ownOwners: SlotOwners?
@@ -21,8 +21,11 @@ struct MoveLag {
     private static var estimateMilliseconds: UInt64 { 250 }
 
     /// The part of `held` that is not in slots which have moved to other groups.
+    ///
+    /// After a restart, any of the slots may have moved. So nothing counts until the node has a current map.
     mutating func remaining(of held: Size, in store: borrowing KVStore, at now: UInt64) -> Size {
-        guard let mapOwners, let slots = store.slots else { return held }
+        guard let mapOwners else { return (0, 0) }
+        guard let slots = store.slots else { return held }
         let hasProgressed: Bool = slots.owners != ownOwners
         if hasProgressed || estimate == nil { stuckAt = now + Self.catchUpMilliseconds }
         guard now < stuckAt else { return held }

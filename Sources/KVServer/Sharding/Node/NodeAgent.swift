@@ -29,8 +29,6 @@ final class NodeAgent {
     private var places: [MemberPlace] = []
     /// True if the table has to be built again.
     private var isOutdated: Bool = false
-    /// False until the data groups have had a table. They get none before the directory has caught up.
-    private var hasToldGroups: Bool = false
     /// The limits that the replicas were told last, and the figures from which their shares followed then.
     private var shared: (limits: DatasetOptions, figures: [Int])?
     /// When to look at the other nodes and the plan next, and when a channel is next due, in milliseconds.
@@ -176,7 +174,7 @@ final class NodeAgent {
         if found != places { (places, isOutdated) = (found, true) }
         let supportsHealing: Bool = backEnd.view.supports(KVStore.selfHealingVersion)
         if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
-        if backEnd.hasCaughtUp, !hasToldGroups { isOutdated = true }
+        if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
         shareLimits(map)
         if let cluster = backEnd.member.status?.cluster, map.isFromOtherCluster(than: cluster) {
             if backEnd.hasCaughtUp, backEnd.view.isLeader {
@@ -222,14 +220,14 @@ final class NodeAgent {
         guard let map else { return }
         let table: RoutingTable = RoutingTable(
             node: options.node, map: map, places: places, reports: switchboard.reports,
-            supportsHealing: backEnd.view.supports(KVStore.selfHealingVersion))
+            supportsHealing: backEnd.view.supports(KVStore.selfHealingVersion),
+            isCurrent: backEnd.hasCaughtUp)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in
             view.ledSlots.update(from: view.routing, to: table, at: now)
             view.routing = table
         }
-        hasToldGroups = backEnd.hasCaughtUp
-        for report in switchboard.reports where hasToldGroups || report.group == .directory {
+        for report in switchboard.reports {
             // A follower does nothing with it, except to send its blocked clients away when it is leaving.
             let isLeaving: Bool =
                 map.group(report.group)?.replica(on: options.node)?.state == .leaving
