@@ -95,6 +95,8 @@ final class ReplicationChecker {
     }
 
     /// True if a group needs a replica that was created while a volume was missing.
+    ///
+    /// A voter without a recorded directory does not count, because its node gives it up at a restart.
     func isNeeded(directory: String, hiding others: Set<String>) -> Bool {
         (cluster.groups.map?.groups ?? []).contains { group in
             let names: [String] = group.replicas.map {
@@ -103,6 +105,7 @@ final class ReplicationChecker {
             let kept: Int = voters(of: group.id).count { voter in
                 let name: ReplicaName = ReplicaName(group: group.id, member: voter.member)
                 return !others.contains(name.directory) && !lost.contains(name)
+                    && recorded.contains(name)
                     && group.placement.nodes.contains(voter.node)
             }
             return names.contains(directory) && 2 * kept <= names.count
