@@ -17,6 +17,7 @@ final class GroupService {
     private let mover: SlotMover
     private var steward: GroupSteward
     private var gate: ReplyGate
+    private var presence: MemberPresence = MemberPresence()
     /// In the order in which they were opened.
     private var links: [Link] = []
     private var report: GroupReport
@@ -250,8 +251,10 @@ final class GroupService {
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
-        backEnd.dataLimit.presentMembers = status.configuration?.members.map(\.id).filter {
-            table.announcedPlace(of: status.node(of: $0)) != nil
+        backEnd.dataLimit.presentMembers = status.configuration.map { configuration in
+            presence.review(configuration.members.map(\.id), at: backEnd.member.now) {
+                table.announcedPlace(of: status.node(of: $0)) != nil
+            }
         }
         let isBusy: Bool = steward.review(
             status, table, mayAct: isLeader && backEnd.isServing && !isRetiring && isListed)

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Decides which members of a data group have memory limits in the log that are current.
+///
+/// A member that returns still has the limit from before its absence, until it has logged a new one.
+struct MemberPresence {
+    /// When each member was last seen absent, in milliseconds. Only looked up.
+    private var lastAbsence: [MemberID: UInt64] = [:]
+
+    /// Long enough for a second attempt to log a limit.
+    private static var graceMilliseconds: UInt64 { 2000 }
+
+    /// - Returns: The members whose limits count.
+    mutating func review(_ members: [MemberID], at now: UInt64, isPresent: (MemberID) -> Bool)
+        -> [MemberID]
+    {
+        var recent: [MemberID: UInt64] = [:]
+        for member in members {
+            guard let time = isPresent(member) ? lastAbsence[member] : now else { continue }
+            if now < time + Self.graceMilliseconds { recent[member] = time }
+        }
+        lastAbsence = recent
+        return members.filter { recent[$0] == nil }
+    }
+}
