@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every write is answered in time and truly, whoever is missing.
+"""Every write gets a timely and truthful reply, whichever members are down.
 
 A write that may be in the log is answered within 3 s, with INDOUBT if nothing better is known; one that
 certainly is not may be held for 2 s and is told so, ending in "not executed". Both followers are stopped

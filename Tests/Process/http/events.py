@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whoever watches keys by HTTP sees every change once and in order, through kills of leaders.
+"""An HTTP watcher sees every change once and in order while leaders are killed.
 
 Writers count in keys of their own through members that live, while a consumer of `/v1/events` loses its member again and again
 and goes on at the next one from the last revision that it was told. In the end it has seen every number of every key once, in
