@@ -19,6 +19,7 @@ import _harness  # noqa: F401
 from cluster import Cluster, binary, expect, free_ports, wait_until
 from script import run, say
 from swift_checks import checks, wait_for_progress
+from terminal import Terminal
 
 LISTS = 50
 #: The time for one command of kvcli, in seconds. It allows for debug binaries on a busy machine.
@@ -105,7 +106,10 @@ def grow_and_shrink(cluster: Cluster) -> None:
     node.start()
     node.wait_ready(TIMEOUT)
     wait_until("a plan for node 4", lambda: "node 4" in kvcli(cluster, "rebalance --dry-run"), 30)
+    hint = "Node 4 has no replicas. To give it some: kvcli rebalance"
+    wait_until("a hint for the idle node", lambda: hint in kvcli(cluster, "group status"), 30)
     change(cluster, "rebalance")
+    expect(hint not in kvcli(cluster, "group status"), "the hint outlasts the rebalance")
     expect(any(4 in group["members"] for group in groups(cluster)), "node 4 has no replica")
 
     victim = cluster.members[groups(cluster)[0]["leader"] - 1]
@@ -116,6 +120,16 @@ def grow_and_shrink(cluster: Cluster) -> None:
     change(cluster, "group remove 1")
     change(cluster, "drain 4")
     expect(all(group["members"] == [1, 2, 3] for group in groups(cluster)), "node 4 has replicas")
+
+
+def long_errors_are_wrapped_on_a_terminal(cluster: Cluster) -> None:
+    words = ["group", "repair", str(groups(cluster)[0]["id"])]
+    logged = kvcli(cluster, " ".join(words), code=1)
+    expect(len(logged) > 81 and logged.count("\n") == 1, f"expected one long line: {logged}")
+    terminal = Terminal(command_line(cluster, *words))
+    expect(terminal.end(TIMEOUT) == 1, terminal.text)
+    expect(terminal.text.split() == logged.split(), f"another text: {terminal.text}")
+    expect(max(map(len, terminal.text.splitlines())) <= 80, f"not wrapped: {terminal.text}")
 
 
 def commands_cover_all_groups(cluster: Cluster) -> None:
@@ -153,6 +167,7 @@ def body(_: object) -> None:
         with checks("sharding", cluster), bulk_load(cluster):
             grow_and_shrink(cluster)
             kvcli(cluster, "set stop 1")
+        long_errors_are_wrapped_on_a_terminal(cluster)
         commands_cover_all_groups(cluster)
         loads_go_to_the_leaders(cluster)
 

@@ -9,6 +9,7 @@
 # settings = ["io-threads", "cold"]
 
 import argparse
+import os
 import re
 import shutil
 
@@ -209,6 +210,29 @@ def failed_repair() -> None:
             expect_reply(proxy, "DBSIZE", 10)
 
 
+def second_repair() -> None:
+    """A group is not repaired again while its repair is still reading the survivor."""
+    with Sharded(5, 2) as cluster:
+        lost, survivor = cluster.start().groups()[0], cluster.node(1)
+        write_one_by_one(cluster, lost)
+        cluster.kill(2, 3)
+        wait_lost(cluster, lost)
+        # The repair opens this file, and waits until it has a writer.
+        pipe = next(survivor.data.glob("groups/1-*")) / "backup"
+        os.mkfifo(pipe)
+        cluster.admin("REPAIR", lost.id, "CONFIRM")
+        wait_until("the new group", lambda: cluster.groups()[-1].id == 3, TIMEOUT)
+        text = cluster.kvcli("group", "repair", 3, "--empty", "--yes", code=1)
+        expect("has not been loaded yet" in text, text)
+        writer = os.open(pipe, os.O_WRONLY)
+        pipe.unlink()
+        os.close(writer)
+        cluster.wait_warning("the repair has failed for group 3")
+        cluster.kvcli("group", "repair", 3, "--yes")
+        with cluster.proxy() as proxy:
+            expect_reply(proxy, "DBSIZE", 100)
+
+
 def repair_on_full_nodes() -> None:
     """A repair goes to a node with room, and says if the group gets too few replicas."""
     with Sharded(3, 3, replicas=1, max_memory="5mb") as cluster:
@@ -241,6 +265,7 @@ def body(options: argparse.Namespace) -> None:
         damaged_survivor,
         unloaded_survivors,
         failed_repair,
+        second_repair,
         repair_on_full_nodes,
     ]
     run_checks(select_checks(checks, options.names))
