@@ -46,6 +46,7 @@ enum Help {
             "Only show the plan. Also for group add, remove and repair, slots move and drain."
         ),
         ("  [--no-wait]", "Do not wait until the plan is done."),
+        ("  [--yes]", "Accept a plan that overfills a node."),
         ("snapshot save FILE", "Back up all data to a file."),
         (
             "snapshot save FOLDER/ [--keep N]",

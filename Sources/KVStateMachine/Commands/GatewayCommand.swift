@@ -227,12 +227,12 @@ extension CommandSpec {
                 LIST
                 STATUS
                 ADD count [REPLICAS count] [CONFIRM] [DRYRUN]
-                REMOVE group [DRYRUN]
-                MOVE first-slot last-slot group [DRYRUN]
-                REBALANCE [REPLICAS count] [DRYRUN]
+                REMOVE group [CONFIRM] [DRYRUN]
+                MOVE first-slot last-slot group [CONFIRM] [DRYRUN]
+                REBALANCE [REPLICAS count] [CONFIRM] [DRYRUN]
                 SKIP group position
-                DRAIN node [DRYRUN]
-                UNDRAIN node [DRYRUN]
+                DRAIN node [CONFIRM] [DRYRUN]
+                UNDRAIN node [CONFIRM] [DRYRUN]
                 CANCEL
                 REPAIR group [EMPTY] [FROM token slots ...] [FORCE] [CONFIRM] [DRYRUN]
                 UPLOAD token offset bytes

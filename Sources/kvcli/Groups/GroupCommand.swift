@@ -53,7 +53,8 @@ enum GroupCommand: Equatable {
         func replicas() throws(Complaint) -> Int? {
             has("--replicas") ? Int(try Arguments.number("--replicas", in: values, 1...7, 0)) : nil
         }
-        func change(_ change: Change, replicas: Int? = nil, isConfirmed: Bool = false) -> Self {
+        func change(_ change: Change, replicas: Int? = nil) -> Self {
+            let isConfirmed: Bool = change != .cancel && has("--yes")
             let flags = Flags(
                 isDryRun: has("--dry-run"), isConfirmed: isConfirmed, waits: !has("--no-wait"))
             return .change(change, replicas: replicas, flags)
@@ -63,7 +64,7 @@ enum GroupCommand: Equatable {
         case ("group", "status", 2): self = .status
         case ("group", "add", 2...3):
             let count = words.count == 2 ? 1 : try Self.number(words[2], "number of groups", 255)
-            self = change(.add(count: count), replicas: try replicas(), isConfirmed: has("--yes"))
+            self = change(.add(count: count), replicas: try replicas())
         case ("group", "remove", 3):
             self = change(.remove(group: try Self.number(words[2], "group ID")))
         case ("group", "repair", 3):

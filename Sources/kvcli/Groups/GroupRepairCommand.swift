@@ -63,6 +63,7 @@ struct GroupRepairCommand {
         let plan: ReplyFields = try call(request + ["DRYRUN"], on: link)
         let roomier: String = plan.text("roomier_node")
         if maySwitch, !roomier.isEmpty, let other = try? connect(to: [roomier]) {
+            Console.complain("the backup goes to \(roomier), which has the memory for it")
             return try run(on: other, maySwitch: false)
         }
         notes += plan.list("notes").compactMap(\.text)

@@ -64,15 +64,18 @@ struct GroupRunner: Sendable {
         }
         let steps = try parse(await call(request + ["DRYRUN"]), Self.steps)
         Console.show(Self.warning(message), to: .standardError)
-        if !isConfirmed { try confirm(steps) }
+        if !isConfirmed {
+            try confirm(
+                steps, to: message.hasPrefix("CONFIRM sharding") ? "Shard the cluster" : "Go on")
+        }
         return try parse(await call(request + ["CONFIRM"]), Self.steps)
     }
 
-    private func confirm(_ steps: [String]) throws(Complaint) {
+    private func confirm(_ steps: [String], to action: String) throws(Complaint) {
         guard FileDescriptor.standardInput.isTerminal else {
-            throw Complaint("nothing was changed: add --yes to shard the cluster", .failure)
+            throw Complaint("nothing was changed: add --yes to \(action.lowercased())", .failure)
         }
-        try StandardInput.confirm("This will:\n\(PlanStatus.text(of: steps))Shard the cluster?")
+        try StandardInput.confirm("This will:\n\(PlanStatus.text(of: steps))\(action)?")
     }
 
     /// The server's request for confirmation, as a paragraph and a list.

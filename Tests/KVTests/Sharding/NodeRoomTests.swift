@@ -54,9 +54,64 @@ extension NodeRoom {
                 in: [.init(group: 1, nodes: []), .init(group: 2, nodes: [nodeID(1)])]))
     }
 
-    @Test func `restore the replicas of a full cache on a node of the same size`() throws {
-        #expect(try replicasOfNewNode(limits: [20, 20, 20], evicts: true) == 2)
-        #expect(try replicasOfNewNode(limits: [20, 20, 20], evicts: false) == 1)
+    @Test(arguments: [true, false])
+    func `restore the replicas of full nodes on a node of the same size`(evicts: Bool) throws {
+        #expect(try replicasOfNewNode(limits: [20, 20, 20], evicts: evicts) == 2)
+        #expect(try replicasOfNewNode(limits: [20, 20, 19], evicts: evicts) == 1)
+    }
+
+    @Test(arguments: ["rebalance", "undrain", "add", "recreate"])
+    func `leave replicas waiting for room when an operator changes something else`(change: String)
+        throws
+    {
+        var map = try ClusterMap(runningOn: 2)
+        try map.require(.node(nodeID(3), zone: ""))
+        var planner = ClusterPlanner(map)
+        planner.room = NodeRoom(limits: [30, 30, 5], sizes: [10, 10], evicts: true)
+        switch change {
+        case "rebalance": try planner.rebalance()
+        case "undrain": try planner.drain(nodeID(3), false)
+        case "add": try planner.addGroups(1)
+        case _: planner.recreate(1)
+        }
+        #expect(planner.plan.placements.prefix(2).map(\.nodes.count) == [2, 2])
+    }
+
+    @Test func `put a new group on the full nodes that its slots come from, not on a small one`()
+        throws
+    {
+        var map = try ClusterMap(runningOn: 3)
+        try map.require(.node(nodeID(4), zone: ""))
+        var planner = ClusterPlanner(map)
+        let usage = SlotUsage(bytes: Array(repeating: 1220, count: 16_384))
+        let room = NodeRoom(limits: [21, 21, 21, 2], sizes: [10, 10])
+        (planner.usage, planner.room) = (usage, room)
+        try planner.addGroups(1)
+        #expect(planner.plan.placements.last?.nodes.sorted() == [1, 2, 3].map(nodeID))
+        #expect(MemoryExcess(of: planner.plan, in: map, room, usage).steps == [])
+    }
+
+    @Test(arguments: [
+        ([15, 15], false, true), ([15, 15], true, false), ([30, 15], true, true),
+    ])
+    func `need a confirmation to overfill a node, except among the equal nodes of a cache`(
+        limits: [Int], evicts: Bool, needsConfirmation: Bool
+    ) throws {
+        var map = ClusterMap(nodes: 2, replicas: 1)
+        try map.plan { try $0.addGroups(2) }
+        try map.moveSlots()
+        let room = NodeRoom(limits: limits, sizes: [10, 10], evicts: evicts)
+        let usage = SlotUsage(bytes: Array(repeating: 1220, count: 16_384))
+        var (draining, moving) = (ClusterPlanner(map), ClusterPlanner(map))
+        try draining.drain(nodeID(1), true)
+        try moving.move(0...16_383, to: 2)
+        for excess in [
+            MemoryExcess(of: draining.plan, in: map, room, nil),
+            MemoryExcess(of: moving.plan, in: map, room, usage),
+        ] {
+            #expect(excess.steps.count == 1 && excess.steps[0].contains("of node 2 (19.0"))
+            #expect(excess.needsConfirmation == needsConfirmation)
+        }
     }
 
     @Test func `give a small node only the groups that fit after the slots have moved`() throws {

@@ -80,6 +80,20 @@ import Testing
         #expect(usedKilobytes(at: 64_000) == 0)
     }
 
+    @Test(arguments: [(true, 0), (false, 61_000)])
+    func `without a current map, a replica counts once it has caught up or is stuck`(
+        hasCaughtUp: Bool, now: UInt64
+    ) {
+        let (node, limit) = (NodeMemory(), 1 << 20)
+        var (restarted, other) = (MemoryShare(of: node), MemoryShare(of: node))
+        other.limits.maximumBytes = limit
+        restarted.measure(source.leader.store, at: 0)
+        #expect(other.dataRoom == limit)
+        restarted.lag.hasCaughtUp = hasCaughtUp
+        restarted.measure(source.leader.store, at: now)
+        #expect(other.dataRoom == limit - source.leader.store.datasetBytes)
+    }
+
     @Test func `staged keys count as memory but not as keys`() throws {
         let staged = target.leader.store.statistics
         #expect(staged.keys == 0 && staged.keysWithDeadline == 0)

@@ -13,7 +13,7 @@ import shutil
 import time
 
 import _harness  # noqa: F401
-from cluster import free_ports, wait_until
+from cluster import expect, free_ports, wait_until
 from script import run, say
 from sharded import (
     TIMEOUT,
@@ -115,6 +115,26 @@ def small_node_and_skewed_data() -> None:
         expect_equal(len(contents(cluster)), len(keys), "the keys")
 
 
+def plans_that_overfill() -> None:
+    """A plan that would overfill a node names it, and needs --yes."""
+    cluster = Sharded(3, 3, replicas=1, max_memory="32mb", max_memory_policy="allkeys-lru")
+    cluster.members[2].environment["KVD_MAX_MEMORY"] = "1mb"
+    with cluster:
+        full, _, small = sorted(cluster.start().groups(), key=lambda group: group.members)
+        keys = list(filter(full.owns, (f"key:{number}" for number in range(6000))))
+        with cluster.proxy() as proxy:
+            pipeline(proxy, [["SET", key, "v" * 4000] for key in keys])
+        move = f"slots move 0-16383 --to {small.id}"
+        for line in ("rebalance", move):
+            for option, code in (("--dry-run", 0), ("--no-wait", 1)):
+                text = cluster.kvcli(*line.split(), option, code=code)
+                expect("exceed the --max-memory of node 3" in text, text)
+            expect("add --yes" in text, text)
+        expect_equal(len(contents(cluster)), len(keys), "the keys")
+        cluster.kvcli(*move.split(), "--yes")
+        expect_equal(cluster.owner(keys[0]).id, small.id, "the owner of the keys")
+
+
 def node_without_volume() -> None:
     """With --auto-rebalance, a node does not get back the replicas that it has failed to store."""
     with Sharded(4, 4, auto_rebalance="on", replace_after="5s") as cluster:
@@ -132,7 +152,7 @@ def node_without_volume() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    checks = [on_request, by_itself, small_node, small_node_and_skewed_data, node_without_volume]
+    checks = [on_request, by_itself, small_node, small_node_and_skewed_data, plans_that_overfill, node_without_volume]
     run_checks(select_checks(checks, options.names))
 
 

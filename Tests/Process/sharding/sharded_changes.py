@@ -127,6 +127,33 @@ def node_limit() -> None:
         expect(counts[0] > 390 and sum(counts) < 420, f"the groups took {counts} values of 10 kB")
 
 
+def limit_without_directory() -> None:
+    """A node that restarts while the directory has no majority keeps to its limit."""
+    cluster = Sharded(6, 6, max_memory="64mb")
+    cluster.members[0].environment["KVD_MAX_MEMORY"] = "2mb"
+    with cluster:
+        tags = [g.key("k") for g in cluster.start().groups() if g.members == [1, 2, 3]]
+        expect(len(tags) == 3, f"node 1 has {len(tags)} groups with nodes 2 and 3")
+        for node in (4, 5, 6, 1):
+            cluster.node(node).kill()
+        cluster.node(1).start()
+        with cluster.proxy(cluster.node(2)) as proxy:
+
+            def is_stored(key: str, size: int) -> bool:
+                proxy.send("SET", key, "v" * size)
+                return bool(proxy.receive() == "OK")
+
+            def is_limited() -> bool:
+                proxy.send("SET", tags[2], "v" * 1_000_000)
+                reply = proxy.receive()
+                proxy.send("DEL", tags[2])
+                proxy.receive()
+                return str(reply).startswith("OOM")
+
+            wait_until("a write", lambda: is_stored(tags[0], 1_500_000), TIMEOUT, interval=0.2)
+            wait_until("a refusal in another group", is_limited, TIMEOUT, interval=0.2)
+
+
 def lowered_limit() -> None:
     """When the limit is lowered, the groups together evict only the excess."""
     with Sharded(3, 6, max_memory="16mb", max_memory_policy="allkeys-lru") as cluster:
@@ -196,6 +223,7 @@ def body(options: argparse.Namespace) -> None:
                 missing_volumes,
                 growth,
                 node_limit,
+                limit_without_directory,
                 lowered_limit,
                 hidden_replicas,
                 late_option,

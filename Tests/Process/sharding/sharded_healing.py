@@ -160,11 +160,12 @@ def full_nodes_without_ttls() -> None:
 
 
 def removal_on_full_nodes() -> None:
-    """After a removal, groups run with fewer replicas until a node has room for them."""
+    """If the others have no room, only a stopped node is removed. Its groups then wait for room."""
     with Sharded(4, 4, replace_after="off", max_memory="6mb") as cluster:
         fill(cluster.start(), 1700, "v" * 4000)
+        text = cluster.kvcli("member", "remove", 4, code=1)
+        expect("no other node has room" in text, text)
         cluster.kill(4)
-        cluster.wait_warning("node 4 is unreachable")
         cluster.kvcli("member", "remove", 4)
         cluster.settle()
         cluster.wait_warning("raise --max-memory")

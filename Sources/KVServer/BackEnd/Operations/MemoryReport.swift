@@ -84,7 +84,7 @@ struct MemoryReport {
     private var overhead: Int { max(0, resident - store.datasetBytes) }
 
     /// Formats a size as Redis does: `512B`, `1.50K`.
-    private static func text(of bytes: Int) -> String {
+    static func text(of bytes: Int) -> String {
         for (shift, unit) in [(40, "T"), (30, "G"), (20, "M"), (10, "K")] where bytes >> shift > 0 {
             return decimal(UInt64(bytes), over: 1 << shift, places: 2) + unit
         }

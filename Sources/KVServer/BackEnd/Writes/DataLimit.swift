@@ -86,6 +86,7 @@ final class DataLimit {
     func learn(from store: borrowing KVStore) {
         learn(store.memberLimits)
         if share != nil {
+            share?.lag.hasCaughtUp = member.view.isServing
             share?.measure(store, at: member.now)
             updateShare()
         }

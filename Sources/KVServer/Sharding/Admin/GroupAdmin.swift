@@ -128,22 +128,26 @@ final class GroupAdmin {
     private func measure(
         for change: GroupRequest.Change, _ options: GroupRequest.Options, _ ticket: Ticket
     ) {
-        guard change.balancesSlots, let table = calls.table,
-            member.view.supports(KVStore.selfHealingVersion)
-        else { return refresh { $0.plan(change, options, Measurements(), isCurrent: $1, ticket) } }
-        SlotUsage.gather(measuresSlots: true, table, calls) { [weak self] usage in
-            // Equal numbers of slots could undo the balance that the operator asks for.
-            if usage == nil, case .rebalance = change {
-                return ticket.refuse(
-                    "TRYAGAIN a group has not reported its size: check kvcli group list, and retry; not executed"
-                )
-            }
-            guard let self else { return }
-            // The map may not be current yet, so ask every node that is connected.
-            let nodes: [MemberID] = (member.locate?() ?? []).filter { !$0.isDown }.map(\.id)
-            CapacitySurvey.ask(nodes, member, calls) { [weak self] room in
-                let measured: Measurements = Measurements(usage: usage, room: room)
-                self?.refresh { $0.plan(change, options, measured, isCurrent: $1, ticket) }
+        let finish: (Measurements) -> Void = { [weak self] measured in
+            self?.refresh { $0.plan(change, options, measured, isCurrent: $1, ticket) }
+        }
+        if case .cancel = change { return finish(Measurements()) }
+        guard calls.table != nil, member.view.supports(KVStore.selfHealingVersion) else {
+            return finish(Measurements())
+        }
+        // The map may not be current yet, so ask every node that is connected.
+        let nodes: [MemberID] = (member.locate?() ?? []).filter { !$0.isDown }.map(\.id)
+        CapacitySurvey.ask(nodes, member, calls) { [weak calls] room in
+            guard change.needsUsage(hasLimits: room.hasLimits), let calls, let table = calls.table
+            else { return finish(Measurements(room: room)) }
+            SlotUsage.gather(measuresSlots: true, table, calls) { usage in
+                // Equal numbers of slots could undo the balance that the operator asks for.
+                if usage == nil, case .rebalance = change {
+                    return ticket.refuse(
+                        "TRYAGAIN a group has not reported its size: check kvcli group list, and retry; not executed"
+                    )
+                }
+                finish(Measurements(usage: usage, room: room))
             }
         }
     }
@@ -168,8 +172,14 @@ final class GroupAdmin {
             case .drain(let node, let isDraining): try planner.drain(node, isDraining)
             case .cancel: planner.cancel()
             }
-            let steps: KVReply = .array(planner.plan.steps(from: map).map(KVReply.text))
+            let excess: MemoryExcess = MemoryExcess(
+                of: planner.plan, in: map, measured.room, measured.usage)
+            let steps: KVReply = .array(
+                (planner.plan.steps(from: map) + excess.steps).map(KVReply.text))
             guard !options.isDryRun else { return ticket.send(.output(steps)) }
+            guard options.isConfirmed || !excess.needsConfirmation else {
+                return ticket.refuse(excess.confirmation)
+            }
             propose(.plan(planner.plan), answering: steps, ticket) { [weak self] in
                 // Unless another plan came first, the same plan would be made and refused again.
                 guard self?.map?.planNumber != map.planNumber else {

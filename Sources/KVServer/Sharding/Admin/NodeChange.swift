@@ -54,7 +54,14 @@ struct NodeChange {
         }
         var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
         planner.room = room
-        for node in removed { planner.vacate(node) }
+        for node in removed {
+            if !absent.contains(node), let group = planner.groupsWithoutRoom(vacating: node).first {
+                return refuse(
+                    "ERR no other node has room for the replica of group \(group): add a node, or stop node \(node) first to go on with fewer replicas",
+                    admin)
+            }
+            planner.vacate(node)
+        }
         guard !planner.hasChanges else { return mark(removed, by: planner.plan, in: map, admin) }
         let voters: DirectoryVoters = DirectoryVoters(
             configuration.futureVoters, in: map, absent: absent)
@@ -151,6 +158,7 @@ struct NodeChange {
             return ticket.refuse(text)
         }
         var planner: ClusterPlanner = ClusterPlanner(map, absent: admin.health.absent)
+        planner.room = room
         let note: String = "; node \(node) may be draining: see kvcli group status"
         guard (try? planner.drain(node, false)) != nil else { return ticket.refuse(text + note) }
         admin.calls.change(.plan(planner.plan)) { ticket.refuse($0 == .ok ? text : text + note) }

@@ -16,10 +16,12 @@ enum GroupRequest {
         case drain(MemberID, Bool)
         case cancel
 
-        var balancesSlots: Bool {
+        /// Whether the plan needs the sizes of the slots. A move needs them only to check the nodes' limits.
+        func needsUsage(hasLimits: Bool) -> Bool {
             switch self {
             case .add, .remove, .rebalance: true
-            case .move, .drain, .cancel: false
+            case .move: hasLimits
+            case .drain, .cancel: false
             }
         }
     }
@@ -145,7 +147,9 @@ enum GroupCommands {
                 !["list", "status", "pause", "select"].contains(word)
             {
                 options.isDryRun = true
-            } else if arguments.matches(index, "CONFIRM"), word == "add" {
+            } else if arguments.matches(index, "CONFIRM"),
+                !["list", "status", "pause", "select", "cancel"].contains(word)
+            {
                 options.isConfirmed = true
             } else if arguments.matches(index, "REPLICAS"), word == "add" || word == "rebalance",
                 index + 1 < arguments.count, let count = arguments.unsigned(at: index + 1)

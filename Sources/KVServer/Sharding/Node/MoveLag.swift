@@ -9,6 +9,9 @@ struct MoveLag {
     /// The owners according to the map; nil until a current one is known.
     var mapOwners: SlotOwners? { didSet { nextEstimate = 0 } }
 
+    /// True once the replica has caught up with its group after its start.
+    var hasCaughtUp: Bool = false
+
     private var ownOwners: SlotOwners?
     /// nil unless the replica lags.
     private var estimate: Size?
@@ -22,16 +25,18 @@ struct MoveLag {
 
     /// The part of `held` that is not in slots which have moved to other groups.
     ///
-    /// After a restart, any of the slots may have moved. So nothing counts until the node has a current map.
+    /// After a restart, any of the slots may have moved. So nothing counts until the node has a current map, or the
+    /// replica has caught up.
     mutating func remaining(of held: Size, in store: borrowing KVStore, at now: UInt64) -> Size {
-        guard let mapOwners else { return (0, 0) }
         guard let slots = store.slots else { return held }
         let hasProgressed: Bool = slots.owners != ownOwners
         if hasProgressed || estimate == nil { stuckAt = now + Self.catchUpMilliseconds }
         guard now < stuckAt else { return held }
-        if hasProgressed || now >= nextEstimate {
+        if mapOwners == nil, !hasCaughtUp {
+            (ownOwners, estimate, nextEstimate) = (slots.owners, (0, 0), 0)
+        } else if hasProgressed || now >= nextEstimate {
             ownOwners = slots.owners
-            let lost: [SlotRange] = Self.lostSlots(of: slots, by: mapOwners)
+            let lost: [SlotRange] = mapOwners.map { Self.lostSlots(of: slots, by: $0) } ?? []
             // Deleting the keys of released slots takes several iterations.
             let released: [SlotRange] =
                 estimate == nil

@@ -54,7 +54,7 @@ package struct ClusterPlanner {
     /// Makes the first plan. The groups of a restored cluster exist already, and keep their slots.
     package mutating func placeInitialGroups() throws(KVError) {
         guard !map.groups.isEmpty else { return try addGroups(map.initialGroupCount) }
-        placer.fill(&plan.placements, mayOverfill: true)
+        placer.fill(&plan.placements) { _ in .max }
         placer.balanceLeaders(&plan.placements)
     }
 
@@ -169,7 +169,7 @@ package struct ClusterPlanner {
     package mutating func repair() -> Bool {
         guard needsRepair else { return false }
         let old: [ClusterMap.Placement] = plan.placements
-        placer.fill(&plan.placements, mayOverfill: false)
+        placer.fill(&plan.placements) { _ in 1 }
         return plan.placements != old
     }
 
@@ -178,6 +178,20 @@ package struct ClusterPlanner {
         guard map.node(node)?.isDraining == false else { return }
         plan.drainingNodes = (plan.drainingNodes + [node]).sorted()
         _ = repair()
+    }
+
+    /// The groups that lose a replica with a node only because the other nodes have no room for it.
+    func groupsWithoutRoom(vacating node: MemberID) -> [GroupNumber] {
+        var (limited, unlimited): (ClusterPlanner, ClusterPlanner) = (self, self)
+        unlimited.room = .unlimited
+        limited.vacate(node)
+        unlimited.vacate(node)
+        return plan.placements.indices.filter { index in
+            limited.plan.placements[index].nodes.count
+                < min(
+                    plan.placements[index].nodes.count, unlimited.plan.placements[index].nodes.count
+                )
+        }.map { plan.placements[$0].group }
     }
 
     /// The node that should take over a group's replica; nil if there is none.
@@ -203,7 +217,7 @@ package struct ClusterPlanner {
         let new: GroupNumber = max(last, map.lastGroup) + 1
         plan.placements[index].isRetiring = true
         plan.placements.append(ClusterMap.Placement(group: new, nodes: []))
-        placer.fill(&plan.placements, mayOverfill: true)
+        placer.fill(&plan.placements) { $0 == new ? .max : 1 }
         for slots in plan.goal.slots(of: group) { plan.goal.assign(slots, to: new) }
     }
 
@@ -213,7 +227,7 @@ package struct ClusterPlanner {
             plan.placements.filter { $0.group != group } + [
                 ClusterMap.Placement(group: group, nodes: [first])
             ]
-        placer.fill(&placements, mayOverfill: false)
+        placer.fill(&placements) { _ in 1 }
         return [first] + (placements.last?.nodes ?? []).filter { $0 != first }
     }
 
@@ -222,11 +236,14 @@ package struct ClusterPlanner {
         absent.contains(node) && map.group(group)?.replica(on: node)?.state != .created
     }
 
-    /// Gives every group its nodes, for an operator's plan.
+    /// Gives every group its nodes, for an operator's plan. Replicas that were waiting for room go on waiting.
     /// - Throws: If absent nodes would cost a group a replica, or leave a new one with a minority of its replicas.
     private mutating func fill() throws(KVError) {
         let wanted: Int = min(plan.replicaCount, placer.nodeCount)
-        placer.fill(&plan.placements, mayOverfill: true)
+        let added: Int = max(0, plan.replicaCount - map.replicaCount)
+        placer.fill(&plan.placements) { [map] id in
+            map.group(id).map { $0.placement.nodes.count + added } ?? .max
+        }
         for placement in plan.placements {
             for old in placement.nodes where isAwaited(old, by: placement.group) {
                 if let new = replacement(for: old, in: placement.group) {
@@ -272,7 +289,7 @@ package struct ClusterPlanner {
         guard let usage else { return }
         if overfillsNode(usage) { balanceSlots(by: usage.withoutLoad) }
         let sizes: [GroupNumber: Double] = usage.sizes(under: plan.goal)
-        for group in stayingGroups { room.expect(sizes[group] ?? 0, in: group) }
+        for group in stayingGroups { room.plan(sizes[group] ?? 0, in: group) }
     }
 
     private mutating func balanceSlots(by usage: SlotUsage?) {

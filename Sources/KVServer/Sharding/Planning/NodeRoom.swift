@@ -12,6 +12,8 @@ struct NodeRoom {
     private var nodes: [MemberID: NodeCapacity]?
     /// The largest size that each group has on them, in bytes. Only looked up.
     private(set) var sizes: [GroupNumber: Double] = [:]
+    /// The sizes once the plan's slots have moved, where they are known. Only looked up.
+    private var plannedSizes: [GroupNumber: Double] = [:]
     /// What a group counts for while it is loading its data.
     private var averageSize: Double = 0
 
@@ -28,6 +30,17 @@ struct NodeRoom {
         averageSize = sizes.values.sorted().reduce(0, +) / Double(max(1, sizes.count))
     }
 
+    var hasLimits: Bool { nodes?.values.contains { $0.limit != nil } == true }
+
+    /// nil if the node has not answered.
+    func capacity(of node: MemberID) -> NodeCapacity? { nodes?[node] }
+
+    /// Records the size that a group has once the plan's slots have moved.
+    mutating func plan(_ bytes: Double, in group: GroupNumber) {
+        expect(bytes, in: group)
+        plannedSizes[group] = bytes
+    }
+
     /// Counts a group with at least this size.
     mutating func expect(_ bytes: Double, in group: GroupNumber) {
         sizes[group] = max(sizes[group] ?? 0, bytes)
@@ -41,27 +54,39 @@ struct NodeRoom {
         guard let capacity = nodes[node] else { return false }
         guard let limit = capacity.limit else { return true }
         guard sizes[group] != nil else { return false }
-        let held: [ClusterMap.Placement] = placements.filter {
-            $0.group == group || $0.nodes.contains(node)
-        }
+        let held: [ClusterMap.Placement] = placements.on(node, adding: group)
         return held.reduce(0) { $0 + sizes[$1.group, default: averageSize] } <= Self.usable
             * Double(limit)
     }
 
-    /// True if the replica fits, or if the node can evict keys for it.
+    /// The bytes by which one more replica leaves a node above its limit when the plan is done.
+    func excess(of group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
+        -> Double
+    {
+        guard let limit = nodes?[node]?.limit else { return 0 }
+        let total: Double = placements.on(node, adding: group).reduce(0) {
+            $0 + (plannedSizes[$1.group] ?? sizes[$1.group] ?? averageSize)
+        }
+        return max(0, total - Double(limit))
+    }
+
+    /// True if the replica fits, if a node that is no larger holds the same groups, or if the node can evict keys for it.
     ///
     /// A cache is always full. But a node that is smaller than the group's other nodes would shrink the group on all of them.
     func accepts(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
         -> Bool
     {
         guard !fits(group, on: node, in: placements) else { return true }
-        guard let capacity = nodes?[node], capacity.evicts, let limit = capacity.limit,
-            sizes[group] != nil
-        else {
+        guard let capacity = nodes?[node], let limit = capacity.limit, sizes[group] != nil else {
             return false
         }
-        let others: [MemberID] = placements.first { $0.group == group }?.nodes ?? []
-        return limit >= others.compactMap { nodes?[$0] }.map { $0.limit ?? .max }.min() ?? 0
+        let others: [MemberID] = (placements.first { $0.group == group }?.nodes ?? []).filter {
+            nodes?[$0] != nil
+        }
+        let noLarger: [MemberID] = others.filter { nodes?[$0]?.limit ?? .max <= limit }
+        guard !capacity.evicts else { return others.isEmpty || !noLarger.isEmpty }
+        let held: [ClusterMap.Placement] = placements.on(node, adding: group)
+        return noLarger.contains { other in held.allSatisfy { $0.nodes.contains(other) } }
     }
 
     /// The nodes on which a replica fits or, if there are none, those that accept it.
@@ -84,5 +109,12 @@ struct NodeRoom {
             return after > Self.usable * Double(limit)
                 && after > groups.reduce(0) { $0 + old[$1, default: 0] }
         }
+    }
+}
+
+extension [ClusterMap.Placement] {
+    /// The placements of a node's groups and of one more group.
+    fileprivate func on(_ node: MemberID, adding group: GroupNumber) -> Self {
+        filter { $0.group == group || $0.nodes.contains(node) }
     }
 }

@@ -49,7 +49,10 @@ struct ReplicaHealer {
         let dead: [MemberID] = replaceAfter.map(health.unreachable) ?? []
         let gone: Set<MemberID> = health.absent.subtracting(map.nodes.map(\.id)).union(dead)
         for group in map.groups
-        where !group.placement.isRetiring && group.cannotStart(without: gone) {
+        where !group.placement.isRetiring && group.cannotStart(without: gone)
+            && survey.refresh(present)
+        {
+            planner.room = survey.room
             planner.recreate(group.id)
         }
         var rebuilds: [MemberID] = map.groups.filter { $0.hasMajority(without: health.absent) }

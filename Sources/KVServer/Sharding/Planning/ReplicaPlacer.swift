@@ -40,11 +40,12 @@ struct ReplicaPlacer {
     }
 
     /// Gives every group the right number of usable nodes, as far as there are any. Absent nodes are dropped first.
-    /// - Parameter mayOverfill: True to take a node without room if no other is as good for the zones. A group always gets one node.
-    func fill(_ placements: inout [ClusterMap.Placement], mayOverfill: Bool) {
+    /// - Parameter required: How many nodes a group gets even if no node with room is as good for the zones. It always gets one.
+    func fill(_ placements: inout [ClusterMap.Placement], required: (GroupNumber) -> Int) {
         for index in placements.indices { placements[index].nodes.removeAll { zones[$0] == nil } }
         var load: [MemberID: Int] = Self.count(placements.flatMap(\.nodes))
         for index in placements.indices {
+            let group: GroupNumber = placements[index].group
             var chosen: [MemberID] = placements[index].nodes
             func rank(_ node: MemberID) -> (Int, Int, Int, MemberID) {
                 (nodes.contains(node) ? 0 : 1, shared(node, chosen), load[node, default: 0], node)
@@ -56,13 +57,17 @@ struct ReplicaPlacer {
             }
             while chosen.count < replicaCount {
                 let free: [MemberID] = nodes.filter { !chosen.contains($0) }
-                let roomy: [MemberID] = room.candidates(
-                    among: free, for: placements[index].group, in: placements)
+                let roomy: [MemberID] = room.candidates(among: free, for: group, in: placements)
                 var best: MemberID? = roomy.min(by: isBetter)
-                if mayOverfill || chosen.isEmpty, let any = free.min(by: isBetter),
-                    shared(any, chosen) < best.map({ shared($0, chosen) }) ?? .max
-                {
-                    best = any
+                if chosen.count < max(1, required(group)) {
+                    let crowding: Int = best.map { shared($0, chosen) } ?? .max
+                    let ranks: [(Int, Double, Int, MemberID)] = free.filter {
+                        shared($0, chosen) < crowding
+                    }.map {
+                        let excess: Double = room.excess(of: group, on: $0, in: placements)
+                        return (shared($0, chosen), excess, load[$0, default: 0], $0)
+                    }
+                    best = ranks.min(by: <)?.3 ?? best
                 }
                 guard let best else { break }
                 chosen.append(best)
