@@ -152,7 +152,14 @@ def node_without_volume() -> None:
 
 
 def body(options: argparse.Namespace) -> None:
-    checks = [on_request, by_itself, small_node, small_node_and_skewed_data, plans_that_overfill, node_without_volume]
+    checks = [
+        on_request,
+        by_itself,
+        small_node,
+        small_node_and_skewed_data,
+        plans_that_overfill,
+        node_without_volume,
+    ]
     run_checks(select_checks(checks, options.names))
 
 
