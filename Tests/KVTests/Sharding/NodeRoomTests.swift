@@ -60,6 +60,18 @@ extension NodeRoom {
         #expect(try replicasOfNewNode(limits: [20, 20, 19], evicts: evicts) == 1)
     }
 
+    @Test func `fill a node to its limit only if one of the group's nodes is about as full`() {
+        let placements = [[1, 2, 4], [1, 3, 4], [2, 3], [1, 2, 3]].enumerated().map {
+            ClusterMap.Placement(group: GroupNumber($0 + 1), nodes: $1.map(nodeID))
+        }
+        func accepts(limits: [Int]) -> Bool {
+            NodeRoom(limits: limits, sizes: [10, 10, 10, 10])
+                .accepts(3, on: nodeID(4), in: placements)
+        }
+        #expect(accepts(limits: [32, 32, 32, 32]))
+        #expect(!accepts(limits: [32, 32, 32, 29]) && !accepts(limits: [40, 40, 40, 32]))
+    }
+
     @Test(arguments: ["rebalance", "undrain", "add", "recreate"])
     func `leave replicas waiting for room when an operator changes something else`(change: String)
         throws
@@ -77,14 +89,15 @@ extension NodeRoom {
         #expect(planner.plan.placements.prefix(2).map(\.nodes.count) == [2, 2])
     }
 
-    @Test func `put a new group on the full nodes that its slots come from, not on a small one`()
-        throws
-    {
+    @Test(arguments: [true, false])
+    func `put a new group on the full nodes that its slots come from, not on a small one`(
+        evicts: Bool
+    ) throws {
         var map = try ClusterMap(runningOn: 3)
         try map.require(.node(nodeID(4), zone: ""))
         var planner = ClusterPlanner(map)
         let usage = SlotUsage(bytes: Array(repeating: 1220, count: 16_384))
-        let room = NodeRoom(limits: [21, 21, 21, 2], sizes: [10, 10])
+        let room = NodeRoom(limits: [21, 21, 21, 2], sizes: [10, 10], evicts: evicts)
         (planner.usage, planner.room) = (usage, room)
         try planner.addGroups(1)
         #expect(planner.plan.placements.last?.nodes.sorted() == [1, 2, 3].map(nodeID))
@@ -108,6 +121,7 @@ extension NodeRoom {
         for excess in [
             MemoryExcess(of: draining.plan, in: map, room, nil),
             MemoryExcess(of: moving.plan, in: map, room, usage),
+            MemoryExcess(of: moving.plan, in: map, room, nil),
         ] {
             #expect(excess.steps.count == 1 && excess.steps[0].contains("of node 2 (19.0"))
             #expect(excess.needsConfirmation == needsConfirmation)

@@ -92,6 +92,10 @@ import Testing
         restarted.lag.hasCaughtUp = hasCaughtUp
         restarted.measure(source.leader.store, at: now)
         #expect(other.dataRoom == limit - source.leader.store.datasetBytes)
+        restarted.lag.mapOwners = SlotOwners(.directory)
+        restarted.lag.mapOwners?.assign(0...16_383, to: 2, epoch: 4)
+        restarted.measure(source.leader.store, at: now)
+        #expect(other.dataRoom ?? 0 > limit - source.leader.store.datasetBytes / 2)
     }
 
     @Test func `staged keys count as memory but not as keys`() throws {

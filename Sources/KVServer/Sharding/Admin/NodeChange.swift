@@ -57,7 +57,7 @@ struct NodeChange {
         for node in removed {
             if !absent.contains(node), let group = planner.groupsWithoutRoom(vacating: node).first {
                 return refuse(
-                    "ERR no other node has room for the replica of group \(group): add a node, or stop node \(node) first to go on with fewer replicas",
+                    "ERR no other node has room for the replica of group \(group): add a node, or run kvcli drain \(node) first",
                     admin)
             }
             planner.vacate(node)

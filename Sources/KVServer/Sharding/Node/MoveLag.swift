@@ -7,7 +7,13 @@ struct MoveLag {
     typealias Size = (data: Int, keys: Int)
 
     /// The owners according to the map; nil until a current one is known.
-    var mapOwners: SlotOwners? { didSet { nextEstimate = 0 } }
+    var mapOwners: SlotOwners? {
+        didSet {
+            nextEstimate = 0
+            // The time for catching up starts again with the first map.
+            if oldValue == nil, mapOwners != nil { ownOwners = nil }
+        }
+    }
 
     /// True once the replica has caught up with its group after its start.
     var hasCaughtUp: Bool = false

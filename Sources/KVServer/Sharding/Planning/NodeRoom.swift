@@ -54,9 +54,7 @@ struct NodeRoom {
         guard let capacity = nodes[node] else { return false }
         guard let limit = capacity.limit else { return true }
         guard sizes[group] != nil else { return false }
-        let held: [ClusterMap.Placement] = placements.on(node, adding: group)
-        return held.reduce(0) { $0 + sizes[$1.group, default: averageSize] } <= Self.usable
-            * Double(limit)
+        return size(of: placements.on(node, adding: group)) <= Self.usable * Double(limit)
     }
 
     /// The bytes by which one more replica leaves a node above its limit when the plan is done.
@@ -70,7 +68,7 @@ struct NodeRoom {
         return max(0, total - Double(limit))
     }
 
-    /// True if the replica fits, if a node that is no larger holds the same groups, or if the node can evict keys for it.
+    /// True if the replica fits, if the group's nodes are about as full already, or if the node can evict keys for it.
     ///
     /// A cache is always full. But a node that is smaller than the group's other nodes would shrink the group on all of them.
     func accepts(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
@@ -84,9 +82,17 @@ struct NodeRoom {
             nodes?[$0] != nil
         }
         let noLarger: [MemberID] = others.filter { nodes?[$0]?.limit ?? .max <= limit }
-        guard !capacity.evicts else { return others.isEmpty || !noLarger.isEmpty }
+        guard !capacity.evicts else { return !noLarger.isEmpty }
         let held: [ClusterMap.Placement] = placements.on(node, adding: group)
-        return noLarger.contains { other in held.allSatisfy { $0.nodes.contains(other) } }
+        if noLarger.contains(where: { other in held.allSatisfy { $0.nodes.contains(other) } }) {
+            return true
+        }
+        return size(of: held) <= Double(limit)
+            && others.contains { !fits(group, on: $0, in: placements) }
+    }
+
+    private func size(of placements: [ClusterMap.Placement]) -> Double {
+        placements.reduce(0) { $0 + sizes[$1.group, default: averageSize] }
     }
 
     /// The nodes on which a replica fits or, if there are none, those that accept it.

@@ -71,3 +71,16 @@ struct SlotUsage {
         all.leave()
     }
 }
+
+extension SlotUsage {
+    /// Assumes that each group's size is spread evenly over its slots.
+    init(spreading sizes: [GroupNumber: Double], over owners: SlotOwners) {
+        self.init()
+        var counts: [GroupNumber: Int] = [:]
+        for run in owners.runs { counts[run.group, default: 0] += run.slots.count }
+        for run in owners.runs {
+            let share: Double = sizes[run.group, default: 0] / Double(counts[run.group] ?? 1)
+            for slot in run.slots { bytes[Int(slot)] = Int(max(0, min(share, 0x1p48))) }
+        }
+    }
+}
