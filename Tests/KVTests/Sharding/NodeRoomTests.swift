@@ -84,7 +84,7 @@ extension NodeRoom {
         case "rebalance": try planner.rebalance()
         case "undrain": try planner.drain(nodeID(3), false)
         case "add": try planner.addGroups(1)
-        case _: planner.recreate(1)
+        case _: planner.recreate(1, without: [])
         }
         #expect(planner.plan.placements.prefix(2).map(\.nodes.count) == [2, 2])
     }

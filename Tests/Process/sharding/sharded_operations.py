@@ -134,6 +134,9 @@ def restart() -> None:
         cluster.admin("ADD", 1)
         cluster.end()
         expect_filled(cluster.start())
+        # The new group may have been planned again before the last node was up.
+        wait_until("all replicas", lambda: all(len(g.members) == 3 for g in cluster.groups()), 60)
+        cluster.settle()
         groups = cluster.groups()
         expect_equal(len(groups), 4, "the number of groups")
         for member in cluster.members:

@@ -209,9 +209,16 @@ package struct ClusterPlanner {
     }
 
     /// Plans another group in place of one that has never started.
-    mutating func recreate(_ group: GroupNumber) {
+    ///
+    /// It gets slots at once, so this waits until a majority of its replicas can start.
+    /// - Parameters:
+    ///   - group: The group to replace.
+    ///   - gone: The absent nodes that are not expected back.
+    mutating func recreate(_ group: GroupNumber, without gone: Set<MemberID>) {
+        let expected: Int = map.nodes.count { !$0.isDraining && !gone.contains($0.id) }
         guard let index = try? index(of: group), let last = plan.placements.last?.group,
-            !placer.nodes.isEmpty, plan.placements.count < ClusterMap.maximumGroups,
+            2 * placer.nodes.count > min(plan.replicaCount, expected),
+            plan.placements.count < ClusterMap.maximumGroups,
             max(last, map.lastGroup) < GroupNumber.max - 1
         else { return }
         let new: GroupNumber = max(last, map.lastGroup) + 1

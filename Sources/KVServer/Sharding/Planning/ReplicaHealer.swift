@@ -53,7 +53,7 @@ struct ReplicaHealer {
             && survey.refresh(present)
         {
             planner.room = survey.room
-            planner.recreate(group.id)
+            planner.recreate(group.id, without: gone)
         }
         var rebuilds: [MemberID] = map.groups.filter { $0.hasMajority(without: health.absent) }
             .flatMap(\.copyingNodes)
