@@ -196,6 +196,20 @@ import Testing
         )
     }
 
+    @Test func `plans a group again only on a majority of the nodes that are expected back`() throws
+    {
+        var map = ClusterMap(nodes: 3)
+        try map.plan { try $0.addGroups(1) }
+        func replicas(absent: [Int], gone: [Int]) -> Int? {
+            var planner = ClusterPlanner(map, absent: Set(absent.map(nodeID)))
+            planner.recreate(1, without: Set(gone.map(nodeID)))
+            return planner.plan.placements.dropFirst().first?.nodes.count
+        }
+        #expect(replicas(absent: [3], gone: []) == 2)
+        #expect(replicas(absent: [2, 3], gone: []) == nil)
+        #expect(replicas(absent: [2, 3], gone: [2, 3]) == 1)
+    }
+
     @Test func `replaces the replicas of a removed node, and adds those that had no node`() throws {
         var map: ClusterMap = ClusterMap(nodes: 2)
         try map.plan { try $0.addGroups(2) }
