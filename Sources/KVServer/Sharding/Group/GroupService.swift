@@ -251,8 +251,11 @@ final class GroupService {
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
+        let unheard: [MemberID] = status.followers.filter { $0.matchIndex == .zero }.map(\.member)
         backEnd.dataLimit.presentMembers = status.configuration.map { configuration in
-            presence.review(configuration.members.map(\.id), at: backEnd.member.now) {
+            presence.review(
+                configuration.members.map(\.id), unheard: unheard, at: backEnd.member.now
+            ) {
                 table.announcedPlace(of: status.node(of: $0)) != nil
             }
         }

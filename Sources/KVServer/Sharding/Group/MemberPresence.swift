@@ -12,16 +12,21 @@ struct MemberPresence {
     /// Long enough for a second attempt to log a limit.
     private static var graceMilliseconds: UInt64 { 2000 }
 
+    /// - Parameters:
+    ///   - members: The members of the group.
+    ///   - unheard: The followers that have not acknowledged this leader. Their replicas may have stopped long ago.
+    ///   - now: The time in milliseconds.
+    ///   - isPresent: Whether a member's node is up.
     /// - Returns: The members whose limits count.
-    mutating func review(_ members: [MemberID], at now: UInt64, isPresent: (MemberID) -> Bool)
-        -> [MemberID]
-    {
+    mutating func review(
+        _ members: [MemberID], unheard: [MemberID], at now: UInt64, isPresent: (MemberID) -> Bool
+    ) -> [MemberID] {
         var recent: [MemberID: UInt64] = [:]
         for member in members {
             guard let time = isPresent(member) ? lastAbsence[member] : now else { continue }
             if now < time + Self.graceMilliseconds { recent[member] = time }
         }
         lastAbsence = recent
-        return members.filter { recent[$0] == nil }
+        return members.filter { recent[$0] == nil && !unheard.contains($0) }
     }
 }
