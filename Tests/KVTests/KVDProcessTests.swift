@@ -168,14 +168,16 @@ import Testing
             ]
         }
         let run = try await ProgramRun.of("kvd", arguments[0]) { one in
-            let other = try ProgramRun.start("kvd", arguments[1])
-            defer { for process in [one, other] { try? process.send(.terminate) } }
-            for process in [one, other] {
-                let table = try text(from: #require(process.standardOutput)) {
-                    $0.contains("Ctrl-C")
+            let otherRun = try ProgramRun(of: ProgramRun.start("kvd", arguments[1])) { other in
+                for process in [one, other] {
+                    let table = try text(from: #require(process.standardOutput)) {
+                        $0.contains("Ctrl-C")
+                    }
+                    try #require(table.contains("Dashboard: http://127.0.0.1:"))
                 }
-                try #require(table.contains("Dashboard: http://127.0.0.1:"))
+                for process in [one, other] { try process.send(.terminate) }
             }
+            #expect(otherRun.status == .exited(0))
         }
         #expect(run.status == .exited(0))
     }

@@ -21,20 +21,23 @@ struct ProgramRun: Sendable {
             Thread.spawn(name: program) {
                 continuation.resume(
                     with: Result {
-                        let child = try start(program, arguments, environment, input)
-                        do { try meanwhile(child) } catch {
-                            try? child.send(.kill)
-                            _ = try? child.wait(timeoutMilliseconds: 10_000)
-                            throw error
-                        }
-                        return try ProgramRun(of: child)
+                        try ProgramRun(
+                            of: start(program, arguments, environment, input), meanwhile: meanwhile)
                     })
             }
         }
     }
 
-    /// Waits for the end of a program; only where blocking is allowed.
-    init(of child: ChildProcess) throws {
+    /// Calls `meanwhile`, and then waits for the end of a program; only where blocking is allowed.
+    ///
+    /// Pass every child to this initializer, which always reaps it. While the test process has a zombie child, the exit
+    /// tests of Swift Testing never finish.
+    init(of child: ChildProcess, meanwhile: (ChildProcess) throws -> Void = { _ in }) throws {
+        defer {
+            try? child.send(.kill)
+            _ = try? child.wait(timeoutMilliseconds: 10_000)
+        }
+        try meanwhile(child)
         output = try child.standardOutput.map { try text(from: $0) { _ in false } } ?? ""
         error = try child.standardError.map { try text(from: $0) { _ in false } } ?? ""
         status = try child.wait(timeoutMilliseconds: 10_000)
