@@ -78,8 +78,8 @@ struct `The work of every command` {
             // A script runs its commands in slices of a fixed size, which these data do not fill.
             if !id.isScript {
                 // A hash is sorted in one piece when it outgrows insertion order.
-                let isSorted =
-                    line.hasPrefix("HSET new") && 4 * size.count > SmallHash.maximumFields
+                let buildsHash = line.hasPrefix("HSET new") || line.hasPrefix("RESTORE hash")
+                let isSorted = buildsHash && 4 * size.count > SmallHash.maximumFields
                 let slack = slack + (isSorted ? 8 * SmallHash.maximumBytes : 0)
                 #expect(
                     large.longestSlice <= 2 * small.longestSlice + slack, "\(line) does not pause")
