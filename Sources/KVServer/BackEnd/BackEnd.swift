@@ -216,9 +216,10 @@ package final class BackEnd {
         for event in member.takeSentinelEvents() { pubSub.publish(event) }
         operations.observe(status)
         dataLimit.reconcile(status)
-        evictor.enforceLimit()
         exports.observe(status)
+        // This decides which members' limits count, so it precedes eviction.
         service?.observe(status)
+        evictor.enforceLimit()
     }
 
     // MARK: Figures

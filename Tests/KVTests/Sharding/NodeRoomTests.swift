@@ -128,6 +128,68 @@ extension NodeRoom {
         }
     }
 
+    @Test func `need a confirmation to add data to a node that has not reported its limit`() throws
+    {
+        var map = ClusterMap(nodes: 2, replicas: 1)
+        try map.plan { try $0.addGroups(2) }
+        try map.moveSlots()
+        func excess(movingTo group: GroupNumber) throws -> MemoryExcess {
+            var planner = ClusterPlanner(map)
+            try planner.move(0...16_383, to: group)
+            return MemoryExcess(
+                of: planner.plan, in: map, NodeRoom(limits: [30], sizes: [10, 10]), nil)
+        }
+        #expect(try excess(movingTo: 2).needsConfirmation)
+        #expect(try excess(movingTo: 1).steps == [])
+    }
+
+    @Test func `use the sizes of measured slots although another group has not answered`() throws {
+        var map = ClusterMap(nodes: 3, replicas: 1)
+        try map.plan { try $0.addGroups(3) }
+        try map.moveSlots()
+        var usage = SlotUsage(unmeasured: [3])
+        usage.bytes[0] = 5_000_000
+        var planner = ClusterPlanner(map)
+        try planner.move(0...0, to: 2)
+        let room = NodeRoom(limits: [50, 1, 50], sizes: [5, 0])
+        #expect(MemoryExcess(of: planner.plan, in: map, room, usage).needsConfirmation)
+    }
+
+    @Test func `do not fill a small node to its limit only to balance the replicas`() throws {
+        var map = ClusterMap(nodes: 3)
+        try map.plan { try $0.addGroups(3) }
+        try map.moveSlots()
+        try map.require(.node(nodeID(4), zone: ""))
+        var planner = ClusterPlanner(map)
+        planner.room = NodeRoom(limits: [330, 330, 330, 101], sizes: [100, 100, 100])
+        try planner.rebalance()
+        #expect(!planner.plan.placements.contains { $0.nodes.contains(nodeID(4)) })
+    }
+
+    @Test func `keep a group that is planned again off a small node`() throws {
+        var map = try ClusterMap(runningOn: 3)
+        try map.plan { try $0.addGroups(1) }
+        try map.require(.node(nodeID(4), zone: ""))
+        func nodes(absent: [Int]) -> [MemberID]? {
+            var planner = ClusterPlanner(map, absent: Set(absent.map(nodeID)))
+            planner.room = NodeRoom(limits: [50, 50, 50, 1], sizes: [10, 10, 0], evicts: true)
+            planner.recreate(3, without: [])
+            return planner.plan.placements.dropFirst(3).first?.nodes.sorted()
+        }
+        #expect(nodes(absent: []) == [1, 2, 3].map(nodeID))
+        #expect(nodes(absent: [3]) == [1, 2].map(nodeID))
+        #expect(nodes(absent: [2, 3]) == nil)
+    }
+
+    @Test func `count an empty group with the slots that it is about to get`() throws {
+        var map = try ClusterMap(runningOn: 3)
+        try map.plan { try $0.addGroups(1) }
+        let room = NodeRoom(limits: [50, 50, 50, 6], sizes: [9, 9, 0])
+        let placements = ClusterPlan(of: map).placements
+        #expect(room.fits(3, on: nodeID(4), in: placements))
+        #expect(!room.expectingMoves(of: map).fits(3, on: nodeID(4), in: placements))
+    }
+
     @Test func `give a small node only the groups that fit after the slots have moved`() throws {
         var map = ClusterMap(nodes: 3)
         try map.plan { try $0.addGroups(4) }

@@ -135,6 +135,39 @@ def plans_that_overfill() -> None:
         expect_equal(cluster.owner(keys[0]).id, small.id, "the owner of the keys")
 
 
+def plans_while_a_node_is_down() -> None:
+    """A move needs --yes if it may overfill a node that is down, or while another group is down."""
+    cluster = Sharded(3, 3, replicas=1, max_memory="32mb", max_memory_policy="allkeys-lru")
+    cluster.members[1].environment["KVD_MAX_MEMORY"] = "1mb"
+    with cluster:
+        full, small, down = sorted(cluster.start().groups(), key=lambda group: group.members)
+        tag = full.key("large")
+        with cluster.proxy() as proxy:
+            pipeline(proxy, [["SET", f"{tag}{number}", "v" * 4000] for number in range(1000)])
+        cluster.kill(3)
+        warnings = {small.id: "exceed the --max-memory of node 2", down.id: "add data to node 3"}
+        for group, warning in warnings.items():
+            move = f"slots move {slot_of(tag)} --to {group} --no-wait"
+            text = cluster.kvcli(*move.split(), code=1)
+            expect(warning in text and "add --yes" in text, text)
+
+
+def restart_during_group_add() -> None:
+    """A new group that is planned again after a restart of all nodes avoids a small node."""
+    with Sharded(3, 2, max_memory="50mb", max_memory_policy="allkeys-lru") as cluster:
+        data = fill(cluster.start(), 2000, "v" * 4000)
+        small = cluster.newcomer(*free_ports(2))
+        cluster.configure(small)
+        small.environment["KVD_MAX_MEMORY"] = "500000"
+        cluster.restart(small)
+        cluster.settle()
+        cluster.admin("ADD", 1)
+        cluster.end()
+        cluster.start().settle()
+        expect_equal([g.id for g in cluster.groups() if small.id in g.members], [], "its groups")
+        expect_equal(len(contents(cluster)), len(data), "the keys")
+
+
 def node_without_volume() -> None:
     """With --auto-rebalance, a node does not get back the replicas that it has failed to store."""
     with Sharded(4, 4, auto_rebalance="on", replace_after="5s") as cluster:
@@ -158,6 +191,8 @@ def body(options: argparse.Namespace) -> None:
         small_node,
         small_node_and_skewed_data,
         plans_that_overfill,
+        plans_while_a_node_is_down,
+        restart_during_group_add,
         node_without_volume,
     ]
     run_checks(select_checks(checks, options.names))

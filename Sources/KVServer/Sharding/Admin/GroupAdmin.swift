@@ -142,7 +142,7 @@ final class GroupAdmin {
             else { return finish(Measurements(room: room)) }
             SlotUsage.gather(measuresSlots: true, table, calls) { usage in
                 // Equal numbers of slots could undo the balance that the operator asks for.
-                if usage == nil, case .rebalance = change {
+                if !usage.unmeasured.isEmpty, case .rebalance = change {
                     return ticket.refuse(
                         "TRYAGAIN a group has not reported its size: check kvcli group list, and retry; not executed"
                     )
@@ -162,7 +162,7 @@ final class GroupAdmin {
                 return try enable(change, options, ticket)
             }
             var planner: ClusterPlanner = ClusterPlanner(map, absent: health.absent)
-            (planner.usage, planner.room) = (measured.usage, measured.room)
+            (planner.usage, planner.room) = (measured.usage?.ifComplete, measured.room)
             if let count = options.replicaCount { try planner.setReplicaCount(count) }
             switch change {
             case .add(let count): try planner.addGroups(count)

@@ -50,7 +50,7 @@ final class AutoRebalancer {
             return
         }
         SlotUsage.gather(measuresSlots: false, table, calls) { [weak self] in
-            self?.check($0, map, table)
+            self?.check($0.ifComplete, map, table)
         }
     }
 
@@ -65,7 +65,7 @@ final class AutoRebalancer {
             0, member.now + rest, min(2 * rest, Self.rests.upperBound)
         )
         SlotUsage.gather(measuresSlots: true, table, calls) { [onPlan, room = survey.room] usage in
-            guard let usage else { return }
+            guard let usage = usage.ifComplete else { return }
             var planner: ClusterPlanner = ClusterPlanner(map)
             planner.room = room
             planner.balanceSlotsWithinRoom(usage)

@@ -210,7 +210,8 @@ package struct ClusterPlanner {
 
     /// Plans another group in place of one that has never started.
     ///
-    /// It gets slots at once, so this waits until a majority of its replicas can start.
+    /// It gets slots at once, so this waits until a majority of its replicas can start. Among nodes with limits it
+    /// prefers those of the old group, because the operator's plan has checked their room.
     /// - Parameters:
     ///   - group: The group to replace.
     ///   - gone: The absent nodes that are not expected back.
@@ -221,10 +222,15 @@ package struct ClusterPlanner {
             plan.placements.count < ClusterMap.maximumGroups,
             max(last, map.lastGroup) < GroupNumber.max - 1
         else { return }
+        let remaining: [MemberID] = plan.placements[index].nodes.filter { !gone.contains($0) }
+        let present: [MemberID] = remaining.filter { !absent.contains($0) }
+        guard remaining.isEmpty || 2 * present.count > remaining.count else { return }
         let new: GroupNumber = max(last, map.lastGroup) + 1
+        let majority: Int = min(plan.replicaCount, expected) / 2 + 1
         plan.placements[index].isRetiring = true
         plan.placements.append(ClusterMap.Placement(group: new, nodes: []))
-        placer.fill(&plan.placements) { $0 == new ? .max : 1 }
+        room.transfer(from: group, to: new, on: present)
+        placer.fill(&plan.placements) { $0 == new ? majority : 1 }
         for slots in plan.goal.slots(of: group) { plan.goal.assign(slots, to: new) }
     }
 

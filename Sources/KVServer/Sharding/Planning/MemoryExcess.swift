@@ -3,7 +3,7 @@
 internal import KVStateMachine
 internal import Raft
 
-/// The nodes that an operator's plan would fill beyond their `--max-memory`.
+/// The nodes that an operator's plan would fill beyond their `--max-memory`, or that get more data while it is unknown.
 struct MemoryExcess {
     /// One step of the plan for each such node.
     private(set) var steps: [String] = []
@@ -13,15 +13,13 @@ struct MemoryExcess {
     /// - Parameter usage: The sizes of the slots; nil if only those of the groups are known.
     init(of plan: ClusterPlan, in map: ClusterMap, _ room: NodeRoom, _ usage: SlotUsage?) {
         guard room.hasLimits else { return }
-        let usage: SlotUsage = usage ?? SlotUsage(spreading: room.sizes, over: map.owners)
+        var usage: SlotUsage = usage ?? SlotUsage(unmeasured: [.directory] + map.groups.map(\.id))
+        usage.spread(room.sizes, over: map.owners)
         let old: [GroupNumber: Double] = usage.sizes(under: map.owners)
         let new: [GroupNumber: Double] = usage.sizes(under: plan.goal)
         let largestLimit: Int? = map.nodes.compactMap { room.capacity(of: $0.id) }
             .map { $0.limit ?? .max }.max()
         for node in map.nodes.map(\.id) {
-            guard let capacity = room.capacity(of: node), let limit = capacity.limit else {
-                continue
-            }
             let held: [GroupNumber] =
                 [.directory] + map.groups.filter { $0.replica(on: node) != nil }.map(\.id)
             let planned: [GroupNumber] =
@@ -31,7 +29,13 @@ struct MemoryExcess {
             let after: Double = planned.reduce(0) {
                 $0 + max(new[$1, default: 0], held.contains($1) ? 0 : old[$1, default: 0])
             }
-            guard after > max(before, Double(limit)) else { continue }
+            guard after > before else { continue }
+            guard let capacity = room.capacity(of: node) else {
+                steps.append("add data to node \(node), which has not reported its --max-memory")
+                needsConfirmation = true
+                continue
+            }
+            guard let limit = capacity.limit, after > Double(limit) else { continue }
             let size: String = MemoryReport.text(of: Int(min(after, 0x1p62)))
             steps.append(
                 "exceed the --max-memory of node \(node) (\(size) of \(MemoryReport.text(of: limit)))"

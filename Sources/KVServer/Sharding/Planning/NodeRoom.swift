@@ -14,6 +14,8 @@ struct NodeRoom {
     private(set) var sizes: [GroupNumber: Double] = [:]
     /// The sizes once the plan's slots have moved, where they are known. Only looked up.
     private var plannedSizes: [GroupNumber: Double] = [:]
+    /// The nodes that are known to have room for a group. Only looked up.
+    private var reserved: [GroupNumber: [MemberID]] = [:]
     /// What a group counts for while it is loading its data.
     private var averageSize: Double = 0
 
@@ -46,11 +48,27 @@ struct NodeRoom {
         sizes[group] = max(sizes[group] ?? 0, bytes)
     }
 
+    /// Gives a new group the room that a plan has found for another on these nodes.
+    mutating func transfer(from old: GroupNumber, to new: GroupNumber, on nodes: [MemberID]) {
+        (reserved[new], plannedSizes[new]) = (nodes, sizes[old])
+    }
+
+    /// Counts each group with the slots that have yet to move to it, each of the average size in its source.
+    func expectingMoves(of map: ClusterMap) -> NodeRoom {
+        var (room, counts): (NodeRoom, [GroupNumber: Int]) = (self, [:])
+        for run in map.owners.runs { counts[run.group, default: 0] += run.slots.count }
+        for (slots, source, target) in map.owners.differences(from: map.goal) {
+            guard let size = sizes[source], let count = counts[source] else { continue }
+            room.sizes[target, default: 0] += size * Double(slots.count) / Double(count)
+        }
+        return room
+    }
+
     /// True if a node has room for its planned replicas and for one of this group. An unknown size fits no limit.
     func fits(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
         -> Bool
     {
-        guard let nodes else { return true }
+        guard let nodes, reserved[group]?.contains(node) != true else { return true }
         guard let capacity = nodes[node] else { return false }
         guard let limit = capacity.limit else { return true }
         guard sizes[group] != nil else { return false }
@@ -68,27 +86,41 @@ struct NodeRoom {
         return max(0, total - Double(limit))
     }
 
-    /// True if the replica fits, if the group's nodes are about as full already, or if the node can evict keys for it.
+    /// True if the replica fits, or if the node is no worse for the group than one of its present nodes.
     ///
     /// A cache is always full. But a node that is smaller than the group's other nodes would shrink the group on all of them.
-    func accepts(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
+    func suits(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
         -> Bool
     {
         guard !fits(group, on: node, in: placements) else { return true }
         guard let capacity = nodes?[node], let limit = capacity.limit, sizes[group] != nil else {
             return false
         }
-        let others: [MemberID] = (placements.first { $0.group == group }?.nodes ?? []).filter {
-            nodes?[$0] != nil
-        }
-        let noLarger: [MemberID] = others.filter { nodes?[$0]?.limit ?? .max <= limit }
-        guard !capacity.evicts else { return !noLarger.isEmpty }
         let held: [ClusterMap.Placement] = placements.on(node, adding: group)
-        if noLarger.contains(where: { other in held.allSatisfy { $0.nodes.contains(other) } }) {
-            return true
+        return answeringNodes(of: group, in: placements).contains { other in
+            nodes?[other]?.limit ?? .max <= limit
+                && (capacity.evicts || held.allSatisfy { $0.nodes.contains(other) })
         }
-        return size(of: held) <= Double(limit)
-            && others.contains { !fits(group, on: $0, in: placements) }
+    }
+
+    /// True if a node may take a replica that a group lacks. If the group is on a full node, it may fill this one too.
+    func accepts(_ group: GroupNumber, on node: MemberID, in placements: [ClusterMap.Placement])
+        -> Bool
+    {
+        guard !suits(group, on: node, in: placements) else { return true }
+        guard let capacity = nodes?[node], let limit = capacity.limit, !capacity.evicts,
+            sizes[group] != nil
+        else { return false }
+        return size(of: placements.on(node, adding: group)) <= Double(limit)
+            && answeringNodes(of: group, in: placements).contains {
+                !fits(group, on: $0, in: placements)
+            }
+    }
+
+    private func answeringNodes(of group: GroupNumber, in placements: [ClusterMap.Placement])
+        -> [MemberID]
+    {
+        (placements.first { $0.group == group }?.nodes ?? []).filter { nodes?[$0] != nil }
     }
 
     private func size(of placements: [ClusterMap.Placement]) -> Double {

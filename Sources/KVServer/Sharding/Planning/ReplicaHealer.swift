@@ -42,7 +42,7 @@ struct ReplicaHealer {
         guard health.successions.allSatisfy({ map.node($0.new) != nil }) else { return nil }
         let present: [MemberID] = map.nodes.map(\.id).filter { !health.absent.contains($0) }
         if planner.needsRepair, survey.refresh(present) {
-            planner.room = survey.room
+            planner.room = survey.room.expectingMoves(of: map)
             guard !planner.repair() else { return planner.plan }
         }
 
@@ -52,14 +52,14 @@ struct ReplicaHealer {
         where !group.placement.isRetiring && group.cannotStart(without: gone)
             && survey.refresh(present)
         {
-            planner.room = survey.room
+            planner.room = survey.room.expectingMoves(of: map)
             planner.recreate(group.id, without: gone)
         }
         var rebuilds: [MemberID] = map.groups.filter { $0.hasMajority(without: health.absent) }
             .flatMap(\.copyingNodes)
         for place in failedPlaces(map, dead: dead, absent: health.absent, at: now)
         where survey.refresh(present) {
-            planner.room = survey.room
+            planner.room = survey.room.expectingMoves(of: map)
             guard let new = planner.replacement(for: place.node, in: place.group),
                 rebuilds.count(where: { $0 == new }) < Self.rebuildsPerNode
             else { continue }

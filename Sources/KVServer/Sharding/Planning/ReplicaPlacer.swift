@@ -103,7 +103,7 @@ struct ReplicaPlacer {
                         guard gain > best?.gain ?? (0, 0) else { continue }
                         let group: GroupNumber = placements[index].group
                         if room.fits(group, on: new, in: placements)
-                            || mayEvict && room.accepts(group, on: new, in: placements)
+                            || mayEvict && room.suits(group, on: new, in: placements)
                         {
                             best = (gain, position, new)
                         }

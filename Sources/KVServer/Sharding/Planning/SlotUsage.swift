@@ -8,7 +8,11 @@ internal import SwiftRaftSlots
 struct SlotUsage {
     var bytes: [Int] = Array(repeating: 0, count: KeySlot.count)
     var requestsPerMinute: [Int] = Array(repeating: 0, count: KeySlot.count)
+    /// The groups that have not reported the sizes of their slots.
+    var unmeasured: [GroupNumber] = []
 
+    /// nil if the size of a group is unknown.
+    var ifComplete: SlotUsage? { unmeasured.isEmpty ? self : nil }
     var withoutLoad: SlotUsage { SlotUsage(bytes: bytes) }
 
     /// The size of each group if the slots had these owners. Only looked up.
@@ -41,16 +45,14 @@ struct SlotUsage {
     }
 
     /// Asks the replicas of all groups that have slots.
-    /// - Parameters:
-    ///   - measuresSlots: False to spread each group's size evenly over its slots, which reads no keys.
-    ///   - completion: Gets nil if the size of a group is unknown.
+    /// - Parameter measuresSlots: False to spread each group's size evenly over its slots, which reads no keys.
     static func gather(
         measuresSlots: Bool, _ table: RoutingTable, _ calls: GroupCalls,
-        completion: @escaping (SlotUsage?) -> Void
+        completion: @escaping (SlotUsage) -> Void
     ) {
         let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: true)
-        var (usage, measuredCount): (SlotUsage, Int) = (SlotUsage(), 0)
-        let all: Countdown = Countdown { completion(measuredCount == groups.count ? usage : nil) }
+        var usage: SlotUsage = SlotUsage(unmeasured: groups.map(\.id))
+        let all: Countdown = Countdown { completion(usage) }
         for group in groups {
             let measuring: MemberID? =
                 group.replicas.first { $0 == group.leader } ?? group.replicas.first
@@ -62,7 +64,7 @@ struct SlotUsage {
                 calls.ask(.usage(sizes), of: group.id, on: node) { reply in
                     if case .bytes(let bytes) = reply {
                         usage.add(bytes)
-                        if node == measuring { measuredCount += 1 }
+                        if node == measuring { usage.unmeasured.removeAll { $0 == group.id } }
                     }
                     all.leave()
                 }
@@ -70,15 +72,12 @@ struct SlotUsage {
         }
         all.leave()
     }
-}
 
-extension SlotUsage {
-    /// Assumes that each group's size is spread evenly over its slots.
-    init(spreading sizes: [GroupNumber: Double], over owners: SlotOwners) {
-        self.init()
+    /// Assumes that the size of each unmeasured group is spread evenly over its slots.
+    mutating func spread(_ sizes: [GroupNumber: Double], over owners: SlotOwners) {
         var counts: [GroupNumber: Int] = [:]
         for run in owners.runs { counts[run.group, default: 0] += run.slots.count }
-        for run in owners.runs {
+        for run in owners.runs where unmeasured.contains(run.group) {
             let share: Double = sizes[run.group, default: 0] / Double(counts[run.group] ?? 1)
             for slot in run.slots { bytes[Int(slot)] = Int(max(0, min(share, 0x1p48))) }
         }
