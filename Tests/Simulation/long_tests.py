@@ -6,7 +6,7 @@
 # topic = "simulation"
 # tier = "release"
 # needs = ["build-folder"]
-# seconds = 1200
+# seconds = 2000
 # timeout = 5400
 # cores = 2
 

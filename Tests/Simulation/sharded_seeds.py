@@ -28,29 +28,30 @@ PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1}
 
 
 def simulate(*arguments: str) -> str:
-    """Runs `raftsim sharded`, and returns its output."""
-    result = subprocess.run(
+    """Runs `raftsim sharded`, and returns its last line. The log shows a failed seed at once."""
+    line = ""
+    with subprocess.Popen(
         [str(binary()), "sharded", *arguments],
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        check=False,
-    )
-    if result.returncode:
-        raise Failure(f"exit code {result.returncode}:\n{result.stdout[-6000:]}")
-    return result.stdout.rstrip()
+    ) as process:
+        for line in process.stdout or []:
+            say(line.rstrip())
+    if process.returncode:
+        raise Failure(f"exit code {process.returncode}: {line.rstrip()}")
+    return line.rstrip()
 
 
 def body(options: argparse.Namespace) -> None:
     if not options.profile:
-        say(simulate("scale"))
+        simulate("scale")
     profile = ["--profile", options.profile] if options.profile else []
     summary = simulate("run", *profile, "--seeds", seed_range(options))
-    counts = dict(field.split("=") for field in summary.splitlines()[-1].split())
+    counts = dict(field.split("=") for field in summary.split())
     for name, least in PER_SEED.items():
         if int(counts[name]) < least * options.seeds:
             raise Failure(f"expected at least {least} {name} per seed: {summary}")
-    say(summary)
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
