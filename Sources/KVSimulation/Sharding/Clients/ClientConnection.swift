@@ -134,25 +134,27 @@ extension ShardedCluster {
         return replies ?? []
     }
 
-    /// Sends a pipeline over new proxy connections until none of its commands fails, for at most 20 seconds.
+    /// Sends a pipeline over new proxy connections until all of its commands have succeeded, for at most 20 seconds.
+    ///
+    /// A retry starts at the first failed command. With tiny send queues, a long pipeline may never finish in one timeout.
     @discardableResult
     func callUntilServed(_ commands: [[String]], through node: MemberID? = nil) -> [Value] {
         let end: MonotonicTime = scheduler.now + .seconds(20)
-        var replies: [Value] = []
+        var (served, replies): ([Value], [Value]) = ([], [])
         while scheduler.now < end, !scheduler.isOver {
             let connection: ClientConnection = ClientConnection(
                 to: node ?? nodeIDs[0], kind: .proxy, in: self)
-            replies = call(commands, on: connection)
+            replies = call(Array(commands.dropFirst(served.count)), on: connection)
             connection.close()
-            if replies.count == commands.count, replies.allSatisfy({ $0.errorCode == nil }) {
-                return replies
-            }
+            served += replies.prefix { $0.errorCode == nil }
+            if served.count == commands.count { return served }
             scheduler.run(for: .milliseconds(50))
         }
+        let failed: [String] = commands.dropFirst(served.count).first ?? []
         violations.report(
             "a cluster without faults serves",
-            found: "\(replies.filter { $0.errorCode != nil }.prefix(1)) to \(commands[0])",
+            found: "\(replies.filter { $0.errorCode != nil }.prefix(1)) to \(failed)",
             expected: "replies without errors")
-        return replies
+        return served
     }
 }
