@@ -140,22 +140,29 @@ class Hunter:
         return f"crash: {name}", (result.stdout[-400:] if result else "")
 
 
-def try_test(package, mutant):
-    """Runs the test that is to notice a mutant, which has to pass without it."""
+def try_test(tests, mutant):
+    """Runs the test that is to notice a mutant, which has to pass without it.
+
+    `tests` is the executable with all tests. If the quick size misses the mutant, the long one is tried.
+    """
     start = time.monotonic()
     test = mutant.test or mutant.fallback
-    outputs = [_run_test(package, test, number) for number in (0, mutant.number)]
+    for is_long in (False, True):
+        outputs = [_run_test(tests, test, number, is_long) for number in (0, mutant.number)]
+        if outputs != [None, None]:
+            break
     is_found = outputs[0] is None and outputs[1] is not None
     return Verdict("test" if is_found else None, f"test: {test}" if is_found else "survived",
                    (outputs[1] if is_found else outputs[0]) or "", 0, time.monotonic() - start)
 
 
-def _run_test(package, name, number):
+def _run_test(tests, name, number, is_long):
     """What a test finds wrong; None if it passes."""
     result = subprocess.run(
-        ["swift", "test", "--skip-build", "--disable-xctest", "--filter", re.escape(name)],
-        cwd=package, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600,
-        env={**os.environ, "RAFT_MUTANT": str(number), "SWIFT_BACKTRACE": "enable=no"})
+        [tests, "--testing-library", "swift-testing", "--filter", re.escape(name)],
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600,
+        env={**os.environ, "RAFT_MUTANT": str(number), "SWIFT_BACKTRACE": "enable=no",
+             "KVD_LONG_TESTS": str(int(is_long))})
     if result.returncode == 0 and re.search(r"Test run with [1-9]\d* tests? .* passed", result.stdout):
         return None
     issue = re.search(r"recorded an issue.*", result.stdout)

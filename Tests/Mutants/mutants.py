@@ -109,10 +109,9 @@ def hunt_all(hunter, mutants, jobs, fallback_seeds):
         hunted = list(pool.map(hunt, [mutant for mutant in mutants if not mutant.test]))
     left = [mutant for mutant, verdict in hunted if verdict.seed is None and mutant.fallback]
     tested = [mutant for mutant in mutants if mutant.test] + left
-    if tested:
-        scratch.build_tests(hunter.package)
+    tests = scratch.build_tests(hunter.package) if tested else None
     return [(mutant, verdict) for mutant, verdict in hunted if mutant not in left] + [
-        judged(mutant, try_test(hunter.package, mutant)) for mutant in tested]
+        judged(mutant, try_test(tests, mutant)) for mutant in tested]
 
 
 if __name__ == "__main__":

@@ -52,13 +52,14 @@ def build(folder, product="raftsim"):
 
 
 def build_tests(folder):
-    """Builds the tests of the copy."""
+    """Builds the tests of the copy; returns their executable."""
     result = subprocess.run(
         ["swift", "build", "--build-tests"], cwd=folder, stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT, text=True, env=ENVIRONMENT)
     if result.returncode:
         sys.stderr.write(result.stdout[-8000:])
         raise BuildError("the mutated package's tests do not build")
+    return folder / ".build" / "debug" / "swift-raftPackageTests.xctest"
 
 
 def _sources():

@@ -44,8 +44,10 @@ struct ReplicaScenarios {
                 == "x")
     }
 
-    @Test("a group serves again with its old members when a majority's volumes come back")
-    func missingVolumes() throws {
+    @Test(
+        "a group serves again with its old members when a majority's volumes come back",
+        arguments: [true, false])
+    func missingVolumes(withRestart: Bool) throws {
         let script = try MoveScript()
         let cluster = script.cluster
         script.call("SET k{a} x")
@@ -61,7 +63,13 @@ struct ReplicaScenarios {
         try script.run {
             cluster.groups.map?.group(script.source)?.replicas.count { $0.state == .lost } == 2
         }
-        restart { $0.mount() }
+        if withRestart {
+            restart { $0.mount() }
+        } else {
+            // No replica runs on the empty volumes, so they can be replaced under the processes.
+            try #require(hosts.allSatisfy { $0.volume.names.isEmpty })
+            for host in hosts { host.volume.mount() }
+        }
         try script.settle()
         #expect(script.call("GET k{a}") == ["x"])
     }
@@ -113,6 +121,33 @@ struct ReplicaScenarios {
         #expect(try deletion() == "1")
         let replies = script.call("AUTH app secret", "GET k{a}", on: script.connect(to: far[1]))
         #expect(replies[0].contains("WRONGPASS") && replies[1] == "x")
+    }
+
+    @Test("a group that has missed a change of functions gets it ahead of the next call")
+    func missedFunctionChange() throws {
+        let script = try MoveScript()
+        let cluster = script.cluster
+        let (near, far) = (script.nodes(of: script.target)[0], script.nodes(of: script.source))
+        cluster.directory.inject(.transfer(asking: .leader, to: .member(near)))
+        try script.run { cluster.directory.leader == near }
+        let client = script.connect(to: near)
+        func load(returning number: Int) -> [String] {
+            let code =
+                "#!lua name=lib\nredis.register_function('f', function() return \(number) end)"
+            return cluster.call([["FUNCTION", "LOAD", "REPLACE", code]], on: client).map(\.outline)
+        }
+        #expect(load(returning: 1) == ["lib"])
+        #expect(script.call("FCALL f 1 k{a}") == ["1"])
+        // The group's leader hears of the change neither from the directory nor from the node that was asked.
+        let leader = try script.leader(of: script.source)
+        cluster.directory.hosting?.drops = { from, to, message in
+            if case .frame(_, nil) = message { return to == leader }
+            if case .packet = message { return from == near && far.contains(to) }
+            return false
+        }
+        #expect(load(returning: 2) == ["INDOUBT"])
+        let follower = script.connect(to: try script.followers(of: script.source)[0])
+        #expect(script.call("FCALL f 1 k{a}", on: follower) == ["2"])
     }
 
     @Test("a group that has yet to be upgraded redirects outdated writes, as it does reads")
