@@ -72,6 +72,21 @@ import Testing
         #expect(member.replica.snapshots.local.previous == .zero)
     }
 
+    /// The uncommitted entries may differ from the leader's.
+    @Test func `are received by a follower whose longer log is not committed`() throws {
+        var member = try HearingReplica.started(isLeader: false)
+        try member.hear(member.append([(.tick, [])], commit: 1))
+        let snapshot = Snapshot(last: member.replica.core.logEnd, byteCount: 100, checksum: 1)
+        try member.hear(member.append([(.tick, [])], commit: 1))
+        let part = SnapshotPart(term: Term(1), snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
+        member.replica.receive(part, from: HearingReplica.ids[1], at: member.now)
+        var written: [[UInt8]] = []
+        for case .snapshot(.receive(let bytes, _)) in member.replica.takeOutput().readerJobs {
+            written.append(bytes)
+        }
+        #expect(written == [part.bytes])
+    }
+
     @Test func `leave the log that follows the one before`() throws {
         var member = try HearingReplica.started(isLeader: false)
         var isCompacted: [Bool] = []
