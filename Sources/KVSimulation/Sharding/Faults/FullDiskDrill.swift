@@ -16,9 +16,13 @@ final class FullDiskDrill {
 
     init(cluster: ShardedCluster) { self.cluster = cluster }
 
+    /// The group that stores the drill's keys.
+    private var owner: GroupNumber {
+        cluster.groups.map?.owners[ShardedWorkloads.tagSlots[0]].group ?? .directory
+    }
+
     func run() {
-        let group: GroupNumber =
-            cluster.groups.map?.owners[ShardedWorkloads.tagSlots[0]].group ?? .directory
+        let group: GroupNumber = owner
         let disks: [SimulatedDisk] = cluster.replicas(of: group).map(\.disk)
         let capacity: Int = (disks.map(\.usedBytes).max() ?? 0) + Self.freeBytes
         for disk in disks { disk.capacity = capacity }
@@ -29,6 +33,11 @@ final class FullDiskDrill {
         var count: Int = 0
         // A refusal can also mean that the log has yet to be compacted.
         while count < limit, succeeds(["SET", key(count), value], withinSeconds: 2) { count += 1 }
+        // An automatic rebalance may have moved the keys to disks without a limit.
+        if count == limit, cluster.replicas(of: owner).contains(where: { $0.disk.capacity == nil })
+        {
+            return
+        }
         cluster.scheduler.log("the disks of group \(group) are full after \(count) values")
         let isDeleted: Bool = stride(from: 0, through: count, by: 100).allSatisfy { first in
             succeeds(
