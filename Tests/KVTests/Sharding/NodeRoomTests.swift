@@ -168,6 +168,7 @@ extension NodeRoom {
 
     @Test func `keep a group that is planned again off a small node`() throws {
         var map = try ClusterMap(runningOn: 3)
+        try map.moveSlots()
         try map.plan { try $0.addGroups(1) }
         try map.require(.node(nodeID(4), zone: ""))
         func nodes(absent: [Int]) -> [MemberID]? {
@@ -183,6 +184,7 @@ extension NodeRoom {
 
     @Test func `count an empty group with the slots that it is about to get`() throws {
         var map = try ClusterMap(runningOn: 3)
+        try map.moveSlots()
         try map.plan { try $0.addGroups(1) }
         let room = NodeRoom(limits: [50, 50, 50, 6], sizes: [9, 9, 0])
         let placements = ClusterPlan(of: map).placements
