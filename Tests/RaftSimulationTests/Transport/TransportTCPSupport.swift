@@ -45,6 +45,19 @@ final class TestMember: Sendable {
         }
     }
 
+    /// Blocks the event loop while the closure runs, so that this member reads nothing.
+    func whilePaused(_ body: () async -> Void) async {
+        let gate = Gate()
+        await withCheckedContinuation { continuation in
+            loop.perform {
+                continuation.resume()
+                gate.wait()
+            }
+        }
+        await body()
+        gate.open()
+    }
+
     /// Stops the transport and returns when its sockets are closed.
     func stop() async { await inOneTurn { $0.stop() } }
 }

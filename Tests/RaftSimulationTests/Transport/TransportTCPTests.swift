@@ -107,10 +107,14 @@ import Testing
             for index in buffer.indices { buffer[index] = UInt8(truncatingIfNeeded: index >> 7) }
             count = buffer.count
         }
-        await one.inOneTurn {
-            $0.send([bulkFrame(to: 2, large), bulkFrame(to: 2, [1]), controlFrame(to: 2, [2])])
+        // A receiver that keeps reading can drain the large frame before the small one is written.
+        await two.whilePaused {
+            await one.inOneTurn {
+                $0.send([bulkFrame(to: 2, large), bulkFrame(to: 2, [1]), controlFrame(to: 2, [2])])
+            }
         }
         let delivered = await two.probe.wait { $0.frames.count == 3 }
+        try #require(delivered.payloads.map(\.count) == [1, large.count, 1])
         #expect(delivered.payloads == [[2], large, [1]])
         await one.stop()
         await two.stop()
