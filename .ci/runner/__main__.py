@@ -89,6 +89,8 @@ def run(
 
 
 def main(options: argparse.Namespace) -> int:
+    if options.status and options.tier == "change":
+        raise UsageError("the change tier has no status: the result of `swift test` is not saved")
     root = Path.cwd()
     tests = plan.select(discover(root), options.tier, options.names, options.without)
     jobs = plan.part(plan.jobs(tests, options.tier, options.seed, os.environ), *options.part)
@@ -120,9 +122,10 @@ def main(options: argparse.Namespace) -> int:
     else:
         verdict, code = "PASSED", 0
     is_whole = not (options.names or options.without) and options.part == (1, 1)
-    report.say(
-        f"{verdict}: {'the whole' if is_whole else 'a selection of the'} {options.tier} tier"
-    )
+    scope = f"{'the whole' if is_whole else 'a selection of the'} {options.tier} tier"
+    if is_whole and options.tier == "change":
+        scope = "the change tier without `swift test`"
+    report.say(f"{verdict}: {scope}")
     return code
 
 

@@ -33,6 +33,7 @@ _TYPES: dict[str, type | tuple[type, ...]] = {
     "last_tier": str,
     "needs": list,
     "seconds": int,
+    "release_seconds": int,
     "timeout": int,
     "cores": (int, float),
     "timed": bool,
@@ -56,6 +57,8 @@ class Test:
     needs: list[str]
     #: The usual duration in the first tier. It orders the tests and balances the parts.
     seconds: int
+    #: The usual duration in the release tier, if it differs much.
+    release_seconds: int | None = None
     last_tier: str = "manual"
     timeout: int = 1800
     #: The cores that the test keeps busy.

@@ -33,6 +33,11 @@ class Job:
         return "+".join([self.test.name, *describe(self.requested)])
 
     @property
+    def seconds(self) -> int:
+        """The usual duration at the size of this tier."""
+        return (self.test.release_seconds if self.tier == "release" else None) or self.test.seconds
+
+    @property
     def settings(self) -> dict[str, str]:
         if self.requested or self.tier == "change":
             return self.requested
@@ -100,7 +105,7 @@ def part(planned: Sequence[Job], number: int, count: int) -> list[Job]:
     """One of `count` parts of similar length. Every machine and seed gives the same parts."""
 
     def cost(job: Job) -> float:
-        return job.test.seconds * (2 if job.test.timed else job.test.cores)
+        return job.seconds * (2 if job.test.timed else job.test.cores)
 
     parts: list[list[Job]] = [[] for _ in range(count)]
     for job in sorted(planned, key=lambda job: (-cost(job), job.name)):

@@ -24,7 +24,7 @@ def listing(jobs: Sequence[Job]) -> None:
     for job in sorted(jobs, key=lambda job: (job.test.topic, job.name)):
         test = job.test
         note = "known fault" if test.expected_failure else "alone" if test.timed else ""
-        say(f"{test.topic:14} {job.name:36} {test.tier:7} {test.seconds:5} s  {note}")
+        say(f"{test.topic:14} {job.name:36} {test.tier:7} {job.seconds:5} s  {note}")
 
 
 def row(job: Job, result: Result, progress: str = "") -> None:

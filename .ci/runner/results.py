@@ -88,6 +88,16 @@ class Store:
         candidates = [result for result in ran if result.outcome.is_failure] or ran or attempts
         return candidates[-1] if candidates else None
 
+    def keep_failure(self, job: Job) -> None:
+        """Renames the log and reports of a failed attempt that a new one would overwrite."""
+        attempts = [result for result in self.attempts(job) if result.seed == job.seed]
+        if not attempts or not attempts[-1].outcome.is_failure:
+            return
+        for path, ending in ((self.log(job), ".log"), (self.output(job), "")):
+            kept = self._path(job, f".{job.seed}.failed-{len(attempts)}{ending}")
+            if path.exists() and not kept.exists():
+                path.rename(kept)
+
     def save(self, job: Job, result: Result) -> None:
         partial = self._path(job, ".partial")
         partial.write_text(json.dumps([asdict(row) for row in [*self.attempts(job), result]]))

@@ -47,7 +47,7 @@ class Scheduler:
         self._store.folder.mkdir(parents=True, exist_ok=True)
         waiting = []
         # Long jobs start first, so that short ones fill the gaps at the end.
-        for job in sorted(jobs, key=lambda job: (job.test.timed, -job.test.seconds)):
+        for job in sorted(jobs, key=lambda job: (job.test.timed, -job.seconds)):
             if lacking := needs.missing(job.test.needs):
                 finished(job, Result(Outcome.SKIP, f"needs {', '.join(lacking)}", job.seed))
             else:
@@ -68,6 +68,7 @@ class Scheduler:
 
     def _start(self, job: Job) -> None:
         binaries, output = self._subject.binaries(job.test), self._store.output(job)
+        self._store.keep_failure(job)
         shutil.rmtree(output, ignore_errors=True)
         settings = {name for variables in VARIABLES.values() for name in variables}
         variables = {name: value for name, value in os.environ.items() if name not in settings}

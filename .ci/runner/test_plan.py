@@ -79,6 +79,12 @@ class PlanTests(unittest.TestCase):
         self.assertCountEqual([job.test for part in parts for job in part], tests)
         self.assertEqual([sum(job.test.seconds for job in part) for part in parts], [26] * 3)
 
+    def test_release_parts_are_balanced_by_the_release_durations(self) -> None:
+        tests = [declared("swarm", seconds=1, release_seconds=30), *map(declared, "abc")]
+        for tier, names in (("release", ["swarm"]), ("nightly", ["a", "c"])):
+            first = plan.part(plan.jobs(tests, tier, 1, {}), 1, 2)
+            self.assertEqual([job.name for job in first], names)
+
     def test_tests_share_the_cores(self) -> None:
         self.assertTrue(can_start(declared(), [declared(cores=0.5)] * 2, 2))
         self.assertFalse(can_start(declared(), [declared(cores=0.5)] * 3, 2))

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-RUNNER = [sys.executable, str(Path(__file__).resolve().parent), "nightly"]
+RUNNER = [sys.executable, str(Path(__file__).resolve().parent)]
 #: Starts a process that leaves the test's session, as kvd members do.
 START_SERVER = "server = subprocess.Popen(['sleep', '600'], start_new_session=True)\n"
 
@@ -38,9 +38,11 @@ class RunTests(unittest.TestCase):
         self.git("add", ".")
         self.git("commit", "-qm", name)
 
-    def expect(self, arguments: str, code: int, text: str = "", **variables: str) -> str:
+    def expect(
+        self, arguments: str, code: int, text: str = "", tier: str = "nightly", **variables: str
+    ) -> str:
         done = subprocess.run(
-            RUNNER + arguments.split(),
+            [*RUNNER, tier, *arguments.split()],
             cwd=self.root,
             env=self.variables | variables,
             stdout=subprocess.PIPE,
@@ -109,6 +111,20 @@ class RunTests(unittest.TestCase):
         self.expect("--resume", 1, "--seed 7")
         self.expect("--resume", 0, "earlier attempts that failed: 2", FIXED="1")
 
+    def test_a_rerun_keeps_the_log_and_reports_of_a_failure(self) -> None:
+        code = "os.mkdir(sys.argv[1])\nsys.exit(os.getenv('FAULT'))"
+        self.add("a", code, arguments="{nightly = '{output}'}")
+        self.expect("--seed 7", 1, FAULT="a rare fault")
+        self.expect("--resume", 0)
+        (folder,) = self.root.glob(".test-results/*/nightly")
+        self.assertIn("a rare fault", (folder / "a.7.failed-1.log").read_text())
+        self.assertTrue((folder / "a.7.failed-1").is_dir())
+
+    def test_the_runner_alone_does_not_pass_the_whole_change_tier(self) -> None:
+        self.add("a", tier="'change'")
+        self.expect("", 0, "PASSED: the change tier without `swift test`", tier="change")
+        self.expect("--status", 2, "no status", tier="change")
+
     def test_a_skip_is_not_a_pass(self) -> None:
         self.add("a", "print('skipped: ' + 'a long reason ' * 10)")
         output = self.expect("", 0, "INCOMPLETE")
@@ -144,7 +160,8 @@ class RunTests(unittest.TestCase):
         os.mkfifo(self.outside / "pipe")
         self.add("a", START_SERVER + "open('../pipe', 'w').write(str(server.pid))\nsignal.pause()")
         quiet = subprocess.DEVNULL
-        with subprocess.Popen(RUNNER, cwd=self.root, env=self.variables, stdout=quiet) as runner:
+        command = [*RUNNER, "nightly"]
+        with subprocess.Popen(command, cwd=self.root, env=self.variables, stdout=quiet) as runner:
             server = (self.outside / "pipe").read_text()
             runner.terminate()
         self.assertEqual(runner.returncode, 1)

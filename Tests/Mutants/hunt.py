@@ -22,6 +22,10 @@ MEMORY_LIMIT = 8 << 30
 CHUNKS = (5, 15, 30, 50, 100)
 
 
+class Killed(Exception):
+    """Another process, or the kernel, has killed the simulator."""
+
+
 @dataclass
 class Verdict:
     """How a hunt ended."""
@@ -121,7 +125,9 @@ class Hunter:
                      "SWIFT_BACKTRACE": "enable=no", **variables})
         except subprocess.TimeoutExpired:
             return None
-        # An interrupted run must not be saved as a crash of the mutant.
+        # A run that was ended from outside must not be saved as a crash of the mutant.
+        if result.returncode == -signal.SIGKILL:
+            raise Killed(f"raftsim was killed in seeds {low}..{high}; is the machine out of memory?")
         if -result.returncode in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             raise KeyboardInterrupt
         return None if result.returncode == -signal.SIGXCPU else result
@@ -158,11 +164,14 @@ def try_test(tests, mutant):
 
 def _run_test(tests, name, number, is_long):
     """What a test finds wrong; None if it passes."""
-    result = subprocess.run(
-        [tests, "--testing-library", "swift-testing", "--filter", re.escape(name)],
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600,
-        env={**os.environ, "RAFT_MUTANT": str(number), "SWIFT_BACKTRACE": "enable=no",
-             "KVD_LONG_TESTS": str(int(is_long))})
+    try:
+        result = subprocess.run(
+            [tests, "--testing-library", "swift-testing", "--filter", re.escape(name)],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600,
+            env={**os.environ, "RAFT_MUTANT": str(number), "SWIFT_BACKTRACE": "enable=no",
+                 "KVD_LONG_TESTS": str(int(is_long))})
+    except subprocess.TimeoutExpired as expired:
+        return f"the test takes more than {expired.timeout:.0f} s"
     if result.returncode == 0 and re.search(r"Test run with [1-9]\d* tests? .* passed", result.stdout):
         return None
     issue = re.search(r"recorded an issue.*", result.stdout)

@@ -18,7 +18,7 @@ from pathlib import Path
 import catalogue
 import report
 import scratch
-from hunt import Hunter, try_test
+from hunt import Hunter, Killed, try_test
 
 
 def main():
@@ -117,7 +117,7 @@ def hunt_all(hunter, mutants, jobs, fallback_seeds):
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except (catalogue.CatalogueError, scratch.BuildError) as error:
+    except (catalogue.CatalogueError, scratch.BuildError, Killed) as error:
         sys.exit(f"mutants: {error}")
     except KeyboardInterrupt:
         sys.exit(130)

@@ -7,6 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 30
+# release_seconds = 600
 # timeout = 3600
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 40"

@@ -6,7 +6,7 @@
 # topic = "mutation"
 # tier = "release"
 # needs = ["build-folder"]
-# seconds = 2400
+# seconds = 3300
 # timeout = 7200
 # cores = 2
 

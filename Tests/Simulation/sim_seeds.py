@@ -7,6 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 120
+# release_seconds = 2000
 # timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 100"

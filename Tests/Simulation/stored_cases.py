@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every stored case passes, and still leads to the bug of the mutant that it names.
 
-If the stored seed no longer reaches the bug, the script searches for one that does. --update stores the result.
+If the stored seed no longer reaches the bug, another seed with the case's settings and faults must.
+--update stores that seed, and also searches among ordinary seeds.
 """
 
 # [test]
@@ -54,7 +55,7 @@ def body(options):
             search = CaseSearch(program, mutants[named[1]].number, Path(folder))
             if search.detects(case):
                 say(f"{path.name} detects {named[1]}")
-            elif found := search.find(case):
+            elif found := search.find(case, may_replace=options.update):
                 say(f"{path.name} detects {named[1]} after a search, with seed {found['seed']}")
                 if options.update:
                     path.write_text(search.shrink(found))

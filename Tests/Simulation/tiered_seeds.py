@@ -7,6 +7,7 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 60
+# release_seconds = 900
 # timeout = 7200
 # cores = 2
 # arguments.nightly = "--first {seed} --seeds 60"

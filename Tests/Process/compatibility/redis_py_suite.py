@@ -11,6 +11,7 @@ to fixed ports, so it runs in a network namespace. That needs root.
 # tier = "nightly"
 # needs = ["binaries", "root", "micromamba"]
 # seconds = 600
+# release_seconds = 1200
 # timeout = 3600
 # cores = 0.5
 # settings = ["io-threads", "cold"]

@@ -9,6 +9,7 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # tier = "nightly"
 # needs = ["binaries", "root"]
 # seconds = 110
+# release_seconds = 240
 # timeout = 3900
 # cores = 0.5
 # settings = ["io-threads"]

@@ -10,6 +10,7 @@ import os
 import re
 import subprocess
 from collections.abc import Iterator
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -38,9 +39,13 @@ class CaseSearch:
             and self._raftsim("replay", path, mutant=0).returncode == 0
         )
 
-    def find(self, stale: Case) -> Case | None:
-        """A case for the same property that detects the mutant, or None if the search finds none."""
-        return next((case for case in self._candidates(stale) if self.detects(case)), None)
+    def find(self, stale: Case, may_replace: bool) -> Case | None:
+        """A case for the same property that detects the mutant, or None if the search finds none.
+
+        It has the settings and faults of the stale case, unless `may_replace` is true.
+        """
+        others = self._ordinary_seeds(stale) if may_replace else ()
+        return next(filter(self.detects, chain(self._variants(stale), others)), None)
 
     def shrink(self, case: Case) -> str:
         """The text of a smaller case that still detects the mutant, or else of this one."""
@@ -52,8 +57,8 @@ class CaseSearch:
         lines = [line for line in small.read_text().splitlines() if not line.startswith('  "note"')]
         return "\n".join([*lines[:2], f'  "note": {note},', *lines[2:], ""])
 
-    def _candidates(self, stale: Case) -> Iterator[Case]:
-        """Other seeds of the stale case, and then ordinary seeds, that violate its property."""
+    def _variants(self, stale: Case) -> Iterator[Case]:
+        """Other seeds of the stale case that violate its property."""
         count = VARIANT_BUDGET // (1 + len(stale["schedule"]))
         for first in range(1, count, BATCH):
             variants = {
@@ -63,6 +68,9 @@ class CaseSearch:
             paths = [self._write(variant) for variant in variants.values()]
             for seed in self._failing_seeds(stale["property"], *paths):
                 yield variants[seed]
+
+    def _ordinary_seeds(self, stale: Case) -> Iterator[Case]:
+        """Seeds of the default profile that violate the property of the stale case."""
         for seed in range(1, ORDINARY_SEEDS + 1):
             if self._failing_seeds(stale["property"], "--seeds", seed):
                 path = self._folder / "ordinary.json"
