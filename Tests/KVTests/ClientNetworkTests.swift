@@ -18,6 +18,8 @@ private func makeClient(
     options.writeProtection = protection
     options.connections = 1
     options.retries.rounds = 1
+    options.patience = .seconds(50)
+    options.timeout = .seconds(50)
     change(&options)
     return try KVClient(endpoints: endpoints.map(\.description), options: options)
 }
@@ -52,7 +54,7 @@ private func closedAddress() throws -> SocketAddress {
     return try TCP.localAddress(of: listener)
 }
 
-@Suite(.serialized) struct `Client over TCP` {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `Client over TCP` {
     private let ok = Outcome.success(.simpleString("OK"))
 
     @Test func `a reply is returned, an error reply is thrown, the connection stays`() async throws
@@ -183,6 +185,7 @@ private func closedAddress() throws -> SocketAddress {
         let client = try makeClient(at: [dying.address, server.address], .session)
         #expect(try await client.increment("a") == 1)
         await client.close()
+        await server.sees("KV.SESSION")
         let expected = ["KV.ONCE", "7", "1", "INCRBY", "a", "1"]
         #expect(dying.commands.last == expected)
         #expect(server.commands == [expected, ["KV.SESSION", "CLOSE", "7"]])

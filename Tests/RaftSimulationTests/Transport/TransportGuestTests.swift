@@ -45,6 +45,7 @@ import Testing
             try member.start(peers: [1: ports[0], 2: ports[1], 3: ports[2]])
         }
         await members[0].probe.wait { $0.isConnected(to: 2) }
+        await members[1].probe.wait { $0.isConnected(to: 1) }
         members[0].transport.connect(
             to: [1, 3].map {
                 Peer(id: member($0), address: "127.0.0.1:\(ports[Int($0) - 1])")
@@ -67,21 +68,22 @@ import Testing
         loop.start()
         let probe = Probe()
         try transport.start(as: introduction(1), peers: []) { probe.deliver($0) }
-        let told = try await onThread {
-            try TCPInquiry.member(at: "127.0.0.1:\(port)", secret: secret)
-        }
-        #expect(told.member == introduction(1))
-        #expect(told.contact == "client=here:1")
-        let unheard = try await onThread {
-            try TCPInquiry.member(at: "127.0.0.1:\(port)", about: member(2), secret: secret).contact
-        }
-        #expect(unheard.isEmpty)
-        let other = try ClusterSecret(Array("another one, long enough".utf8))
-        await #expect(throws: RaftError.self) {
+        func inquire(about subject: MemberID? = nil, secret: ClusterSecret?) async throws
+            -> (member: Introduction, contact: String)
+        {
             try await onThread {
-                try TCPInquiry.member(at: "127.0.0.1:\(port)", secret: other).contact
+                try TCPInquiry.member(
+                    at: "127.0.0.1:\(port)", about: subject, secret: secret,
+                    timeoutMilliseconds: 30_000)
             }
         }
+        let told = try await inquire(secret: secret)
+        #expect(told.member == introduction(1))
+        #expect(told.contact == "client=here:1")
+        let unheard = try await inquire(about: member(2), secret: secret).contact
+        #expect(unheard.isEmpty)
+        let other = try ClusterSecret(Array("another one, long enough".utf8))
+        await #expect(throws: RaftError.self) { try await inquire(secret: other).contact }
         transport.stop()
         loop.stop()
     }

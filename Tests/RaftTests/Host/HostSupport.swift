@@ -179,4 +179,23 @@ extension RaftNode<ByteCounter> {
             return await status().role == .leader
         }
     }
+
+    /// Repeats `body` until it completes while this member leads. A busy machine can cause elections.
+    func lead(during body: @escaping @Sendable () async throws -> Void) async throws {
+        try await waitUntil {
+            try await lead()
+            return try await withThrowingTaskGroup(of: Bool.self) { group in
+                group.addTask {
+                    try await body()
+                    return true
+                }
+                group.addTask {
+                    for await state in self.roles where state.role != .leader { break }
+                    return false
+                }
+                defer { group.cancelAll() }
+                return try await group.next() == true
+            }
+        }
+    }
 }

@@ -68,8 +68,8 @@ import Testing
         try await waitUntil { blockedCount.withLock { $0 > 0 } }
 
         // Twelve rounds of heartbeats outlast the longest election timeout.
-        try await other[0].lead()
-        _ = try await hosts.transports[0].heartbeats(24, of: GroupID(2))
+        let sender = hosts.transports[0]
+        try await other[0].lead { _ = try await sender.heartbeats(24, of: GroupID(2)) }
         #expect(try await other[0].add("abc") == 3)
 
         gate.open()
@@ -100,8 +100,8 @@ import Testing
     {
         let hosts = try TestHosts(3)
         let nodes = try hosts.bootstrap(1)
-        try await nodes[0].lead()
-        _ = try await hosts.transports[0].heartbeats(10)
+        let sender = hosts.transports[0]
+        try await nodes[0].lead { _ = try await sender.heartbeats(10) }
         hosts.network.isolate(hosts.peers[2].id)
         try await nodes[0].add("a")
         hosts.network.isolate(hosts.peers[0].id)

@@ -92,9 +92,14 @@ import Testing
 
     @Test func `what a leader was given is in doubt when its caller gives up`() async throws {
         try await withIsolatedLeader { node in
-            await #expect(throws: ProposalError.outcomeUnknown) {
-                try await node.propose(1, timeout: Self.soon)
-            }
+            // On a busy machine, a command can expire before the leader has appended it.
+            var error: ProposalError?
+            repeat {
+                error = await #expect(throws: ProposalError.self) {
+                    try await node.propose(1, timeout: Self.soon)
+                }
+            } while error == .rejected(.deadlineExceeded) && !Task.isCancelled
+            #expect(error == .outcomeUnknown)
             let before = await node.status().lastIndex
             let task = Task { try await node.propose(1) }
             try await waitUntil { await node.status().lastIndex != before }
