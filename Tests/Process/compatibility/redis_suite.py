@@ -89,6 +89,13 @@ def adapt(folder):
         text = path.read_text().split("\nset server_path ")[0].replace(" external:skip", "", 1)
         # One test asks about many commands, of which kvd lacks MIGRATE.
         path.write_text(re.sub(r".* MIGRATE .*\n", "", text))
+    # One test assumes that commands on different connections run in the order in which it sends them.
+    path = folder / "tests/unit/type/list.tcl"
+    text, count = re.subn(
+        r"\$rd([12]) brpoplpush blist\{t\} target\1\{t\} 0\n",
+        r"\g<0>wait_for_blocked_clients_count \1\n", path.read_text())
+    expect(count == 2, f"expected to adapt 2 blocking commands in {path.name}, but found {count}")
+    path.write_text(text)
 
 
 def read_skip_list():
