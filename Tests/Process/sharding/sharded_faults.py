@@ -19,6 +19,7 @@ import argparse
 import random
 import threading
 import time
+import traceback
 import uuid
 from collections import Counter
 from collections.abc import Callable
@@ -80,6 +81,7 @@ class Counters:
         try:
             job(*arguments)
         except Exception as error:  # noqa: BLE001 (the run fails with this error)
+            traceback.print_exc()
             self._failures.append(f"a counting client failed: {error!r}")
 
     def _through_proxy(self, *words: object) -> object:

@@ -2,7 +2,9 @@
 """A sharded cluster, as the workloads reach it through redis-py's cluster client and the proxy."""
 
 import random
+import threading
 from collections import Counter
+from collections.abc import Callable
 from typing import Any
 
 import redis
@@ -19,18 +21,30 @@ STATELESS = {"GET", "SET", "MGET", "RPUSH", "BLPOP", "BLMOVE", "LREM", "XADD", "
 
 
 class ClusterConnection:
-    """redis-py's cluster client with the interface of a `wire.Wire`."""
+    """redis-py's cluster client with the interface of a `wire.Wire`.
 
-    def __init__(self, client: redis.RedisCluster) -> None:
-        self._client = client
+    Each thread has its own client, so that none can close a connection from which another reads.
+    """
+
+    def __init__(self, connect: Callable[[], redis.RedisCluster]) -> None:
+        self._connect = connect
+        self._thread = threading.local()
+
+    def _own_client(self) -> redis.RedisCluster:
+        if not hasattr(self._thread, "client"):
+            try:
+                self._thread.client = self._connect()
+            except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
+                raise wire.Disconnected(str(error)) from error
+        return self._thread.client
 
     def call(self, *words: Any) -> Any:
-        routing = {}
+        client, routing = self._own_client(), {}
         try:
             # redis-py would ask a random node for the key of a command that it does not know.
             if words[0] in ("KV.IDEM", "KV.ONCE"):
-                routing["target_nodes"] = self._client.get_node_from_key(words[-1])
-            reply = self._client.execute_command(*words, **routing)
+                routing["target_nodes"] = client.get_node_from_key(words[-1])
+            reply = client.execute_command(*words, **routing)
         except redis.ResponseError as error:
             if str(error).endswith("; not executed") or not isinstance(
                 error, redis.exceptions.ClusterError
@@ -67,7 +81,9 @@ class ShardedKvd:
         self._cluster = cluster
         # A client that repeats writes by itself would make the histories invalid.
         options = {"retry": Retry(NoBackoff(), 0), "protocol": 2, "socket_connect_timeout": 1}
-        self.client = ClusterConnection(cluster.cluster_client(socket_timeout=TIMEOUT, **options))
+        self.client = ClusterConnection(
+            lambda: cluster.cluster_client(socket_timeout=TIMEOUT, **options)
+        )
         #: The successful commands by the way that they took.
         self.calls: Counter[str] = Counter()
 
