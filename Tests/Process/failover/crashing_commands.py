@@ -302,10 +302,11 @@ def internal_step():
         call(cluster.members[0], "SET", "kept", 1)
         with suppress(*FAILURES):
             cluster.admin("ADD", 1, "CONFIRM")
+        # Each data group has a step of its own, so the nodes crash until both groups have halted.
         supervise(
             cluster.members,
-            "a halt that cannot be skipped",
-            lambda: all("state=cannot_skip" in str(m.info()) for m in cluster.members),
+            "two halts that cannot be skipped",
+            lambda: all(str(m.info()).count("state=cannot_skip") == 2 for m in cluster.members),
         )
         refusal = kvcli(cluster.members[0], "skip-command", "--yes", code=1)
         expect("cannot skip KV.MOVE" in refusal, refusal)
