@@ -29,8 +29,9 @@ final class Healer: GroupPart {
     private func mend(_ member: SimulatedMember) {
         member.breakage = nil
         group.troubles.repairMachine(of: member)
-        if member.host.stalledUntil > now {
-            for member in world.members(on: member.host) { unstall(member) }
+        let hosted: [SimulatedMember] = world.members(on: member.host)
+        if member.host.stalledUntil > now || hosted.contains(where: hasSlowDiskJob) {
+            for member in hosted { unstall(member) }
         }
         resume(member)
         // It may be about to end as it was asked to.
@@ -39,6 +40,13 @@ final class Healer: GroupPart {
         case .down: group.supervisor.start(member)
         case .running, .ended: break
         }
+    }
+
+    /// Whether a job that began on a slow disk would use up much of the time allowed for settling.
+    private func hasSlowDiskJob(_ member: SimulatedMember) -> Bool {
+        let limit: MonotonicTime = now + .seconds(10)
+        return (member.logDoneTime ?? now) > limit || (member.readerDoneTime ?? now) > limit
+            || member.values.jobs.contains { $0.due > limit }
     }
 
     /// Ends the pause of a member's process.
