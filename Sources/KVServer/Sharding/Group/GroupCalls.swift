@@ -128,6 +128,16 @@ final class RecentChanges {
         self.member = member
     }
 
+    /// Whether the record of a new replica on a node is in flight or has just ended.
+    func isAddingReplica(on node: MemberID) -> Bool {
+        changes.contains { change, until in
+            guard until > member.now, case .replicaAdded(_, let replica) = change else {
+                return false
+            }
+            return replica.node == node
+        }
+    }
+
     /// Proposes a change, unless the same one is in flight or has just ended.
     /// - Returns: False in that case.
     @discardableResult

@@ -19,7 +19,7 @@ struct ReplicaChanger {
     /// The members that are ready to be removed, and since when.
     private var leaving: (members: [MemberID], since: UInt64) = ([], 0)
 
-    /// Longer than a membership change takes to be committed and recorded.
+    /// Longer than a membership change usually takes to be committed.
     private static var stepMilliseconds: UInt64 { 500 }
     /// Front ends stop using a leaving replica within this time.
     private static var leavingMilliseconds: UInt64 { 300 }
@@ -39,7 +39,10 @@ struct ReplicaChanger {
         }
         let isReporting: Bool = reportVoters(roster)
         if let node = roster.nodeWithoutMember {
-            if beginStep() { add(node, to: record.id, reportsVotes: roster.table.supportsHealing) }
+            // Adding the node again would replace the member that a slow directory is about to record.
+            if !changes.isAddingReplica(on: node), beginStep() {
+                add(node, to: record.id, reportsVotes: roster.table.supportsHealing)
+            }
             return .time
         }
         let spare: [MemberID] = roster.spareMembers
