@@ -85,11 +85,11 @@ extension SimulatedCluster where Machine: ~Copyable {
         }
         guard damage(victim, random.next(below: 4) == 0 ? .snapshot : .log) else { return }
         world.healer.exposeDamage()
-        // With value files, the leader often has no earlier snapshot to fall back on. The others must then repair it too.
+        // A leader without an earlier snapshot needs an intact member to repair it, and a majority if it has value files.
+        let intact: [MemberID] = members.filter { $0 !== victim && $0 !== leader }.map(\.id)
         let mayDamageLeader =
-            !group.profile.valueFiles.isEnabled || leader.ownSnapshots > 1
-            || group.checks.logs.decides(
-                members.filter { $0 !== victim && $0 !== leader }.map(\.id))
+            leader.ownSnapshots > 1 || group.checks.logs.decides(intact)
+            || !group.profile.valueFiles.isEnabled && !intact.isEmpty
         if victim !== leader, mayDamageLeader { _ = damage(leader, .snapshot) }
         _ = run(within: .seconds(5)) { !group.losses.isLossHidden }
         let others = members.filter { !$0.isLost }
