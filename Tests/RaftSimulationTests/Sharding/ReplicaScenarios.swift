@@ -44,6 +44,31 @@ struct ReplicaScenarios {
                 == "x")
     }
 
+    @Test("a leader keeps the member that it has added while the directory is slow to record it")
+    func slowDirectory() throws {
+        let script = try MoveScript()
+        let cluster = script.cluster
+        let nodes = script.nodes(of: script.source)
+        let successor = script.nodes(of: script.target)[0]
+        cluster.directory.inject(.transfer(asking: .leader, to: .member(successor)))
+        try script.run { cluster.directory.leader == successor }
+        func newMembers() -> [MemberID] {
+            let members = cluster.leader(of: script.source)?.status.configuration?.members ?? []
+            return members.map(\.id).filter { $0.rawValue > 3 }
+        }
+        let host = try #require(cluster.host(script.followers(of: script.source)[0]))
+        cluster.replication.hidden = Set(host.volume.names)
+        cluster.directory.inject(.crash(.member(host.id), .kill, downFor: .milliseconds(1)))
+        host.volume.unmount()
+        try script.run { !newMembers().isEmpty }
+        let added = newMembers()
+        cluster.directory.hosting?.drops = { from, _, message in
+            if case .frame(_, nil) = message { nodes.contains(from) } else { false }
+        }
+        script.run(milliseconds: 1500)
+        #expect(newMembers() == added)
+    }
+
     @Test(
         "a group serves again with its old members when a majority's volumes come back",
         arguments: [true, false])
