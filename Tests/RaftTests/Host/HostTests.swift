@@ -41,14 +41,17 @@ import Testing
     @Test func `sends the heartbeats of many groups in one frame`() async throws {
         let hosts = try TestHosts(2)
         let groups = try (1...12).map { try hosts.bootstrap($0) }
-        for nodes in groups { try await nodes[0].lead() }
         // How many heartbeats meet in a frame depends on the load of the machine, so one sample can
         // have more frames. Without combining, every sample has 120.
-        var fewestFrames = Int.max
-        for _ in 0..<50 where fewestFrames > 40 {
-            fewestFrames = min(fewestFrames, try await hosts.transports[0].heartbeats(120).count)
+        let (sender, fewestFrames) = (hosts.transports[0], Locked(Int.max))
+        for _ in 0..<50 where fewestFrames.withLock({ $0 > 40 }) {
+            for nodes in groups { try await nodes[0].lead() }
+            try await groups[0][0].lead {
+                let count = try await sender.heartbeats(120).count
+                fewestFrames.withLock { $0 = min($0, count) }
+            }
         }
-        #expect(fewestFrames <= 40)
+        #expect(fewestFrames.withLock { $0 } <= 40)
         await hosts.stop()
     }
 
