@@ -46,8 +46,8 @@ package struct Mending: Sendable {
         guard heartbeat.term > term,
             heartbeat.term.rawValue <= ownTerm.rawValue + RaftCore.termLead
         else { return }
+        // The transfer in progress continues if the new leader sends the same snapshot.
         (leader, term, nextRequest) = (sender, heartbeat.term, now)
-        receiver.reset()
         lastHeard = now
     }
 

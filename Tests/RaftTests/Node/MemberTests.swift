@@ -96,12 +96,26 @@ import Testing
         throws
     {
         let last = LogEnd(term: Term(1), index: LogIndex(9))
-        let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
         var mending = Mending(HearingReplica.founding, needing: last.index, in: .zero, at: .zero)
         for number in 1...2 {
+            let snapshot = Snapshot(last: last, byteCount: 100 * number, checksum: 1)
             let (leader, term) = (HearingReplica.ids[number], Term(UInt64(number)))
             mending.heard(Heartbeat(term: term, commit: .zero, round: 0), from: leader, at: .zero)
             let part = SnapshotPart(term: term, snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
+            let isTaken = mending.take(part, from: leader, at: .zero) != nil
+            #expect(isTaken)
+        }
+    }
+
+    @Test func `a repair resumes its transfer if a new leader sends the same snapshot`() {
+        let last = LogEnd(term: Term(1), index: LogIndex(9))
+        let snapshot = Snapshot(last: last, byteCount: 100, checksum: 1)
+        var mending = Mending(HearingReplica.founding, needing: last.index, in: .zero, at: .zero)
+        for (number, offset) in [(1, 0), (2, 3)] {
+            let (leader, term) = (HearingReplica.ids[number], Term(UInt64(number)))
+            mending.heard(Heartbeat(term: term, commit: .zero, round: 0), from: leader, at: .zero)
+            let part = SnapshotPart(
+                term: term, snapshot: snapshot, offset: offset, bytes: [1, 2, 3])
             let isTaken = mending.take(part, from: leader, at: .zero) != nil
             #expect(isTaken)
         }
