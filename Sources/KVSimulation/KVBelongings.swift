@@ -208,8 +208,8 @@ struct KVBelongings {
     private var scores: [String: Int64] = [:]
     private var text: [UInt8] = []
     private var notes: [Int] = []
-    /// The last entry that the group has read.
-    private var lastRead = 0
+    /// The last entry that the group has read. Entries are numbered from 0.
+    private var lastRead: Int = -1
 
     init(name: String) { self.name = name }
 
