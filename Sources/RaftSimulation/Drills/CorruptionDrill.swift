@@ -12,9 +12,14 @@ struct CorruptionDrill {
 
     /// Whether the members compare their states often, and after any entry.
     var isPossible: Bool {
-        guard let leader = drill.leader else { return false }
+        guard let leader = drill.leader, canSendChecksums else { return false }
         return interval <= .seconds(2) && group.machines.wholeState(leader.position)?.hash != nil
             && drill.healthy.count(where: drill.isVoter) > 1
+    }
+
+    /// False if the control queue may not hold two frames. A leader's checksum follows its commit index, and would be dropped.
+    private var canSendChecksums: Bool {
+        !group.profile.network.isOrdered || group.profile.network.controlQueueBytes >= 256
     }
 
     func run() {
