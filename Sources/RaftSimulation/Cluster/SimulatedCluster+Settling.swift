@@ -222,12 +222,20 @@ extension SimulatedCluster where Machine: ~Copyable {
         let property = "a healed majority serves on each of its members"
         // Nobody's calls: the report does not count them.
         let core = staying(core)
+        let lastStray: MonotonicTime = world.network.lastStrayArrival
+        let expectsStrays: Bool = group.now < lastStray
         let reads = core.map {
             CallID(rawValue: group.requests.read(.linearizable, on: $0, for: .probe))
         }
         demand(property, of: core, time)
         for (member, read) in zip(core, reads) where failure == nil {
             if case .answered = outcome(of: read) { continue }
+            // A delayed frame can end the term, or keep members following a leader that is paused.
+            if expectsStrays {
+                if group.now < lastStray { run(for: lastStray - group.now) }
+                demand(property, of: core, time)
+                return demandService(of: core, within: time)
+            }
             group.fail(
                 property, found: "a read on \(member.id) is \(outcome(of: read)): \(states)",
                 expected: "a successful read")
@@ -251,9 +259,23 @@ extension SimulatedCluster where Machine: ~Copyable {
         {
             return
         }
+        if awaitTransfer(from: term, among: core) { return demandPeace(of: core) }
         group.fail(
             "without faults a leader stays", found: "term \(term) is over: \(states)",
             expected: "term \(term)")
+    }
+
+    /// Waits for the next leader, if a leadership transfer has ended a term.
+    ///
+    /// A TimeoutNow or a transfer request from before healing can arrive seconds later, and is still valid in its term.
+    /// - Returns: Whether the caller should repeat its check. That happens at most once for each transfer.
+    func awaitTransfer(from term: Term, among core: [SimulatedMember]) -> Bool {
+        guard group.checks.logs.hasToldSuccessor(in: term),
+            core.contains(where: { $0.standing?.term ?? term > term })
+        else { return false }
+        let patience: Interval = group.profile.options.core.electionTimeoutMaximum * 10
+        demand("a leader is found after a transfer", of: core, patience)
+        return true
     }
 
     /// True while a requested leadership transfer is in progress, which ends the term without any fault.

@@ -57,6 +57,7 @@ extension SimulatedCluster where Machine: ~Copyable {
         run(for: electionTimeout * 5)
         guard failure == nil else { return }
         if group.leader === leader, leader.standing?.term == term { return }
+        if awaitTransfer(from: term, among: core) { return demandTolerance(of: core) }
         group.fail(
             "a leader that a majority hears stays",
             found: "leader \(leader.id) of term \(term), cut off from \(victim.id): \(states)",

@@ -19,6 +19,11 @@ extension LogJudge {
             expected: "its log up to \(ghosts[member].memory.lastIndex)")
     }
 
+    /// Whether the leader of a term has sent TimeoutNow.
+    func hasToldSuccessor(in term: Term) -> Bool {
+        ghosts.contains { $0.toldSuccessorIn == term }
+    }
+
     /// A leader has a member campaign: one that has all of its log on disk.
     mutating func told(_ successor: MemberID, by leader: Int, in term: Term) {
         successorsTold += 1

@@ -29,6 +29,7 @@ extension SimulatedNetwork {
             }
             if !isCalm, happens(profile.straysPerMillion) {
                 time = time + Interval(nanoseconds: random.next(below: 10_000_000_000))
+                lastStrayArrival = max(lastStrayArrival, time)
             }
             let flight = Flight(
                 from: from, to: to, channel: frame.channel, bytes: frame.bytes,

@@ -41,6 +41,8 @@ final class SimulatedNetwork {
     ///
     /// A script's nodes resend a whole window after each such frame, so constant reordering would leave them no progress.
     var reordersRarely: Bool = false
+    /// The arrival time of the last frame that an unordered network has delayed by seconds.
+    var lastStrayArrival: MonotonicTime = .zero
     /// What the members' transports tell them, in order, until it is taken.
     var reports: [Report] = []
     /// What was reached and is not counted yet.
