@@ -192,6 +192,16 @@ extension NodeRoom {
         #expect(!room.expectingMoves(of: map).fits(3, on: nodeID(4), in: placements))
     }
 
+    @Test func `do not take a loading group to be as small as the slot that moves to it`() throws {
+        var map = ClusterMap(nodes: 3)
+        try map.plan { try $0.addGroups(2) }
+        try map.moveSlots()
+        let slot = try #require(map.owners.runs.first { $0.group == 1 }).slots.lowerBound
+        try map.plan { try $0.move(slot...slot, to: 2) }
+        let room = NodeRoom(limits: [50, 50, 50, 6], sizes: [9]).expectingMoves(of: map)
+        #expect(!room.fits(2, on: nodeID(4), in: ClusterPlan(of: map).placements))
+    }
+
     @Test func `give a small node only the groups that fit after the slots have moved`() throws {
         var map = ClusterMap(nodes: 3)
         try map.plan { try $0.addGroups(4) }
