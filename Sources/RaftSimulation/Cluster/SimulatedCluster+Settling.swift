@@ -273,8 +273,8 @@ extension SimulatedCluster where Machine: ~Copyable {
         guard group.checks.logs.hasToldSuccessor(in: term),
             core.contains(where: { $0.standing?.term ?? term > term })
         else { return false }
-        let patience: Interval = group.profile.options.core.electionTimeoutMaximum * 10
-        demand("a leader is found after a transfer", of: core, patience)
+        let timeout: Interval = group.profile.options.core.electionTimeoutMaximum * 10
+        demand("a leader is found after a transfer", of: core, timeout)
         return true
     }
 
