@@ -101,6 +101,8 @@ package struct DatasetOptions: Equatable, Sendable {
     package var evictionPolicy = EvictionPolicy.noEviction
     /// The limit on ``KVStore/keyBytes``; nil for none. The smallest limit of all members applies to the whole cluster.
     package var maximumKeyBytes: Int?
+    /// Whether ``evictionPolicy`` applies at ``maximumKeyBytes`` too.
+    package var evictsAtKeyLimit: Bool = false
 }
 
 /// The `--resident-memory` of a process.

@@ -34,6 +34,8 @@ package protocol GroupNode: AnyObject {
 
     func takeSnapshot()
 
+    func scrub()
+
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int,
         completion: @escaping ([UInt8]?) -> Void)

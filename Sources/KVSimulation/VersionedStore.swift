@@ -43,6 +43,14 @@ struct VersionedStore: TieredStateMachine, ~Copyable {
 
     mutating func maintain(_ steps: Int) -> Bool { store.maintain(steps) }
 
+    static let valueRepairVersion: MachineVersion? = .first
+
+    func locate(_ search: ValueSearch, steps: Int) -> Bool { store.locate(search, steps: steps) }
+
+    func copies(of locator: [UInt8]) -> [ValueCopy] { store.copies(of: locator) }
+
+    mutating func abandonCommand() -> Bool { store.abandonCommand() }
+
     mutating func adopt(_ version: MachineVersion) {
         trail = (trail ^ UInt64(version.rawValue)) &* 0x9E37_79B9_7F4A_7C15
     }

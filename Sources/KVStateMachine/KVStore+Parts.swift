@@ -39,6 +39,7 @@ extension KVStore {
         }
         arrive(at: context)
         allocator.cache?.gate.reset()
+        allocator.cache?.revision = revision
         begun = BegunCommand(command)
         return continueCommand(context.steps)
     }
@@ -138,6 +139,12 @@ struct BegunCommand {
     init(_ work: any LongWork, isScripting: Bool) {
         progress = .work(work)
         self.isScripting = isScripting
+    }
+
+    /// True if the command has done nothing but wait for its values.
+    var isWaitingToStart: Bool {
+        guard case .work(let work as WaitingCommand) = progress else { return false }
+        return !work.hasStarted
     }
 
     /// - Returns: The answer, when all is done.

@@ -40,12 +40,15 @@ extension Arguments {
             try takeOwn(2, HistoryCheck.options, HistoryCheck.usage, from: &rest) {
                 .checkHistory(HistoryCheck(path: $0[1], ednPath: $1["--edn"]))
             }
+        case "check" where rest.first == Array("disk".utf8):
+            try takeOwn(1, [], "usage: check disk", from: &rest) { _, _ in .checkDisk }
         case "check":
             try takeOwn(1, ConsistencyCheck.options, ConsistencyCheck.usage, from: &rest) {
                 (words, values) throws(Complaint) in
                 guard words[0] == "consistency" else {
                     throw Self.usage(
-                        "unknown check \"\(words[0])\": expected perf, consistency or history")
+                        "unknown check \"\(words[0])\": expected perf, consistency, history or disk"
+                    )
                 }
                 return .checkConsistency(try ConsistencyCheck(values))
             }

@@ -38,6 +38,7 @@ struct Arguments: Equatable {
         case checkPerformance(PerformanceCheck)
         case checkConsistency(ConsistencyCheck)
         case checkHistory(HistoryCheck)
+        case checkDisk
         case bundle(DebugBundle)
         case completion(ShellCompletion)
 
@@ -49,7 +50,8 @@ struct Arguments: Equatable {
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
                 .watch, .skip,
-                .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .bundle:
+                .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .checkDisk,
+                .bundle:
                 true
             }
         }

@@ -68,6 +68,7 @@ enum Help {
         ("check perf", "Find the bottleneck under a write load."),
         ("check consistency", "Test commands and transactions for anomalies."),
         ("  [--history FILE]", "Save the transactions as JSON, or as .edn."),
+        ("check disk", "Verify and repair the files of all members."),
         ("check history FILE", "Check a saved history of transactions."),
         ("  [--edn FILE]", "Also convert it to EDN for Elle."),
         ("debug bundle FILE", "Collect diagnostics for a bug report."),

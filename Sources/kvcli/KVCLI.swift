@@ -111,6 +111,10 @@ import SwiftRaftPlatform
             return try await stoppable { () throws(Complaint) in
                 try await check.run(try await Runner(arguments, .none).everybody(), arguments)
             }
+        case .checkDisk:
+            return try await stoppable { () throws(Complaint) in
+                try await DiskCheck.run(try await Runner(arguments, .none).everybody(), arguments)
+            }
         case .checkHistory(let check): return try check.run(arguments)
         case .bundle(let bundle):
             try await bundle.write(try await Runner(arguments, .none).everybody(), arguments)

@@ -85,7 +85,7 @@ enum CommandKind: Sendable, Equatable {
         HELLO AUTH SELECT READONLY READWRITE RESET QUIT COMMAND INFO TIME ROLE
         SSUBSCRIBE SUNSUBSCRIBE
         LASTSAVE LOLWUT MODULE REPLCONF SYNC PSYNC
-        KV.REVISION KV.WATCH KV.HASH KV.AGE KV.SNAPSHOT KV.FORWARD
+        KV.REVISION KV.WATCH KV.HASH KV.AGE KV.SNAPSHOT KV.SCRUB KV.FORWARD
         """
 
     /// Commands with some subcommands that change the server. Those listed here do not.

@@ -25,6 +25,8 @@ final class MemberState {
     private(set) var clusterTime: Int64 = 0
     /// True while the disks have no free space for more data.
     private(set) var refusesGrowth = false
+    /// Whether this is the only member, and has a value that is damaged for good.
+    private(set) var hasLostValues: Bool = false
     /// Milliseconds on the monotonic clock.
     let startedAt: UInt64
 
@@ -58,6 +60,9 @@ final class MemberState {
         time = now
         clusterTime = node.clusterTime.milliseconds
         refusesGrowth = node.refusesGrowth
+        if options.process.residentMemory != nil {
+            hasLostValues = node.inspect { $0.hasLostValues }
+        }
     }
 
     func advanceTime(to now: MonotonicTime) { time = max(time, now) }

@@ -164,6 +164,7 @@ enum AdminRequest {
     case transferLeadership(to: MemberID?)
     case skipCommand(CommandPosition)
     case takeSnapshot
+    case startScrub, scrubStatus
     case readSnapshot(LogIndex, offset: Int, count: Int)
     case getConfig(patterns: [[UInt8]])
     case setConfig([ConfigChange])

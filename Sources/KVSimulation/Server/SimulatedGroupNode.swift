@@ -75,6 +75,8 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
 
     func takeSnapshot() { node.takeSnapshot() }
 
+    func scrub() { node.scrub() }
+
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int,
         completion: @escaping ([UInt8]?) -> Void

@@ -9,7 +9,10 @@ extension NamedProfile {
     static var withWorkloads: [NamedProfile] {
         let unchanged = [calm.name, steady.name]
         return all.map { unchanged.contains($0.name) ? $0 : $0.addingWorkloads }
-            + [transactions, caching, tieredWithWorkloads, crashing.addingWorkloads, hosted]
+            + [
+                transactions, caching, tieredWithWorkloads, damagedValues, crashing.addingWorkloads,
+                hosted,
+            ]
     }
 
     private var addingWorkloads: NamedProfile {
@@ -41,6 +44,32 @@ extension NamedProfile {
             profile.clients.exceedCaches = true
             // The state is several times as large as in other runs.
             profile.options.snapshotPartBytes = max(profile.options.snapshotPartBytes, 800)
+            return profile
+        }
+    }
+
+    private static var damagedValues: NamedProfile {
+        NamedProfile("damaged-values", summary: "like tiered, with damaged values on a majority") {
+            [draw = tieredWithWorkloads.draw] seed in
+            var profile: SimulationProfile = draw(seed)
+            var random: SplitMix64 = SplitMix64(seed: seed).split("damaged values")
+            (profile.members, profile.spares) = (max(3, profile.members), 0)
+            // Drills damage other files, or change the members.
+            profile.drills = false
+            profile.valueFiles.damagesMajority = true
+            profile.faults.budget = .minority
+            if random.isOne(in: 2) {
+                profile.valueFiles.scrubInterval = .milliseconds(500 + random.next(below: 8000))
+            }
+            let damage: [FaultProfile.Kind] = [.rot, .lostWrite, .misdirectedWrite, .unreadable]
+            profile.faults.rates.removeAll { (damage + [.kill, .membership]).contains($0.kind) }
+            profile.faults.rates += (damage + [.kill]).map {
+                FaultProfile.Rate($0, perTenSeconds: 3)
+            }
+            // A member stays down for several snapshots of the others.
+            if random.isOne(in: 3) {
+                profile.faults.lasting = Delay(.milliseconds(20), .seconds(8))
+            }
             return profile
         }
     }

@@ -101,7 +101,10 @@ internal import Raft
         use()
         guard !isPage else { return TreeNode(type, page: page, extent, in: allocator) }
         let copy: TreeNode = TreeNode(type, above: branches[...], in: allocator)
-        if let run { copy.run?.slot.lease = run.slot.lease }
+        if let run {
+            copy.run?.slot.lease = run.slot.lease
+            copy.run?.follow(run, isSplitOff: false)
+        }
         return copy
     }
 
@@ -177,6 +180,7 @@ extension TreeNode {
         guard branches.count > Self.fanout || run?.isTooLarge == true else { return [] }
         let half = run?.splitIndex(afterInsertingAt: index, more.count) ?? branches.count / 2
         let next = TreeNode(type, above: branches[half...], in: allocator)
+        if let run { next.run?.follow(run, isSplitOff: true) }
         branches = Branch.joined(branches[..<half])
         return [next]
     }

@@ -11,7 +11,7 @@ package enum GatewayCommand: Equatable, Sendable {
     // The connection.
     case ping, echo, hello, auth, client, select, readonly, readwrite, reset, quit
     // The member.
-    case command, config, info, time, hash, age, snapshot, moveLeader, member
+    case command, config, info, time, hash, age, snapshot, scrub, moveLeader, member
     case operations(OperatorCommand)
     /// The groups and slots of a sharded cluster.
     case group, forward
@@ -205,6 +205,10 @@ extension CommandSpec {
             "Start a snapshot on this member, or read a part of one",
             syntax: "[SAVE | WAIT index | READ index offset count]",
             complexity: subcommand),
+        gateway(
+            .scrub, "kv.scrub", -1, [.noscript, .admin], .server, since: "1.0.0",
+            "Start to verify and repair this member's files, or show the results",
+            syntax: "[STATUS]"),
         gateway(
             .moveLeader, "kv.moveleader", -1, [.noscript, .admin], .server, since: "1.0.0",
             "Transfer leadership and return the id of the new leader", syntax: "[member]"),

@@ -353,7 +353,7 @@ struct ScriptRun: LongWork {
             .replconf, .sync, .psync,
             .auth,
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
-            .snapshot, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
+            .snapshot, .scrub, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
             .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group, .forward:
             throw .notInScript

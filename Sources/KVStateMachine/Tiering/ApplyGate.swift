@@ -36,6 +36,7 @@ extension KVStore {
         // The member is about to discard the state.
         if cache.files.hasFailed { return !cache.gate.mayWait }
         if !cache.gate.isWaiting { cache.gate.reset() }
+        cache.revision = revision
         cache.gate.unreportedCount += 1
         if cache.gate.unreportedCount > 1024 { reportMemory(to: cache) }
         if cache.isOverAllowance, !cache.makeRoom() { return false }
@@ -88,6 +89,8 @@ struct WaitingCommand: LongWork {
     private var rest: (any LongWork)?
 
     init(_ command: KVCommand) { self.command = command }
+
+    var hasStarted: Bool { rest != nil }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
         rest?.isReady(for: steps, in: store) ?? true

@@ -108,9 +108,11 @@ extension KVStore {
     }
 
     /// Whether `body` finds everything in memory that it reads. It is called once, and its results are discarded.
+    ///
+    /// If not, give up when the lease ``ValueLease/hasFailed``.
     package borrowing func isLoaded(lease: inout ValueLease?, _ body: () -> Void) -> Bool {
         guard let cache = allocator.cache, cache.coldBytes > 0 else { return true }
-        return cache.isReady(&lease, body)
+        return lease?.hasFailed != true && cache.isReady(&lease, body)
     }
 }
 

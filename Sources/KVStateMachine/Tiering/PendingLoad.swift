@@ -26,7 +26,7 @@ final class PendingLoad {
             preconditionFailure("a cold item without an address")
         }
         item.pendingLoad = self
-        cache.files.load(address) { self.finish($0, from: address) }
+        cache.files.load(address, for: self) { self.finish($0, from: address) }
     }
 
     /// - Returns: False if the lease waits for this load already.
@@ -58,7 +58,10 @@ final class PendingLoad {
         defer { for waiter in waiters { cache.leases[waiter]?.endWait() } }
         guard let item else { return }
         item.pendingLoad = nil
-        guard let bytes else { return }
+        guard let bytes else {
+            for waiter in waiters { cache.leases[waiter]?.hasFailed = true }
+            return
+        }
         if isMove { item.address = cache.files.move(address, bytes) }
         guard isWanted else { return }
         item.install(bytes)

@@ -66,7 +66,16 @@ extension KVStore {
         return false
     }
 
-    /// The same for work that holds the elements of one collection.
+    /// Whether the next slice of a read needs a value that could not be loaded. The read must then end.
+    package func takeSliceFailure() -> Bool {
+        guard let cache = allocator.cache, cache.gate.slice.lease?.hasFailed == true else {
+            return false
+        }
+        cache.gate.slice.reset()
+        return true
+    }
+
+    /// The same as ``prepareSlice(keeping:_:)`` for work that holds the elements of one collection.
     func prepareSlice(reading elements: Elements, _ probe: () -> Void) -> Bool {
         elements.root == nil || prepareSlice(keeping: .nothing, probe)
     }

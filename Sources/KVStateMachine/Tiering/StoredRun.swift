@@ -20,9 +20,11 @@ internal import Raft
     var pendingLoad: PendingLoad?
     /// Valid while there is an address.
     private(set) var firstKey: FirstKey = FirstKey()
+    /// A member that is behind may need a part of it for a repair.
+    private(set) var former: FormerRun?
 
     /// The memory of this object, without the bytes of its key.
-    private static var overheadBytes: Int { 160 }
+    private static var overheadBytes: Int { 176 }
 
     init(of node: TreeNode, in cache: ValueCache) {
         unsafe (self.node, self.cache) = (node, cache)
@@ -77,8 +79,24 @@ internal import Raft
     @inline(never)
     func beginChange() {
         _ = use()
-        if let old = address.take() { unsafe cache.files.release(old) }
+        guard let old = address else { return }
+        (former, address) = (formerAfterChange, nil)
+        unsafe cache.files.release(old)
     }
+
+    private var formerAfterChange: FormerRun? {
+        let now: UInt32 = unsafe cache.revision
+        guard let address, former?.isRecent(at: now) != true else { return former }
+        return FormerRun(address: address, revision: now)
+    }
+
+    /// Call it on a run that takes the place of another, or of its end.
+    func follow(_ other: StoredRun, isSplitOff: Bool) {
+        former = other.formerAfterChange
+        if isSplitOff { former?.address = nil }
+    }
+
+    var summary: (type: KVType, extent: Extent) { unsafe (node.type, node.extent) }
 
     /// Updates the cache's count after the pages have changed.
     @inline(never)

@@ -24,7 +24,11 @@ extension KVStore {
                 }
             }
         }
-        return lost.map { "database \($0.database), key \(Self.quoted($0.name))" }
+        return lost.map { Self.name(ofKey: $0.name, in: $0.database) }
+    }
+
+    static func name(ofKey key: [UInt8], in database: UInt8) -> String {
+        "database \(database), key \(quoted(key))"
     }
 
     /// As redis-cli reads and prints a key.

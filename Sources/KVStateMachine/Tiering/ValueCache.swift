@@ -40,6 +40,10 @@ internal import Raft
     @safe @exclusivity(unchecked) var probe: ValueProbe = ValueProbe()
     @safe @exclusivity(unchecked) var gate: ApplyGate = ApplyGate()
     var compaction: ValueCompaction?
+    /// The store's revision at the latest command.
+    @safe @exclusivity(unchecked) var revision: UInt32 = 0
+    /// The names of the large collections in which damage has been found. Only looked up.
+    var damagedCollections: Set<[UInt8]> = []
     /// See ``FirstKey``.
     var shortensFirstKeys: Bool
     /// All runs, cold or not.
@@ -139,7 +143,7 @@ internal import Raft
             pending.item = nil
             item.pendingLoad = nil
         }
-        item.install(files.read(address))
+        item.install(files.read(address) { item.verifier($0) })
         guard !item.isCold else { return false }
         // Otherwise it could be evicted each time before the command that waits for it runs.
         item.slot.lease = pending?.leaseID ?? 0

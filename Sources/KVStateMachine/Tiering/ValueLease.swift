@@ -10,6 +10,8 @@ package final class ValueLease {
     let isUrgent: Bool
     /// The seed of a read's random choices, which must be the same in each attempt.
     var seed: UInt64?
+    /// True if one of its values could neither be read nor repaired in time. A read then fails, and a write tries again.
+    package internal(set) var hasFailed: Bool = false
     /// The size of the values that have been loaded for it.
     fileprivate(set) var byteCount: Int = 0
     private var waitCount: Int = 0

@@ -106,15 +106,8 @@ struct ValuePlan {
                 if entry.isString, entry.valueLength <= Change.mostValueBytes { entry.requireAll() }
             }
         case .set:
-            var options: CommandCall = call
-            (_, _) = (options.next(), options.next())
-            while !options.isEmpty {
-                let word: ByteView = options.next()
-                guard word.matches("GET") || word.count >= 4 && word[0..<2].matches("IF") else {
-                    continue
-                }
-                return Self.visitKeys(of: call, in: store) { if $0.isString { $0.requireAll() } }
-            }
+            guard Self.readsOldValue(call) else { return }
+            Self.visitKeys(of: call, in: store) { if $0.isString { $0.requireAll() } }
         case .script: Self.visitKeys(of: call, in: store) { if !$0.isTree { $0.requireAll() } }
         case .transaction:
             var items: CommandCall = call
@@ -130,6 +123,34 @@ struct ValuePlan {
                 CollectionPlan(rule, call, key: entry.key, tree).probe(in: store)
             }
         }
+    }
+
+    /// Calls `body` with the keys whose contents the command may use.
+    func visitUsedKeys(of call: CommandCall, in store: borrowing KVStore, _ body: (Entry) -> Void) {
+        switch rule {
+        case .nothing: break
+        case .set: if Self.readsOldValue(call) { Self.visitKeys(of: call, in: store, body) }
+        case .transaction:
+            var items: CommandCall = call
+            for _ in 0..<CollectionPlan.maximumLookups where !items.isEmpty {
+                guard case .command(let item) = items.item() else { continue }
+                ValuePlan(of: item.command).visitUsedKeys(of: item, in: store, body)
+            }
+        case .wholeKeys, .sort, .combination:
+            Self.visitKeys(of: call, in: store, skippingTargets: true, body)
+        case .trial, .metadata, .script, .collection: Self.visitKeys(of: call, in: store, body)
+        }
+    }
+
+    /// Whether a `SET` has an option that needs the old value.
+    private static func readsOldValue(_ call: CommandCall) -> Bool {
+        var options: CommandCall = call
+        (_, _) = (options.next(), options.next())
+        while !options.isEmpty {
+            let word: ByteView = options.next()
+            if word.matches("GET") || word.count >= 4 && word[0..<2].matches("IF") { return true }
+        }
+        return false
     }
 
     private static func tryRead(_ call: CommandCall, in store: borrowing KVStore) {

@@ -17,6 +17,7 @@ extension MemberReport {
         writeStore(to: &writer)
         if let sharding { GroupMetrics(sharding: sharding).write(to: &writer) }
         writeTransport(to: &writer)
+        DiskMetrics(replicas: statuses.map(\.disk)).write(to: &writer)
         writeTLS(to: &writer)
         writeProcess(to: &writer)
         return writer.text

@@ -68,6 +68,9 @@ struct ApplyGate: Sendable {
         decisions.all.contains { $0.command.index == entry && $0.index > settled }
     }
 
+    /// Records a command that was skipped after its entry had begun.
+    mutating func noteSkipped(_ command: CommandPosition) { skipped.append(command) }
+
     mutating func retry(_ position: CommandPosition) { retried.append(position) }
 
     /// How to apply the next entry; nil if it is an ordinary one. Call it once, just before applying.

@@ -49,7 +49,9 @@ public struct ContainmentEvent: Sendable, CustomStringConvertible {
         case .retrying(let position):
             LogRecord("trying the command again", ["position": position])
         case .skipped(let position):
-            LogRecord("skipped a command that crashed the members", ["position": position])
+            LogRecord(
+                "skipped a command that crashed the members or needed a lost value",
+                ["position": position])
         case .rebuilding(let position):
             LogRecord(
                 "this member has applied a command that the cluster skipped; rebuilding its state",

@@ -192,14 +192,17 @@ extension Replica {
             if core.role == .leader, core.configuration.hasVote(source), transfers.isEmpty {
                 wantLeader(source, for: nil, at: now)
             }
-        case .appendSkip(let command):
-            let entry: LogEntry = LogEntry(
-                skipping: command, group: group, term: core.term, index: core.log.lastIndex.next,
-                time: stamp(at: now))
-            appendToWindow(entry)
-            awaitedEntry = entry.index
-            self.step(.append([entry.stub]), at: now)
+        case .appendSkip(let command): appendSkip(command, at: now)
         }
+    }
+
+    mutating func appendSkip(_ command: CommandPosition, at now: Moment) {
+        let entry: LogEntry = LogEntry(
+            skipping: command, group: group, term: core.term, index: core.log.lastIndex.next,
+            time: stamp(at: now))
+        appendToWindow(entry)
+        awaitedEntry = entry.index
+        step(.append([entry.stub]), at: now)
     }
 
     private mutating func sendReport(to peer: MemberID, at now: Moment) {

@@ -27,6 +27,12 @@ extension Member {
     /// The reader lane has done something.
     package mutating func take(_ done: LogReader.Done, at now: Moment) {
         if case .cameToRest = done { return readerCameToRest() }
+        if case .foundSnapshot(let index, let file) = done {
+            return found(snapshot: index, without: file)
+        }
+        if case .postponed(let job) = done {
+            return damage.postponed = (job, now.monotonic + .milliseconds(20))
+        }
         if case .mending = phase { return takeWhileMending(done, at: now) }
         // What it still reports when the member closes is of no use to anybody.
         guard takesPart else { return }
@@ -43,7 +49,8 @@ extension Member {
             actions.append(.tell(.diskTrouble("\(error)")))
             actions.append(.write(.spare(.failed)))
         // A client's business, and none of the member's.
-        case .removedSegments, .snapshotLent, .cameToRest: break
+        case .removedSegments, .snapshotLent, .cameToRest, .foundSnapshot, .postponed: break
+        case .scrubbed(let report): take(report, at: now)
         case .snapshotDamaged(let index, let error):
             replica?.snapshotDamaged(index)
             actions.append(.tell(.diskTrouble("\(error)")))
@@ -59,6 +66,7 @@ extension Member {
         case .snapshotFinished(let snapshot, let state):
             if let state { actions.append(.rest(on: state)) }
             replica?.snapshotFinished(snapshot, at: now)
+            noteForReplacement(finished: snapshot, at: now.monotonic)
             actions.append(.tell(.snapshotTaken(through: snapshot.last.index, snapshot.byteCount)))
         case .snapshotFailed(let error):
             replica?.giveUpSnapshot()
@@ -78,6 +86,7 @@ extension Member {
             if let error { actions.append(.tell(.diskTrouble("\(error)"))) }
             replica?.keptOnly(error == nil ? snapshot : nil, at: now)
             room.madeRoom(at: now.monotonic)
+            if error == nil, damage.replacement?.stage == .deleting { endReplacement() }
         case .digested(let mark): replica?.note(mark, at: now)
         case .failed(let error): take(damage: error)
         }
@@ -183,6 +192,8 @@ extension Member {
             actions.append(.tell(.diskAnswers(after: silence)))
         }
         replica?.isDiskFull = room.isFull
+        damage.begin(logEnd: recovered.lastIndex)
+        scrub.resume(at: now.monotonic)
         phase = .serving
         judgeForeignMembers()
     }

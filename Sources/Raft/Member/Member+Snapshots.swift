@@ -24,6 +24,8 @@ extension Member {
         switch news {
         case .divergence(let divergence): take(rebuildLimit.review(divergence))
         case .removal(let index): leave(since: index, at: now)
+        case .values(let messages):
+            damage.inbox += messages.prefix(DamageState.maximumInbox - damage.inbox.count)
         case .violation(let command):
             guard case .serving = phase else { return }
             replica?.report(.rebuilding(command))
@@ -62,6 +64,8 @@ extension Member {
     /// Leaves everything behind and begins as a start would.
     private mutating func beginAnew() {
         guard case .serving = phase, let founding else { return }
+        damage.completedIndex = max(
+            damage.completedIndex ?? .zero, replica?.glance().applied ?? .zero)
         replica?.close(.noLeader, .unavailable)
         phase = .recovering(founding)
         // The log is not read anew before the reader lane is at rest.

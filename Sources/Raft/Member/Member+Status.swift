@@ -34,6 +34,6 @@ extension Member {
             skippedCommands: replica?.containment.gate.skipCount ?? 0,
             lastTerm: core?.logEnd.term ?? .zero,
             pendingSnapshotIndex: replica?.snapshots.local.pendingIndex ?? .zero,
-            isLoading: isLoading)
+            isLoading: isLoading, disk: diskHealth(at: now))
     }
 }

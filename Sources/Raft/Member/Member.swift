@@ -93,6 +93,8 @@ package struct Member: Sendable {
     /// Snapshots of later states than this are not to be trusted.
     var lastTrusted: LogIndex?
     var rebuildLimit: RebuildLimit = RebuildLimit()
+    var damage: DamageState = DamageState()
+    var scrub: Scrub
 
     /// A member whose process begins.
     /// - Parameters:
@@ -115,6 +117,7 @@ package struct Member: Sendable {
         self.location = location
         self.random = random
         self.secret = secret
+        scrub = Scrub(configuration)
         actions.append(.write(.load))
     }
 }
@@ -131,6 +134,7 @@ extension Member {
             if let news = replica?.takeNews() { take(news, at: now) }
             if let departure, now.monotonic >= departure { stop(at: now) }
             lookForRoom(at: now)
+            if takesPart { maintainFiles(at: now) }
             if let silence = disk.takeSilence(at: now.monotonic) {
                 actions.append(.tell(.diskSilent(silence)))
                 replica?.isDiskSilent = true
@@ -162,6 +166,7 @@ extension Member {
             if case .draining(let until) = phase { deadline = min(deadline, until) }
             if case .serving = phase, let departure { deadline = min(deadline, departure) }
             if let next = room.nextAttempt { deadline = min(deadline, next) }
+            if let next = fileDeadline { deadline = min(deadline, next) }
             return deadline
         case .recovering: return room.nextAttempt
         case .loading, .closing, .ended: return nil

@@ -115,7 +115,7 @@ extension Member {
             fail(removal(since: index))
         case .message, .promise, .entries, .forward, .forwardAdmitted, .bootstrap,
             .versionQuestion, .versionAnswer, .snapshotReceipt, .snapshotRequest, .stateMark,
-            .haltReport,
+            .haltReport, .value,
             .membership:
             break
         }
@@ -142,7 +142,7 @@ extension Member {
             .removedSegments, .cameToRest, .snapshotAppended,
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotRead, .snapshotLent,
             .snapshotDamaged,
-            .snapshotCorrupt, .keptOnly, .digested,
+            .snapshotCorrupt, .keptOnly, .digested, .scrubbed, .foundSnapshot, .postponed,
             .failed:
             break
         }

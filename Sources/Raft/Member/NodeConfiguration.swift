@@ -43,6 +43,12 @@ public struct NodeConfiguration: Sendable {
     ///
     /// You can add, change or remove the budget at any restart. Other state machines ignore it.
     public var memoryBudget: MemoryBudget?
+    /// The time from one background scrub to the next, or `nil` to scrub only on request.
+    ///
+    /// A scrub reads the node's snapshots, log and values, and repairs what is damaged.
+    public var scrubInterval: Interval? = .seconds(7 * 86_400)
+    /// How fast a background scrub reads. The default is 8 MiB per second for each configuration.
+    public var scrubRate: ScrubRate = ScrubRate(bytesPerSecond: 8 << 20)
     /// The size of the log segment that each start creates and fills with zeros.
     var firstSegmentBytes = WriteAheadLog.Options().firstSegmentBytes
     /// What was wrong with the arguments of an initializer that cannot throw.
@@ -163,6 +169,7 @@ public struct NodeConfiguration: Sendable {
                 : "\(name) must be at most \(range.upperBound), not \(value)"
         }
         if bootstrapInterval.nanoseconds == 0 { return "bootstrapInterval must not be zero" }
+        if scrubInterval?.nanoseconds == 0 { return "scrubInterval must not be zero" }
         return options.core.problem
     }
 }

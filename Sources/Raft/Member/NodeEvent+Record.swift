@@ -14,6 +14,11 @@ extension NodeEvent {
     /// How the text of ``diskTrouble(_:)`` starts if the cause is the state machine.
     package static let stateNotEncoded: String = "the state cannot be encoded"
 
+    /// How it starts if it reports the number of repaired values.
+    package static let valuesRepaired: String = "repaired damaged values: "
+    /// How it starts if it names a value that could not be repaired.
+    package static let valueLost: String = "cannot repair a value of "
+
     /// The event's log message, which contains none of its values.
     ///
     /// The wording may change in any release. To react to an event, match its case.
@@ -56,6 +61,14 @@ extension NodeEvent {
             LogRecord(
                 "cannot take a snapshot; the log grows until the state or its encoding is fixed",
                 ["error": problem])
+        case .diskTrouble(let text) where text.hasPrefix(Self.valuesRepaired):
+            LogRecord(
+                "repaired damaged values; check this member's disk",
+                ["count": Int(text.dropFirst(Self.valuesRepaired.count))])
+        case .diskTrouble(let text) where text.hasPrefix(Self.valueLost):
+            LogRecord(
+                "cannot repair a damaged value yet; commands that need it fail on this member",
+                ["value": String(text.dropFirst(Self.valueLost.count))])
         case .diskTrouble(let problem):
             LogRecord("disk error; check this member's disk", ["error": problem])
         case .diskSilent(let time):

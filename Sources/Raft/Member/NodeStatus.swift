@@ -79,4 +79,6 @@ public struct NodeStatus: Sendable, Hashable {
     public var pendingSnapshotIndex: LogIndex = .zero
     /// True while the member reads its files after a start.
     public var isLoading: Bool = false
+    /// What the member has verified, found and repaired in its files.
+    public var disk: DiskHealth = DiskHealth()
 }

@@ -164,6 +164,7 @@ extension Applier where Machine: ~Copyable {
         let migrate: CommandMigration = { bytes throws(DecodingFailure) in
             try Machine._migrateCommand(bytes)
         }
+        if let values { enableRepairs(in: values) }
         return Restoration(migrateCommand: migrate, values: values) { saved throws(RaftError) in
             Restored(
                 try restore(

@@ -34,11 +34,17 @@ extension Applier where Machine: ~Copyable {
     package mutating func serveValues(
         of member: inout Member, isBeingRead: Bool, at now: Moment
     ) -> ValueWork {
-        guard let values, let tiering, member.takesPart else { return ValueWork() }
+        guard member.takesPart else { return ValueWork() }
+        var hasMore: Bool =
+            (donor != nil || member.hasValueMessages) && exchangeValues(with: &member, at: now)
+        guard let values, let tiering else { return ValueWork(hasMore: hasMore) }
         values.inform(&member, at: now)
-        let hasMore: Bool = !isHalfway && !isBeingRead && tiering.maintain(&machine, steps)
+        let repairs: ValueWork = repairValues(of: &member, at: now)
+        if !isHalfway, !isBeingRead, tiering.maintain(&machine, steps) { hasMore = true }
         var work: ValueWork = values.takeWork(at: now.monotonic)
-        if hasMore { work.hasMore = true }
+        work.jobs += repairs.jobs
+        if let next = repairs.deadline { work.deadline = min(next, work.deadline ?? next) }
+        if hasMore || repairs.hasMore { work.hasMore = true }
         return work
     }
 
@@ -54,7 +60,9 @@ extension Applier where Machine: ~Copyable {
                 values.finish(done, at: .zero)
                 hasMore = true
             }
-            if let failure = values.files.failure { throw failure }
+            if let failure = values.files.failure ?? values.files.damaged.all.first?.error {
+                throw failure
+            }
         }
     }
 }

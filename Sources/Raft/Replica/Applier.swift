@@ -37,6 +37,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     let tiering = Machine._tiering
     /// nil unless the machine has value files.
     var values: ValueService?
+    /// nil unless another member waits for a value.
+    var donor: ValueDonor?
 
     /// Whether entries that begin from now on report their commands in ``Applied/recorded``.
     var recordsCommands = false
@@ -79,6 +81,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             self.init(Machine(environment), table, abilities: abilities, steps: steps)
             return
         }
+        Self.enableRepairs(in: directory)
         let service: ValueService = ValueService(directory, options)
         self.init(
             tiering.create(service.files, environment), table, abilities: abilities, steps: steps)
@@ -225,6 +228,15 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             recorded: begun.batch.recorded)
     }
 
+    /// The command that has begun and not finished, if any.
+    var pausedCommand: CommandPosition? {
+        guard let begun, let offset = begun.batch.pausedOffset else { return nil }
+        return CommandPosition(index: begun.entry.index, offset: offset)
+    }
+
+    /// Adds a command of the entry in progress to ``SessionTable/skipped``.
+    mutating func noteSkip(of command: CommandPosition) { holder.table.skipped.append(command) }
+
     /// Removes a command from ``SessionTable/skipped``.
     package mutating func forgetSkip(of command: CommandPosition) {
         holder.table.skipped.removeAll { $0 == command }
@@ -249,6 +261,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         if batch.begun == nil { cursor?.move(to: .max) }
         swap(&batch.streams, &holder.table.streams)
         if let failure = batch.failure { throw Self.undecodable(entry, "\(failure)") }
+        values?.files.failedValue?.requiredBy = entry.index
         // The commands behind one that waits for the disk are likely to wait too.
         if values?.files.isSuspended == true, batch.precautions == nil {
             tiering?.preload(machine, batch.rest, entry.time)
@@ -283,7 +296,10 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>], hasSessions: Bool,
         recorded: RecordedEntry? = nil
     ) throws(RaftError) -> Applied {
-        if let failure = stateFailure { throw failure }
+        if let failure = stateFailure {
+            values?.files.failedValue?.requiredBy = entry.index
+            throw failure
+        }
         index = entry.index
         now = entry.time
         if capturing != nil { checkCapture() }

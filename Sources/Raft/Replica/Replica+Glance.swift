@@ -36,6 +36,7 @@ extension Replica {
         case removal(since: LogIndex)
         /// Its state has executed a command that the group skipped.
         case violation(CommandPosition)
+        case values([(peer: MemberID, message: ValueMessage)])
     }
 
     /// Takes what is new for the member as a whole.
@@ -45,7 +46,8 @@ extension Replica {
         if gating.isActive, let command = containment.violation.take() {
             return .violation(command)
         }
-        return marks.takeDivergence().map { .divergence($0) }
+        if let divergence = marks.takeDivergence() { return .divergence(divergence) }
+        return valueMessages.isEmpty ? nil : .values(exchange(&valueMessages, with: []))
     }
 
     // Mutating, though nothing changes: only such calls leave a replica in an optional where it is.

@@ -211,9 +211,7 @@ extension Replica {
         guard lacks(snapshot) else {
             return acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
         }
-        guard snapshot.last.index > core.commitIndex || peer == containment.resolver?.source else {
-            return
-        }
+        guard snapshot.last.index > core.commitIndex || peer == askedSource else { return }
         if let job = snapshots.receiver.accept(part) {
             output.readerJobs.append(.snapshot(job))
         } else if !snapshots.receiver.isVerifying {
@@ -244,12 +242,16 @@ extension Replica {
 
     /// Whether a snapshot takes the member further than its own log.
     func lacks(_ snapshot: Snapshot) -> Bool {
-        snapshot.last.index > (containment.resolver == nil ? core.commitIndex : applied)
+        let isStuck: Bool = containment.resolver != nil || currentStall != nil
+        return snapshot.last.index > (isStuck ? applied : core.commitIndex)
     }
+
+    /// The member that this one has asked for a snapshot in place of committed entries.
+    private var askedSource: MemberID? { containment.resolver?.source ?? currentStall?.source }
 
     /// The member that may send this one a snapshot.
     private var snapshotSource: MemberID? {
-        core.role == .leader ? containment.resolver?.source : core.leader
+        core.role == .leader ? askedSource : core.leader
     }
 
     private mutating func acknowledge(_ snapshot: Snapshot, byteCount: Int, at now: Moment) {

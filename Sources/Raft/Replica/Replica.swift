@@ -99,6 +99,9 @@ package struct Replica: Sendable {
     // Members.
     var membership: MembershipState
 
+    /// What other members have sent about values, until the member takes the news.
+    var valueMessages: [(peer: MemberID, message: ValueMessage)] = []
+
     // Commands that crash members.
     let containment: ContainmentState
     var gating: ContainmentSummary = ContainmentSummary()
@@ -283,6 +286,10 @@ extension Replica {
             }
         case .promise, .entries: break
         case .haltReport(let report): receive(report, from: frame.peer, at: now)
+        case .value(let message):
+            if core.configuration.members.contains(where: { $0.id == frame.peer }) {
+                valueMessages.append((frame.peer, message))
+            }
         case .forward(let forward): try receive(forward, from: frame.peer, at: now)
         case .forwardAdmitted(let admitted): receive(admitted, from: frame.peer, at: now)
         case .bootstrap(let message): answer(message, from: frame.peer, at: now)

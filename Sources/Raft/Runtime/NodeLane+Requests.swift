@@ -74,6 +74,7 @@ extension NodeLane where Machine: ~Copyable {
             }
             containment.awaitSkip(completion)
         case .snapshot: member.replica?.wantSnapshot()
+        case .scrub: member.requestScrub()
         case .readSnapshot(let read): begin(read)
         case .transfer(let successor, let completion):
             transfer(to: successor, completion, at: now)
@@ -93,7 +94,7 @@ extension NodeLane where Machine: ~Copyable {
         case .withdrawProposal(let call), .withdrawRead(let call):
             early.withdraw(call)
             return take(request, at: now)
-        case .read(.stale, _, _), .status, .watch, .unwatch, .recordCommands, .snapshot,
+        case .read(.stale, _, _), .status, .watch, .unwatch, .recordCommands, .snapshot, .scrub,
             .readSnapshot, .transfer, .skipCommand,
             .changeMembers:
             return take(request, at: now)

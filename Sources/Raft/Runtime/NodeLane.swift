@@ -33,6 +33,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case unwatch(ObjectIdentifier)
         case recordCommands
         case snapshot
+        case scrub
         case readSnapshot(SnapshotRead)
         case transfer(MemberID?, TransferCompletion)
         case changeMembers([MembershipChange], after: LogIndex?, MembershipCompletion)
@@ -195,7 +196,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case .operate(_, _, let completion): completion(.failure(.rejected(rejection)))
         case .read(_, _, let reader): reader.failure(error)
         // All that had begun has been told.
-        case .withdrawProposal, .withdrawRead, .snapshot, .unwatch, .recordCommands: break
+        case .withdrawProposal, .withdrawRead, .snapshot, .scrub, .unwatch, .recordCommands: break
         case .watch(let watcher): watcher.onStop()
         case .status(let body): body(lastStatus.withLock { $0 })
         case .readSnapshot(let read): read.completion(nil)
@@ -268,7 +269,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         let nextCapture = capture(at: now)
         // Deferred work may move memory that a paused read points into.
         if mayHaveLeftovers, !isBeingRead { mayHaveLeftovers = applier.clearLeftovers() }
-        let valueWork: ValueWork? = hasValueFiles ? serveValues(at: now) : nil
+        let valueWork: ValueWork? =
+            hasValueFiles || member.hasValueMessages ? serveValues(at: now) : nil
         turnTimes.add(monotonicTime - now.monotonic)
         var deadline = member.nextDeadline(at: now)
         if let next = valueWork?.deadline { deadline = min(deadline ?? next, next) }

@@ -89,6 +89,9 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     /// Whether there is nothing more to do, be it because of a failure.
     var isFinished: Bool { failure != nil || remaining == 0 && begun == nil }
 
+    /// The offset of the command that has begun and not finished, if any.
+    var pausedOffset: UInt32? { begun == nil ? nil : count - remaining - 1 }
+
     /// Records every executed command of `entry` with its output. Call it before the first command.
     mutating func startRecording(_ entry: LogEntry) {
         recorded = RecordedEntry(entry)

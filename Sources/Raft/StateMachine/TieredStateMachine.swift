@@ -50,6 +50,37 @@ public protocol TieredStateMachine: StateMachine, ~Copyable {
     /// so before it applies the log. Rebuild what you can derive from other values, such as an index.
     /// - Returns: A description of each removed item, for an operator.
     mutating func removeUnreadableValues() -> [String]
+
+    /// The first machine version that all programs run only if they implement ``copies(of:)``.
+    ///
+    /// The default is `nil`: a member that cannot read a value then replaces its whole state.
+    /// Otherwise it repairs the value, and loads wait for that. It asks other members only while
+    /// this version or a later one is active.
+    static var valueRepairVersion: MachineVersion? { get }
+
+    /// Shows a search the addresses that the state holds, until it is complete.
+    ///
+    /// The member also calls this method while a command or a read is paused, and commands can run
+    /// between two calls.
+    /// - Parameters:
+    ///   - search: The search, which also keeps your position.
+    ///   - steps: About how many addresses to visit.
+    /// - Returns: Whether the search has ended.
+    func locate(_ search: ValueSearch, steps: Int) -> Bool
+
+    /// Returns the places where this state may have a value that another member has lost.
+    ///
+    /// That member's state can be older or newer. This method must not read from the disk. It is
+    /// also called on a member without a budget, and while a command is paused.
+    /// - Parameter locator: The other member's ``ValueDescription/locator``. Check its bounds.
+    func copies(of locator: [UInt8]) -> [ValueCopy]
+
+    /// Makes the paused command end as ``StateMachine/skip(_:_:)`` would have, at the next
+    /// ``StateMachine/proceed(_:)``.
+    ///
+    /// The only member of a group calls this method if the command waits for a lost value.
+    /// - Returns: `false` if the command has already changed the state. The member then rebuilds it.
+    mutating func abandonCommand() -> Bool
 }
 
 extension TieredStateMachine where Self: ~Copyable {
@@ -58,6 +89,18 @@ extension TieredStateMachine where Self: ~Copyable {
 
     /// Removes nothing, so a directory with a damaged value cannot be recovered.
     public mutating func removeUnreadableValues() -> [String] { [] }
+
+    /// Is `nil`, so damage makes the member replace its state.
+    public static var valueRepairVersion: MachineVersion? { nil }
+
+    /// Finds nothing.
+    public func locate(_ search: ValueSearch, steps: Int) -> Bool { true }
+
+    /// Returns no copies.
+    public func copies(of locator: [UInt8]) -> [ValueCopy] { [] }
+
+    /// Returns `false`.
+    public mutating func abandonCommand() -> Bool { false }
 
     /// The hooks through which the library calls a tiered state machine.
     public static var _tiering: _TieringSupport<Self>? {
@@ -68,7 +111,14 @@ extension TieredStateMachine where Self: ~Copyable {
             },
             preload: { machine, commands, now in machine.preload(commands, at: now) },
             maintain: { machine, steps in machine.maintain(steps) },
-            removeUnreadableValues: { machine in machine.removeUnreadableValues() })
+            removeUnreadableValues: { machine in machine.removeUnreadableValues() },
+            repairs: valueRepairVersion.map { version in
+                _TieringSupport<Self>.Repairs(
+                    version: version,
+                    locate: { machine, search, steps in machine.locate(search, steps: steps) },
+                    copies: { machine, locator in machine.copies(of: locator) },
+                    abandon: { machine in machine.abandonCommand() })
+            })
     }
 }
 
@@ -78,6 +128,26 @@ public struct _TieringSupport<Machine: StateMachine & ~Copyable>: Sendable {
         @Sendable (inout ByteReader, Bool, ValueFiles, Machine.Environment) throws(DecodingFailure)
         -> Machine
 
+    package struct Repairs: Sendable {
+        package let version: MachineVersion
+        package let locate: @Sendable (borrowing Machine, ValueSearch, Int) -> Bool
+        package let copies: @Sendable (borrowing Machine, [UInt8]) -> [ValueCopy]
+        package let abandon: @Sendable (inout Machine) -> Bool
+
+        package init(
+            version: MachineVersion,
+            locate: @escaping @Sendable (borrowing Machine, ValueSearch, Int) -> Bool,
+            copies: @escaping @Sendable (borrowing Machine, [UInt8]) -> [ValueCopy],
+            abandon: @escaping @Sendable (inout Machine) -> Bool
+        ) {
+            self.version = version
+            self.locate = locate
+            self.copies = copies
+            self.abandon = abandon
+        }
+    }
+
+    package let repairs: Repairs?
     package let create: @Sendable (ValueFiles, Machine.Environment) -> Machine
     package let restore: Restore
     package let preload: @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void
@@ -89,8 +159,9 @@ public struct _TieringSupport<Machine: StateMachine & ~Copyable>: Sendable {
         restore: @escaping Restore,
         preload: @escaping @Sendable (borrowing Machine, UpcomingCommands, ClusterTime) -> Void,
         maintain: @escaping @Sendable (inout Machine, Int) -> Bool,
-        removeUnreadableValues: @escaping @Sendable (inout Machine) -> [String]
+        removeUnreadableValues: @escaping @Sendable (inout Machine) -> [String], repairs: Repairs?
     ) {
+        self.repairs = repairs
         self.create = create
         self.restore = restore
         self.preload = preload

@@ -19,6 +19,7 @@ package struct LogReader: Sendable {
         case snapshot(SnapshotJob)
         /// Keep the bytes of a command for a bug report.
         case saveCommand(ByteReader, at: CommandPosition)
+        case scrub(ScrubJob)
     }
 
     /// Something to do with a snapshot.
@@ -38,6 +39,8 @@ package struct LogReader: Sendable {
         case verify(Snapshot)
         /// Keep none that comes before this, if it is what was written.
         case keepOnly(Snapshot)
+        /// Find the newest intact snapshot that does not name a value file, and that is not before an entry.
+        case find(without: UInt32, notBefore: LogIndex)
     }
 
     /// What makes a snapshot, one after the other.
@@ -85,6 +88,11 @@ package struct LogReader: Sendable {
         case snapshotCorrupt(Snapshot, RaftError)
         /// With what is wrong with it, if others are kept.
         case keptOnly(Snapshot, RaftError?)
+        /// Zero stands for the start of the log, and nil for no such snapshot.
+        case foundSnapshot(LogIndex?, without: UInt32)
+        /// The job needs a value that is being repaired. Submit it again soon.
+        case postponed(SnapshotJob)
+        case scrubbed(ScrubReport)
         case failed(RaftError)
     }
 
@@ -92,6 +100,9 @@ package struct LogReader: Sendable {
     private let identity: Identity
     private let options: WriteAheadLog.Options
     private var snapshots: SnapshotStore
+    private var scrub: ScrubReader
+    /// How often in a row the read of a backup has been postponed.
+    private var postponedCount: Int = 0
     /// Value files compete with the log for the disk, so it then goes without zeros under bulk writes.
     private let hasValueFiles: Bool
 
@@ -104,7 +115,9 @@ package struct LogReader: Sendable {
         self.identity = identity
         self.options = options
         hasValueFiles = values?.options != nil
-        snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: values)
+        let directory: ValueDirectory = values ?? ValueDirectory(fileSystem)
+        snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: directory)
+        scrub = ScrubReader(fileSystem: fileSystem, identity: identity, values: directory)
     }
 
     /// Does a job.
@@ -132,7 +145,10 @@ package struct LogReader: Sendable {
             // What is left over is removed at the next start.
             try? removeSegments(before: first)
             return .removedSegments
-        case .comeToRest: return .cameToRest
+        case .comeToRest:
+            scrub.close()
+            return .cameToRest
+        case .scrub(let job): return .scrubbed(scrub.run(job))
         case .digest(let index, let hash):
             return .digested(StateMark(index: index, hash: hash()))
         case .snapshot(let job): return run(job)
@@ -158,15 +174,23 @@ package struct LogReader: Sendable {
                 return .snapshotFailed(error)
             }
         case .read(let snapshot, let offset, let count, let member):
-            let bytes = (try? snapshots.read(snapshot, from: offset, count: count)) ?? []
-            return .snapshotRead(snapshot, from: offset, bytes, for: member)
+            let bytes: [UInt8]? = try? snapshots.read(snapshot, from: offset, count: count)
+            // The sender retransmits the part.
+            if bytes == nil, snapshots.awaitsRepair { return nil }
+            return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
         case .close(let index):
             snapshots.close(index)
             return nil
         case .lend(let index, let offset, let count):
+            let attempts: Int = exchange(&postponedCount, with: 0)
             do throws(RaftError) {
                 return .snapshotLent(try snapshots.lend(index, from: offset, count: count))
             } catch {
+                // For about three seconds.
+                if snapshots.awaitsRepair, attempts < 150 {
+                    postponedCount = attempts + 1
+                    return .postponed(job)
+                }
                 return error.code == .logDamaged
                     ? .snapshotDamaged(index, error) : .snapshotLent(nil)
             }
@@ -179,13 +203,17 @@ package struct LogReader: Sendable {
             do throws(RaftError) { try snapshots.adopt(snapshot) } catch {
                 return .snapshotAdopted(snapshot, error)
             }
+            scrub.noteNewSnapshot(at: snapshot.last.index)
             return .snapshotAdopted(snapshot, nil)
         case .verify(let snapshot):
             do throws(RaftError) { try snapshots.verify(snapshot) } catch {
                 return .snapshotCorrupt(snapshot, error)
             }
             return nil
+        case .find(let file, let base):
+            return .foundSnapshot(snapshots.find(without: file, notBefore: base), without: file)
         case .keepOnly(let snapshot):
+            scrub.releaseDeletedFiles()
             do throws(RaftError) { try snapshots.keepOnly(snapshot) } catch {
                 return .keptOnly(snapshot, error)
             }
@@ -215,7 +243,10 @@ package struct LogReader: Sendable {
         case .append(let part): return try append(part, marks: nil)
         case .beginManifest(let origin): try snapshots.beginManifest(origin)
         case .appendToManifest(let part, let marks): return try append(part, marks: marks)
-        case .finish: return try snapshots.finish().map { .snapshotFinished($0, $1) }
+        case .finish:
+            guard let (snapshot, state) = try snapshots.finish() else { return nil }
+            scrub.noteNewSnapshot(at: snapshot.last.index)
+            return .snapshotFinished(snapshot, state)
         case .abandon: snapshots.abandon()
         }
         return nil

@@ -50,7 +50,7 @@ struct SnapshotLoader {
                 {
                     throw error
                 }
-                if case .success = restored { values.clearSuspects() }
+                if case .success = restored, !values.damage.isEnabled { values.clearSuspects() }
                 newest = Loaded(snapshot: saved.snapshot, origin: saved.origin, restored: restored)
             } catch {
                 // Another program's, or another cluster's, is no reason to take the one before.

@@ -308,6 +308,7 @@ extension SnapshotStore {
     mutating func lend(
         _ index: LogIndex, from offset: Int, count: Int
     ) throws(RaftError) -> [UInt8] {
+        manifests.awaitsRepair = false
         if !loans.contains(index),
             let bytes = try manifests.read(
                 index, from: offset, count: count, isForClient: true, in: fileSystem, values)
@@ -319,6 +320,7 @@ extension SnapshotStore {
 
     /// Reads a part of a snapshot for another member.
     mutating func read(_ snapshot: Snapshot, from offset: Int, count: Int) throws -> [UInt8] {
+        manifests.awaitsRepair = false
         // A manifest may have replaced the file of the same snapshot.
         if values.options != nil || snapshot.manifestBytes != nil,
             let bytes = try manifests.read(
@@ -331,6 +333,22 @@ extension SnapshotStore {
         var bytes: [UInt8] = []
         _ = try fileSystem.read(file, at: offset, count: count, into: &bytes)
         return bytes
+    }
+
+    /// Whether the last read of a snapshot has failed on a value that is being repaired.
+    var awaitsRepair: Bool { manifests.awaitsRepair }
+
+    /// The newest intact snapshot that does not name a value file; zero for the start of the log, or nil.
+    func find(without file: UInt32, notBefore base: LogIndex) -> LogIndex? {
+        guard let indexes = try? Self.indexes(in: fileSystem) else { return nil }
+        let found: LogIndex? = indexes.first { index in
+            guard index >= base,
+                let saved = try? Self.open(
+                    Self.path(index), in: fileSystem, identity: identity, values: values)
+            else { return false }
+            return saved.local?.files.contains { $0.number == file } != true
+        }
+        return found ?? (base == .zero ? .zero : nil)
     }
 
     /// Deletes the value files that only a cancelled transfer has kept.

@@ -149,6 +149,7 @@ extension WireMessage {
         case .stateMark:
             .stateMark(StateMark(index: try LogIndex(from: &r), hash: try r.read()))
         case .haltReport: .haltReport(try HaltReport(from: &r))
+        case .value: .value(try ValueMessage(from: &r))
         case .membership: .membership(try MembershipMessage(from: &r))
         }
     }

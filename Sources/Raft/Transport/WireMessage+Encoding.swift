@@ -31,6 +31,8 @@ extension WireMessage {
         case transferVoteRequest = 25
         case membership = 26
         case haltReport = 27
+        /// Sent only from ``TieredStateMachine/valueRepairVersion`` on.
+        case value = 28
     }
 
     /// Encodes the message with its header.
@@ -87,6 +89,9 @@ extension WireMessage {
         case .haltReport(let report):
             Self.write(.haltReport, header, to: &writer)
             report.write(to: &writer)
+        case .value(let message):
+            Self.write(.value, header, to: &writer)
+            message.write(to: &writer)
         case .membership(let message):
             Self.write(.membership, header, to: &writer)
             message.write(to: &writer)

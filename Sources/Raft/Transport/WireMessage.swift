@@ -16,11 +16,12 @@ package enum WireMessage: Sendable, Equatable {
     case stateMark(StateMark)
     case membership(MembershipMessage)
     case haltReport(HaltReport)
+    case value(ValueMessage)
 
     /// The connection it travels on.
     package var channel: Frame.Channel {
         switch self {
-        case .entries, .forward, .snapshotPart: .bulk
+        case .entries, .forward, .snapshotPart, .value: .bulk
         case .message, .promise, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
             .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport:
             .control
@@ -37,7 +38,8 @@ extension WireMessage {
         case .entries(let header, let entries):
             .receivedEntries(header, entries.map(\.stub), from: sender)
         case .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
-            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport:
+            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport,
+            .value:
             nil
         }
     }

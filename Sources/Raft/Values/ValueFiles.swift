@@ -21,6 +21,14 @@ public final class ValueFiles {
 
     let owner: ValueJob.Owner
     let options: ValueOptions
+    /// The part of ``ValueOptions/chunkBytes`` and ``ValueOptions/bufferBytes`` that this state may use.
+    private(set) var share: (chunkBytes: Int, bufferBytes: Int)
+    var damaged: DamagedValues = DamagedValues()
+    var released: ReleasedValues = ReleasedValues()
+    /// Whether the group has no other member, as of the last repair.
+    var isAlone: Bool = false
+    /// The value whose blocking read has set ``failure``.
+    private(set) var failedValue: DamagedValue?
     var buffer: ValueBuffer = ValueBuffer()
     var ledger: ValueLedger = ValueLedger()
     var loads: ValueLoads = ValueLoads()
@@ -38,6 +46,7 @@ public final class ValueFiles {
     init(_ directory: ValueDirectory, _ options: ValueOptions) {
         owner = ValueJob.Owner(directory)
         self.options = options
+        share = (options.chunkBytes, options.bufferBytes)
         pace = CompactionPace(bytesPerSecond: options.compactionBytesPerSecond)
         allowance = min(options.budget.cacheBytes, options.budget.bytes)
     }
@@ -54,6 +63,16 @@ public final class ValueFiles {
         (statistics.fileBytes, statistics.liveBytes) = (ledger.fileBytes, ledger.liveBytes)
         statistics.writtenBytes = UInt64(buffer.appendedBytes)
         allowance = options.budget.report(statistics, of: owner)
+    }
+
+    /// Divides the buffers, open files and released addresses among the states that share the budget.
+    func divideResources() {
+        let count: Int = max(1, budget.stateCount)
+        let chunk: Int = min(options.chunkBytes, max(32 << 10, budget.bytes / 32 / count))
+        share = (chunk, min(options.bufferBytes, max(2 * chunk, 4 * options.bufferBytes / count)))
+        owner.directory.limitIdleHandles(to: min(128, max(4, 512 / count)))
+        guard owner.directory.damage.isEnabled else { return }
+        released.capacity = min(1 << 16, max(256, budget.bytes / 4096 / count))
     }
 
     // MARK: Writing
@@ -77,7 +96,7 @@ public final class ValueFiles {
 
     private func store(_ fill: (inout ByteWriter) -> Void) -> ValueAddress {
         let address: ValueAddress = buffer.append(
-            chunkBytes: options.chunkBytes, newFile: owner.directory.takeNumber, fill)
+            chunkBytes: share.chunkBytes, newFile: owner.directory.takeNumber, fill)
         ledger.grow(address.file, by: Int(address.length))
         ledger.count(address, 1)
         let limit: Int = min(
@@ -99,7 +118,7 @@ public final class ValueFiles {
     }
 
     /// Whether the disk is behind. Stop appending, except during a snapshot, until this is `false`.
-    public var isBackedUp: Bool { buffer.unwrittenBytes >= options.bufferBytes }
+    public var isBackedUp: Bool { buffer.unwrittenBytes >= share.bufferBytes }
 
     /// Adds a reference to a value, for example because a key was copied.
     public func retain(_ address: ValueAddress) { ledger.count(address, 1) }
@@ -107,7 +126,11 @@ public final class ValueFiles {
     /// Drops a reference to a value. Release each address as often as it was retained.
     ///
     /// A snapshot that has already begun can still read the value and refer to it.
-    public func release(_ address: ValueAddress) { ledger.count(address, -1) }
+    public func release(_ address: ValueAddress) {
+        ledger.count(address, -1)
+        released.add(address)
+        if !damaged.isEmpty { damaged.noteRelease(of: address) }
+    }
 
     /// Reads an address that ``ManifestWriter`` has written, and retains it.
     /// - Throws: If the bytes are not the address of a value in this member's files.
@@ -132,19 +155,54 @@ public final class ValueFiles {
         loads.add(ValueLoads.Load(address: address, completion: completion))
     }
 
+    /// Reads a value in the background, as ``load(_:_:)`` does.
+    /// - Parameters:
+    ///   - address: The address of a value that is retained.
+    ///   - owner: An object that leads you to the value if it is damaged: see ``ValueSearch/owners``.
+    ///   - completion: Gets the value, or `nil` if it could neither be read nor repaired in time.
+    public func load(
+        _ address: ValueAddress, for owner: AnyObject, _ completion: @escaping ([UInt8]?) -> Void
+    ) {
+        loads.add(ValueLoads.Load(address: address, owner: owner, completion: completion))
+    }
+
     /// The size of the values that are being loaded, in bytes.
     public var loadingBytes: Int { loads.byteCount }
 
     /// Reads a value at once. The event loop waits for the disk, so prefer ``load(_:_:)``.
     /// - Returns: The value, or `nil` if it could not be read: see ``hasFailed``.
-    public func read(_ address: ValueAddress) -> [UInt8]? {
+    public func read(_ address: ValueAddress) -> [UInt8]? { read(address) { _ in false } }
+
+    /// Reads a value at once, and corrects it if one of its bits has flipped.
+    /// - Parameters:
+    ///   - address: The address of a value that is retained.
+    ///   - isValue: Verifies the correction: see ``ValueDescription/isValue``.
+    /// - Returns: The value, or `nil` if it could not be read: see ``hasFailed``.
+    public func read(_ address: ValueAddress, isValue: ([UInt8]) -> Bool) -> [UInt8]? {
         if !isRestoring { statistics.blockingLoads += 1 }
         guard failure == nil else { return nil }
         if let bytes = buffer.bytes(at: address) { return bytes }
         do throws(RaftError) { return try owner.directory.read(address) } catch {
-            failure = error
+            guard owner.directory.damage.isEnabled, !isRestoring else {
+                failure = error
+                return nil
+            }
+            let value: DamagedValue = damaged.add(address, error)
+            if let guess = owner.directory.guess(address), isValue(guess) {
+                owner.directory.damage.setPatch(guess, for: address)
+                return guess
+            }
+            (failure, failedValue) = (error, value)
             return nil
         }
+    }
+
+    /// Whether this is the only member of its group, and has a damaged value that it cannot repair.
+    public var hasLostValues: Bool { isAlone && damaged.lostCount > 0 }
+
+    /// Whether a value is one of those of ``hasLostValues``. Do not propose commands that need it.
+    public func isLost(_ address: ValueAddress) -> Bool {
+        isAlone && damaged[address]?.isLost == true
     }
 
     /// Reads a value at once, only to verify it. Damage does not set ``hasFailed``.
@@ -166,7 +224,7 @@ public final class ValueFiles {
     /// - Returns: `false` if there is nothing to wait for. The disk may be full, so do not pause.
     @discardableResult
     public func suspendApplying() -> Bool {
-        isSuspended = !loads.isEmpty || isBackedUp && !isDiskFull
+        isSuspended = !loads.isEmpty || damaged.waiterCount > 0 || isBackedUp && !isDiskFull
         if isBackedUp { buffer.closeChunk() }
         return isSuspended
     }
@@ -182,13 +240,13 @@ public final class ValueFiles {
 
     /// Whether a value is in a file that is being compacted.
     public func needsMove(_ address: ValueAddress) -> Bool {
-        pace.isActive && ledger.isBeingCompacted(address.file)
+        pace.isActive && ledger.isBeingCompacted(address.file) && damaged[address]?.isLost != true
     }
 
     /// Whether compaction may start to move another value now. This bounds its rate and memory.
     public var mayMove: Bool {
         // Above the limit for appends, so that a flood of writes cannot starve compaction.
-        pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < 2 * options.bufferBytes
+        pace.hasCredit && buffer.unwrittenBytes + loads.byteCount < 2 * share.bufferBytes
     }
 
     /// Stores another copy of a value for compaction, and releases the old one.
@@ -199,7 +257,7 @@ public final class ValueFiles {
     public func move(_ address: ValueAddress, _ bytes: [UInt8]) -> ValueAddress {
         pace.spend(bytes.count)
         statistics.compactedBytes += UInt64(bytes.count)
-        release(address)
+        ledger.count(address, -1)
         return store { $0.bytes.append(contentsOf: bytes) }
     }
 

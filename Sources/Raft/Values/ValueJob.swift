@@ -10,6 +10,10 @@ package struct ValueJob: Sendable {
         case write([ValueChunk])
         /// Only finds out how much space is free.
         case measure
+        /// Reads a damaged value again.
+        case inspect(ValueAddress)
+        case rewrite(ValueAddress, [UInt8])
+        case clearSuspects
     }
 
     /// The outcome of a job.
@@ -18,6 +22,9 @@ package struct ValueJob: Sendable {
             case loaded([(number: UInt64, bytes: Result<[UInt8], RaftError>)])
             case written(FileError?, freeBytes: Int?)
             case measured(freeBytes: Int?)
+            case inspected(ValueAddress, guess: [UInt8]?)
+            case rewritten(ValueAddress)
+            case clearedSuspects
         }
 
         let owner: Owner
@@ -59,6 +66,14 @@ package struct ValueJob: Sendable {
             }
             return Done(owner: owner, outcome: .written(nil, freeBytes: directory.freeBytes))
         case .measure: return Done(owner: owner, outcome: .measured(freeBytes: directory.freeBytes))
+        case .inspect(let address):
+            return Done(owner: owner, outcome: .inspected(address, guess: directory.guess(address)))
+        case .rewrite(let address, let bytes):
+            directory.rewrite(bytes, at: address)
+            return Done(owner: owner, outcome: .rewritten(address))
+        case .clearSuspects:
+            directory.clearSuspects()
+            return Done(owner: owner, outcome: .clearedSuspects)
         }
     }
 }

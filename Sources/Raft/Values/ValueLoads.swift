@@ -4,6 +4,10 @@
 struct ValueLoads {
     struct Load {
         let address: ValueAddress
+        /// See ``ValueSearch/owners``.
+        var owner: AnyObject?
+        /// False if the load fails at once when the value is damaged.
+        var awaitsRepair: Bool = true
         let completion: ([UInt8]?) -> Void
         /// When its job was handed out.
         var start: MonotonicTime = .zero

@@ -14,10 +14,14 @@ package struct ValueWork {
 /// Only the ``Applier`` refers to it, so it ends with the state, whoever else still holds the files.
 final class ValueService {
     let files: ValueFiles
+    /// nil unless the state machine can describe damaged values.
+    let repairs: RepairService?
+    /// The paused command whose skip is in the log, until that is durable.
+    var skippedCommand: CommandPosition?
     /// True until the first snapshot begins, if the state came from a snapshot that holds its values itself.
     private(set) var needsManifest: Bool = false
-    /// For each preloaded entry that has not begun, the number below which its loads are.
-    private var preloads: Queue<(index: LogIndex, end: UInt64)> = Queue()
+    /// For each preloaded entry that has not begun, the numbers of its loads.
+    private var preloads: Queue<(index: LogIndex, loads: Range<UInt64>)> = Queue()
     /// The number of appended bytes that the manifest in progress waits for; nil while parts are being written.
     private var manifestEnd: Int?
     /// The size of the files that the snapshot in progress no longer names.
@@ -31,11 +35,14 @@ final class ValueService {
 
     init(_ directory: ValueDirectory, _ options: ValueOptions) {
         files = ValueFiles(directory, options)
+        repairs = directory.damage.isEnabled ? RepairService(files) : nil
+        repairs?.takeFindings()
     }
 
     deinit {
         files.options.budget.close(files.owner)
         files.failure = RaftError(.inputOutput, "the state has been discarded")
+        repairs?.repairer.close()
         for load in files.loads.finishAll() { load.completion(nil) }
     }
 
@@ -62,13 +69,17 @@ final class ValueService {
     func preload(_ index: LogIndex, _ body: () -> Void) {
         let start: UInt64 = files.loads.nextNumber
         body()
-        if files.loads.nextNumber > start { preloads.append((index, files.loads.nextNumber)) }
+        let end: UInt64 = files.loads.nextNumber
+        if end > start { preloads.append((index, start..<end)) }
     }
 
     /// Whether an entry should not begin or continue yet. Until it has begun, reads can be answered.
     func holds(_ index: LogIndex) -> Bool {
         if files.isSuspended || files.hasFailed { return true }
-        while let first = preloads.first, files.loads.hasFinished(before: first.end) {
+        if skippedCommand != nil || !files.damaged.isEmpty && repairs?.holds(index) == true {
+            return true
+        }
+        while let first = preloads.first, files.loads.hasFinished(before: first.loads.upperBound) {
             preloads.removeFirst(1)
         }
         return preloads.first.map { $0.index <= index } ?? false
@@ -82,8 +93,13 @@ final class ValueService {
         var hasFinishedLoads: Bool = false
         while files.loads.hasUnsent {
             let fromDisk: [ValueJob.Load] = files.loads.takeUnsent(at: now).filter { load in
-                guard let bytes = files.buffer.bytes(at: load.address) else { return true }
-                finish(load.number, .success(bytes), at: now)
+                if let bytes = files.buffer.bytes(at: load.address) {
+                    finish(load.number, .success(bytes), at: now)
+                } else if let known = files.damaged[load.address] {
+                    finish(load.number, .failure(known.error), at: now)
+                } else {
+                    return true
+                }
                 hasFinishedLoads = true
                 return false
             }
@@ -112,6 +128,9 @@ final class ValueService {
             writeOutcome = .some(error)
             measured(freeBytes)
         case .measured(let freeBytes): measured(freeBytes)
+        case .inspected(let address, let guess): repairs?.repairer.inspected(address, guess: guess)
+        case .rewritten(let address): repairs?.repairer.written(address)
+        case .clearedSuspects: break
         }
     }
 
@@ -127,13 +146,28 @@ final class ValueService {
         files.statistics.loadTimes.add(now - load.start)
         // A file that has no live value any more may have been deleted meanwhile.
         if case .failure(let error) = bytes, files.ledger.hasLiveValues(in: load.address.file) {
-            files.failure = files.failure ?? error
+            if let repairs, load.awaitsRepair {
+                return holdPreload(of: number, for: repairs.repairer.park(load, error, at: now))
+            } else if repairs != nil {
+                files.damaged.add(load.address, error)
+            } else {
+                files.failure = files.failure ?? error
+            }
         }
         load.completion(try? bytes.get())
     }
 
+    /// Keeps the entry that has preloaded a damaged value from beginning, so that reads continue during the repair.
+    private func holdPreload(of number: UInt64, for value: DamagedValue) {
+        guard value.failedAttempts == 0, value.heldEntry == nil, !value.waiters.isEmpty else {
+            return
+        }
+        value.heldEntry = preloads.elements.first { $0.loads.contains(number) }?.index
+    }
+
     /// Tells the member what it has to know, and starts a compaction if one is due.
     func inform(_ member: inout Member, at now: Moment) {
+        member.scrub.hasValueFiles = true
         if let error = writeOutcome.take() { member.valuesWritten(error, at: now) }
         if space.takeNews() { guardReserve(of: &member, at: now) }
         let isShort: Bool = member.isShortOfRoom
@@ -166,7 +200,12 @@ final class ValueService {
         let smallest: Int = files.options.fileBytes.lowerBound
         let unfinished: Int = files.buffer.activeBytes + files.buffer.unwrittenBytes
         let tolerated: Int = max(files.ledger.liveBytes / 8, 2 * smallest)
-        let suspects: [UInt32] = files.owner.directory.suspects
+        files.divideResources()
+        let directory: ValueDirectory = files.owner.directory
+        let suspects: [UInt32] =
+            repairs == nil ? directory.suspects : directory.damage.unwritableFiles
+        // No pass can empty the file of a lost value.
+        let lost: Set<UInt32> = Set(files.damaged.all.lazy.filter(\.isLost).map(\.address.file))
         if suspects.contains(where: { $0 == files.buffer.activeFile }) { files.buffer.seal() }
         let spare: Int = space.spareBytes(sharedBy: files.budget.stateCount, isShort: isShort)
         // After a pass, the others get their turn.
@@ -175,7 +214,8 @@ final class ValueService {
             && files.budget.claimReserve(for: files.owner)
         let isDue: Bool = files.ledger.chooseFiles(
             required: suspects, smallestFile: smallest, isShortOfSpace: isShort,
-            budget: usesReserve ? space.reservedBytes : spare, except: files.buffer.isUnfinished)
+            budget: usesReserve ? space.reservedBytes : spare
+        ) { files.buffer.isUnfinished($0) || lost.contains($0) }
         if isDue { files.pace.begin() }
         holdsReserve = usesReserve && isDue
         if !holdsReserve { files.budget.releaseReserve(of: files.owner) }
@@ -191,7 +231,7 @@ final class ValueService {
 
     /// False until compaction has emptied the suspect files: a new manifest would be as damaged as the last.
     var canBeginSnapshot: Bool {
-        !files.options.writesManifests
+        !files.options.writesManifests || repairs != nil
             || !files.owner.directory.suspects.contains(where: files.ledger.hasLiveValues)
     }
 

@@ -95,6 +95,8 @@ extension ProfileField {
         ProfileField("valueFiles.redrawOneIn", \.valueFiles.redrawOneIn),
         ProfileField("valueFiles.fileBytes", \.valueFiles.fileBytes),
         ProfileField("valueFiles.delay", \.valueFiles.delay),
+        ProfileField("valueFiles.scrubInterval", \.valueFiles.scrubInterval),
+        ProfileField("valueFiles.damagesMajority", \.valueFiles.damagesMajority),
     ]
 
     private static let faults = [

@@ -17,6 +17,9 @@ final class Healer: GroupPart {
         for member in members {
             if core.contains(where: { $0 === member }) {
                 mend(member)
+            } else if member === group.values.keeper {
+                // The others may need its values.
+                mend(member)
             } else if member.trouble.loss != nil {
                 // Nothing is asked of it, and it must not do what it must not.
                 mend(member)

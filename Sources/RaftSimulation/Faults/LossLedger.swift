@@ -39,6 +39,8 @@ final class LossLedger: GroupPart {
     func mayDestroy(_ member: SimulatedMember) -> Bool {
         // Before that, nobody could join the others in its place: the founding would never end.
         guard isBootstrapped, !member.isSpare, !member.isLost else { return false }
+        // The only intact copy of a value may be on any member.
+        guard !profile.valueFiles.damagesMajority else { return false }
         guard member.trouble.loss == nil else { return true }
         let isAllowed = hitMembers.count < profile.faults.budget.losses(of: profile.members)
         if !isAllowed { mark(.budgetSpent) }

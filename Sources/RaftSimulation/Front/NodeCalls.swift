@@ -21,6 +21,7 @@ package protocol EventLoopServer: AnyObject {
 enum AdminCall {
     case status((NodeStatus) -> Void)
     case takeSnapshot
+    case scrub
     case readSnapshot(LogReader.SnapshotJob, ([UInt8]?) -> Void)
     case transfer(MemberID?, (Result<MemberID, TransferError>) -> Void)
     case changeMembers(

@@ -23,6 +23,7 @@ final class ServerDriver: GroupPart {
             calls.statuses.append(body)
             reportStatus(of: member, moment)
         case .takeSnapshot: group.snapshots.requestSnapshot(on: member)
+        case .scrub: member.process.requestScrub()
         case .readSnapshot(let job, let completion):
             calls.snapshotReads.append((job, completion))
             if calls.snapshotReads.count == 1 { readNextSnapshotPart(member, calls) }

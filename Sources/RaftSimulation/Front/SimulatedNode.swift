@@ -72,6 +72,8 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
 
     package func takeSnapshot() { calls.queued.append(.admin(.takeSnapshot)) }
 
+    package func scrub() { calls.queued.append(.admin(.scrub)) }
+
     package func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void
     ) {

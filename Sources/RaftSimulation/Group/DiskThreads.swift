@@ -155,10 +155,15 @@ final class DiskThreads: GroupPart {
             guard error == nil else { break }
             mark(.keptOneSnapshot)
             member.ownSnapshots = min(member.ownSnapshots, 1)
+        case .foundSnapshot(let index, _):
+            guard index != nil else { break }
+            mark(.valueRebuiltFromLog)
+            member.ownSnapshots = min(member.ownSnapshots, 1)
         case .failedToPrepareSegment, .removedSegments, .cameToRest, .digested, .snapshotAppended,
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotLent, .snapshotDamaged,
             .snapshotReceived,
-            .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed:
+            .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed, .scrubbed,
+            .postponed:
             break
         }
     }

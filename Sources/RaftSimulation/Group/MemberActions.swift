@@ -125,6 +125,8 @@ final class MemberActions: GroupPart {
             fail(
                 "every state can be written to a snapshot and read back",
                 found: "on member \(member.id), \(problem)", expected: "a snapshot")
+        case .diskTrouble(let text) where text.hasPrefix(NodeEvent.valuesRepaired):
+            mark(.valueRepairedInPlace)
         case .diskTrouble: member.hadDiskTrouble = true
         case .snapshotTaken(let index, let byteCount):
             mark(.snapshotTaken)

@@ -21,6 +21,8 @@ final class Supervisor: GroupPart {
         configuration.options = profile.options
         configuration.applySliceBytes = profile.member.applySliceBytes
         configuration.segmentBytes = profile.member.segmentBytes
+        let interval: Interval = profile.valueFiles.scrubInterval
+        configuration.scrubInterval = interval.nanoseconds == 0 ? nil : interval
         return configuration
     }
 
@@ -28,8 +30,10 @@ final class Supervisor: GroupPart {
     private func process(of member: SimulatedMember) -> Member {
         let random = SplitMix64(seed: member.random.next())
         var secrets = random.split("secret")
+        var configuration: NodeConfiguration = member.process.configuration
+        configuration.scrubRate = ScrubRate(bytesPerSecond: 1 << 20)
         return Member(
-            member.process.configuration, abilities: Abilities(machine: group.versions(of: member)),
+            configuration, abilities: Abilities(machine: group.versions(of: member)),
             isCommand: machines.commandCheck, logOptions: group.logOptions,
             location: member.disk.location, random: random, secret: secrets.next())
     }

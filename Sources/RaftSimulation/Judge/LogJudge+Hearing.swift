@@ -76,7 +76,7 @@ extension WireMessage {
         case .message(.preVoteRequest), .message(.commitNotice), .message(.readIndexRequest),
             .message(.readIndexReply), .message(.transferRequest), .message(.timeoutNow), .entries,
             .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer, .snapshotPart,
-            .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .membership:
+            .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value, .membership:
             nil
         }
     }

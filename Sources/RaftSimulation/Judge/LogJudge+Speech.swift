@@ -44,7 +44,8 @@ extension LogJudge {
             isKept = durable.hardState.term >= other.term
             checkCommit(saidIn: other, by: member)
         case .entries, .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
-            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .membership:
+            .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value,
+            .membership:
             break
         }
         if !isKept {

@@ -129,6 +129,7 @@ extension SimulationRecorder {
             begin(member, isRead: true, "remove segments before \(first)", now)
         case .saveCommand(_, let position):
             begin(member, isRead: true, "save command \(position)", now)
+        case .scrub: begin(member, isRead: true, "scrub", now)
         case .comeToRest: begin(member, isRead: true, "wait for earlier jobs", now)
         case .digest(let index, _):
             begin(member, isRead: true, "hash the state after entry \(index)", now)

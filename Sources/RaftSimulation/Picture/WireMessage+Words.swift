@@ -67,6 +67,10 @@ extension WireMessage {
         case .snapshotRequest(let request):
             FrameWords(
                 .append, "request a snapshot at entry \(request.needed) or later", request.term)
+        case .value(.request(let address, _)):
+            FrameWords(.append, "request a value of \(address.length) bytes", nil)
+        case .value(.reply(_, _, let bytes)):
+            FrameWords(.append, "reply with a value of \(bytes.count) bytes", nil)
         case .haltReport(let report):
             FrameWords(.heartbeat, "halt report at entry \(report.applied)", report.term)
         case .stateMark(let mark):
@@ -99,6 +103,7 @@ extension LogReader.SnapshotJob {
         case .receive(_, let offset): "write a received snapshot from byte \(offset)"
         case .adopt(let snapshot): "adopt the snapshot after \(snapshot.last.words)"
         case .verify(let snapshot): "verify the snapshot after \(snapshot.last.words)"
+        case .find(let file, _): "find a snapshot without value file \(file)"
         case .keepOnly(let snapshot): "keep only the snapshot after \(snapshot.last.words)"
         }
     }

@@ -60,7 +60,7 @@ struct SnapshotChecker {
                 found: "\(id) installs the snapshot at \(snapshot.last.index)",
                 expected: "at least \(neededIndex)")
         case .write(.abandon): abandoned()
-        case .write, .read, .close, .lend, .verify, .keepOnly: break
+        case .write, .read, .close, .lend, .verify, .keepOnly, .find: break
         }
     }
 

@@ -122,6 +122,7 @@ struct TraceText {
         case .snapshotRequest: return "snapshot?"
         case .stateMark: return "checksum"
         case .haltReport: return "halt"
+        case .value: return "value"
         case .membership: return "members"
         case .timeoutNow: return "timeout now"
         case .transferRequest: return "transfer?"

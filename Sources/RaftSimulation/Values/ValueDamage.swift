@@ -24,9 +24,12 @@ extension SimulatedDisk {
     }
 
     /// Whether a manifest refers to a value that cannot be read.
-    var hasDamagedValues: Bool {
+    var hasDamagedValues: Bool { hasDamagedValues(in: SnapshotFiles(disk: self).indexes) }
+
+    /// The same for some of the snapshots.
+    func hasDamagedValues(in indexes: some Sequence<LogIndex>) -> Bool {
         let files: SnapshotFiles = SnapshotFiles(disk: self)
-        return files.indexes.contains { index in
+        return indexes.contains { index in
             files.manifest(at: index)?.addresses.contains { address in
                 let file: SimulatedFile? = durableFile(address.path)
                 return address.value(in: file?.durable) == nil

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+public import Raft
 
 /// The memory budgets and value files of simulated members. It affects only a `TieredStateMachine`.
 ///
@@ -18,6 +18,13 @@ public struct ValueFileProfile: Hashable, Sendable {
     public var fileBytes: Int = 4096
     /// The time to read or write a batch of values.
     public var delay: Delay = .microseconds(20, 1000, oddOneIn: 50, stretch: 50)
+
+    /// The time between two scrubs of a member, or zero for none.
+    public var scrubInterval: Interval = Interval(nanoseconds: 0)
+    /// Whether damage hits the values of all members but the first, and nothing else.
+    ///
+    /// The state machine needs a `valueRepairVersion`, and the members must not change.
+    public var damagesMajority: Bool = false
 
     /// Creates a profile in which all members keep their states in memory.
     public init() {}

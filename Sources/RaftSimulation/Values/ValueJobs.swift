@@ -8,15 +8,40 @@ final class ValueJobs: GroupPart {
     /// - Returns: False if the damage is left to hit its own place.
     func strikeValues(of member: SimulatedMember, _ damage: DiskDamage) -> Bool {
         var random: SplitMix64 = SplitMix64(seed: damage.choice).split("values")
+        let isMajority: Bool = profile.valueFiles.damagesMajority
         guard profile.valueFiles.isEnabled, damage.place == .log || damage.place == .snapshot,
-            random.below(3) > 0, group.losses.mayDestroy(member)
+            isMajority || random.below(3) > 0 && group.losses.mayDestroy(member)
         else { return false }
+        if isMajority { return strikeMajority(damage.kind, &random) }
         let paths: [String] = member.disk.damageValues(damage.kind, &random)
         guard !paths.isEmpty else { return false }
         mark(.valueFileDamaged)
         member.trouble.damagedValues += paths
         member.trouble.noteDamage(to: paths)
         return true
+    }
+
+    /// The member whose files stay intact if the profile damages a majority.
+    var keeper: SimulatedMember? { profile.valueFiles.damagesMajority ? members.first : nil }
+
+    /// Damages the values of all members but the ``keeper``, if that has them or can compute them.
+    private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
+        guard let keeper, keeper.takesPart, let safe = keeper.replica?.glance() else {
+            return false
+        }
+        var count: Int = 0
+        for member in members where member !== keeper {
+            guard member.takesPart, let glance = member.replica?.glance(),
+                glance.commitIndex <= min(safe.applied, safe.durableIndex)
+            else { continue }
+            let paths: [String] = (0...random.below(4)).flatMap { _ in
+                member.disk.damageValues(kind, &random)
+            }
+            member.trouble.damagedValues += paths
+            if !paths.isEmpty { count += 1 }
+        }
+        if count > 0 { mark(.valueFileDamaged) }
+        return count > 0
     }
 
     /// Whether the member must not apply anything until a job has finished.
@@ -31,7 +56,7 @@ final class ValueJobs: GroupPart {
 
     /// Does the value files' share of an iteration.
     func serveValues(_ member: SimulatedMember, _ moment: Moment) {
-        guard member.values.isActive else { return }
+        guard member.values.isActive || member.process.hasValueMessages else { return }
         let work: ValueWork = machines.serveValues(
             of: &member.process, on: member.position, isBeingRead: member.isBeingRead, at: moment)
         for job in work.jobs {
@@ -42,7 +67,7 @@ final class ValueJobs: GroupPart {
         if member.hasActions { _ = group.actions.carryOut(member, moment) }
         // A member that takes no part starts no loads. They end with its state or its process.
         member.nodeCalls?.awaitsValues =
-            work.hasMore || !member.values.jobs.isEmpty
+            work.hasMore || !member.values.jobs.isEmpty || member.process.hasDamagedValues
             || member.values.isActive && !member.takesPart
     }
 

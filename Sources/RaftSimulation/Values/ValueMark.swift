@@ -25,4 +25,8 @@ package enum ValueMark: Int, CaseIterable, Sendable {
     case valueDamageFound
     /// A member had an intact state again after that.
     case valueDamageRepaired
+    /// A member has written a value over its damaged copy.
+    case valueRepairedInPlace
+    /// A member has found a snapshot from which the log derives a lost value.
+    case valueRebuiltFromLog
 }

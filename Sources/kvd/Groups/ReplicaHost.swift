@@ -12,6 +12,8 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     let storedReplicas: [ReplicaName]
     private let options: ServerOptions
     private let budget: MemoryBudget?
+    /// All replicas of the node share it.
+    let scrubRate: ScrubRate
     private let directories: ReplicaDirectories<GroupsFolder>
     private let restored: RestoredSnapshots
     private let repairs: RepairFiles
@@ -38,6 +40,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     {
         self.options = options
         self.budget = budget
+        scrubRate = ScrubRate(bytesPerSecond: options.scrub.bytesPerSecond)
         self.loop = loop
         logger = log
         directories = ReplicaDirectories(in: options.dataDirectory)
@@ -163,6 +166,7 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
     func startReplica(_ launch: GroupLaunch) {
         var configuration: NodeConfiguration = options.nodeConfiguration(
             member: launch.name.member, budget: budget)
+        configuration.scrubRate = scrubRate
         // A node has many of them.
         configuration.options.windowBytes = ServerOptions.windowBytes / 4
         let count: Int = max(2, storedReplicas.count, nodes.count + 1, options.sharding.groupCount)
@@ -227,6 +231,7 @@ extension ServerOptions {
         configuration.options.core.usesLeases = usesLeases
         configuration.options.windowBytes = Self.windowBytes
         configuration.memoryBudget = budget
+        configuration.scrubInterval = scrub.interval
         residentMemory?.fit(&configuration.options, among: 1)
         configuration.options.snapshotLogBytes = snapshotLogBytes
         configuration.segmentBytes = min(configuration.segmentBytes, snapshotLogBytes)

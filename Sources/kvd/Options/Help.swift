@@ -120,6 +120,9 @@ enum Help {
                                       of it (default: all data stays in memory).
           --value-cache BYTES         With --resident-memory, the most memory for
                                       values (default: all that is free).
+          --evict-at-key-limit        With --resident-memory, evict keys by
+                                      --max-memory-policy when they take half of it,
+                                      instead of refusing new keys.
           --max-clients N             Maximum number of clients (default: 10000).
           --io-threads N|auto         Threads for client connections, 0 to 64; 0 serves
                                       them on the thread that applies the log. auto is
@@ -131,6 +134,9 @@ enum Help {
                                       size and the last snapshot (default: 32mb).
 
         Other options:
+          --scrub-interval DURATION   Verify and repair all files this often; 0 does so
+                                      only for kvcli check disk (default: 7d).
+          --scrub-rate BYTES          Bytes per second that this reads (default: 8mb).
           --config FILE               Read options from a file of "name = value" lines.
           --log-level LEVEL           debug, info, warning or error (default: info).
           --log-format FORMAT         text or json (default: text). Logs go to standard

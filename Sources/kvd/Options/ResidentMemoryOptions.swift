@@ -11,6 +11,8 @@ struct ResidentMemoryOptions: Equatable {
     let limit: Int
     /// The most memory for cached values; nil for all that is free.
     let cacheBytes: Int?
+    /// Whether the eviction policy applies at the limit on keys.
+    let evictsKeys: Bool
 
     static let names: [String] = ["resident-memory", "value-cache"]
     private static let smallestLimit: Int = 64 << 20
@@ -20,6 +22,9 @@ struct ResidentMemoryOptions: Equatable {
         let setting: Setting? = settings["resident-memory"]
         // As for --max-memory, 0 means no limit.
         guard let setting, case let limit = try setting.bytes(in: 0...(1 << 50)), limit > 0 else {
+            if let evicts = settings["evict-at-key-limit"], try evicts.truth() {
+                throw evicts.error("needs --resident-memory; without it, there is no limit on keys")
+            }
             guard let cache = settings["value-cache"] else { return nil }
             throw cache.error("needs --resident-memory; without it, all values stay in memory")
         }
@@ -28,6 +33,7 @@ struct ResidentMemoryOptions: Equatable {
         }
         self.limit = limit
         cacheBytes = try settings["value-cache"]?.bytes(in: 0...limit)
+        evictsKeys = try settings["evict-at-key-limit"]?.truth() ?? false
     }
 
     /// The flags that give another process the same options.
@@ -40,6 +46,7 @@ struct ResidentMemoryOptions: Equatable {
         gateway.maximumInFlightBytes = min(gateway.maximumInFlightBytes, limit / 32)
         gateway.historyBytes = min(gateway.historyBytes, limit / 64)
         gateway.dataset.maximumKeyBytes = limit / 2
+        gateway.dataset.evictsAtKeyLimit = evictsKeys
     }
 
     /// Reduces the log buffers of a member.

@@ -48,6 +48,7 @@ struct ServerOptions: Equatable {
     var residentMemory: ResidentMemoryOptions?
     /// After how many bytes of log a snapshot is taken.
     var snapshotLogBytes: Int
+    var scrub: ScrubOptions
     /// nil unless it was given: the library treats a limit that is set as a hard one.
     var clockJumpLimit: Interval?
     /// How long members hear nothing of a leader before they elect another, at least.
@@ -61,13 +62,14 @@ struct ServerOptions: Equatable {
 
     /// What can be set.
     static let names =
-        SentinelOptions.names + ShardingOptions.names + ResidentMemoryOptions.names + [
+        SentinelOptions.names + ShardingOptions.names + ResidentMemoryOptions.names
+        + ScrubOptions.names + [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
             "http-address", "advertise-peer-address", "advertise-client-address",
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
             "cluster-secret-file", "other-cluster-secret-file", "password-file", "join-user",
             "insecure", "snapshot-log", "clock-jump-limit", "election-timeout", "leases", "config",
-            "io-threads", "log-level", "max-memory-policy",
+            "io-threads", "log-level", "max-memory-policy", "evict-at-key-limit",
             "log-format",
         ] + TLSSettings.names
 
@@ -158,8 +160,14 @@ struct ServerOptions: Equatable {
         evictionPolicy =
             try settings["max-memory-policy"]?.choice(EvictionPolicy.self) ?? .noEviction
         residentMemory = try ResidentMemoryOptions(settings)
+        if residentMemory?.evictsKeys == true, evictionPolicy == .noEviction,
+            let setting = settings["evict-at-key-limit"]
+        {
+            throw setting.error("needs a --max-memory-policy that says which keys to evict")
+        }
         clientMemory = try Self.clientMemory(settings["client-memory"], under: residentMemory)
         snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40) ?? 32 << 20
+        scrub = try ScrubOptions(settings)
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")
         electionTimeout =
             try settings["election-timeout"]?.duration(in: 100...60_000, unit: "milliseconds")

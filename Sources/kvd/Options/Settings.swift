@@ -11,7 +11,9 @@ struct Settings {
     private(set) var warnings: [LogRecord] = []
 
     /// Flags that need no value.
-    private static let switches = ["insecure", "leases", "tls-optional", "yes"]
+    private static let switches = [
+        "evict-at-key-limit", "insecure", "leases", "tls-optional", "yes",
+    ]
     /// Set for children of `local-cluster`; not a setting.
     static let lifelineVariable = "KVD_LIFELINE_FD"
     /// The HTTP port that a child of `local-cluster` tries first; not a setting.

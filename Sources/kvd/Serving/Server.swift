@@ -141,6 +141,7 @@ final class Server: @unchecked Sendable {
             configuration.inquiryAddresses = options.inquiryAddresses
             replicas = try ReplicaHost(
                 options, budget: budget, transport: transport, loop: loop, log: log)
+            configuration.scrubRate = replicas.scrubRate
             node = try RaftNode(
                 configuration, environment: (), transport: replicas.host.primaryTransport,
                 fileSystem: files, loop: loop,

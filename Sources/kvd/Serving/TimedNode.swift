@@ -64,6 +64,8 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     func takeSnapshot() { node.takeSnapshot() }
 
+    func scrub() { node.scrub() }
+
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void
     ) {

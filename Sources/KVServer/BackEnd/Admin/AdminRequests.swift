@@ -64,6 +64,10 @@ final class AdminRequests {
         case .takeSnapshot:
             member.node.takeSnapshot()
             ticket.send(.output(.ok))
+        case .startScrub:
+            member.node.scrub()
+            ticket.send(.output(.ok))
+        case .scrubStatus: cluster.describeDisk(ticket)
         case .readSnapshot(let index, let offset, let count):
             operations.saves.release(index)
             member.node.readSnapshot(at: index, from: offset, count: count) { bytes in

@@ -111,6 +111,29 @@ struct ClusterRequests {
         }
     }
 
+    /// `KV.SCRUB STATUS`
+    func describeDisk(_ ticket: Ticket) {
+        member.node.status { status in
+            let disk: DiskHealth = status.disk
+            let fields: KeyValuePairs<String, Int> = [
+                "running": disk.scrubPercent == nil ? 0 : 1, "percent": disk.scrubPercent ?? 0,
+                "scrubs": disk.scrubCount,
+                "age_seconds": Int(disk.scrubAge.nanoseconds / 1_000_000_000),
+                "read_bytes": disk.scrubbedBytes, "found": disk.foundCount,
+                "repaired": disk.repairedCount, "repairing": disk.repairingCount,
+                "unrepaired": disk.unrepairedCount, "sent_bytes": disk.sentBytes,
+                "received_bytes": disk.receivedBytes,
+            ]
+            ticket.answer { writer, out in
+                writer.beginMap(fields.count, to: &out)
+                for (name, value) in fields {
+                    writer.bulk(name, to: &out)
+                    writer.integer(Int64(value), to: &out)
+                }
+            }
+        }
+    }
+
     /// `KV.GROUP SKIP`
     func skipCommand(at position: CommandPosition, _ ticket: Ticket) {
         member.node.skipCommand(at: position) { result in

@@ -194,11 +194,11 @@ final class BlockedClients {
         reads.add(for: blocked.ticket, consistency) { [self] store in
             guard commands[client.id] === blocked else { return }
             guard store.serves(blocked.ticket.route) else { return redirect(blocked) }
-            guard isLoaded(blocked, in: store) else { return blocked.pendingCheck = consistency }
-            guard !store.hasFailed else {
+            guard !store.hasFailed, blocked.lease?.hasFailed != true else {
                 end(blocked)
-                return blocked.ticket.refuse(KVError.valueUnreadable.text)
+                return blocked.ticket.refuse(store.unreadableError.text)
             }
+            guard isLoaded(blocked, in: store) else { return blocked.pendingCheck = consistency }
             if blocked.isRead, blocked.stage == .checking { resolveLastIDs(of: blocked, in: store) }
             for key in blocked.keys { queues.check(key, in: store) }
             guard queues.hasSomething(for: blocked) else { return wait(blocked) }

@@ -195,6 +195,7 @@ final class Watchers {
             }
         }
         guard isLoaded else {
+            if watcher.lease?.hasFailed == true { return watcher.client.send(.close) }
             watcher.lease?.onReady = { [weak client = watcher.client] in client?.schedule() }
             return
         }

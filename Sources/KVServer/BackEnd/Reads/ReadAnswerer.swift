@@ -93,15 +93,16 @@ final class ReadAnswerer {
     func continueLongRead(from store: borrowing KVStore) -> Bool {
         guard let read = longRead else { return true }
         if read.ticket.client.isOpen {
-            guard read.isLoaded(in: store) else { return false }
+            let isUnreadable: Bool = store.isTiered && store.takeSliceFailure()
+            guard isUnreadable || read.isLoaded(in: store) else { return false }
             let lookups = store.lookups.count
             var result: Result<[UInt8], KVError>?
-            if !store.hasFailed {
+            if !isUnreadable, !store.hasFailed {
                 result = read.proceed(in: store, at: member.clusterTime) {
                     memory.mayHold($0, read.ticket.client)
                 }
             }
-            if store.hasFailed { result = .failure(.valueUnreadable) }
+            if isUnreadable || store.hasFailed { result = .failure(store.unreadableError) }
             if read.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
             switch result {
             case nil: return false
@@ -137,6 +138,10 @@ final class ReadAnswerer {
         }
         let output = ticket.client.outputBytes
         guard output < maximumOutputBytes else { return false }
+        if lease?.hasFailed == true {
+            send(.reply(.error(store.unreadableError)), byteCount: 0, ticket)
+            return true
+        }
         let hasLoadedEnough: Bool = lease != nil && store.hasLoadedEnough(lease)
         if command.isLong(
             arguments.count, steps: hasLoadedEnough ? store.maximumReadSteps : LongRead.keysPerSlice

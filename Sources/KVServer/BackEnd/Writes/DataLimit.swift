@@ -55,6 +55,7 @@ final class DataLimit {
         self.writes = writes
         own = member.options.dataset.maximumBytes
         keys = KeyLimit(own: member.options.dataset.maximumKeyBytes)
+        keys.evicts = member.options.dataset.evictsAtKeyLimit
         policy = member.options.dataset.evictionPolicy
     }
 
@@ -100,6 +101,7 @@ final class DataLimit {
         share?.replicaCount = count
         share?.lag.mapOwners = slotOwners
         logsShare = !isDirectory
+        keys.evicts = limits.evictsAtKeyLimit
         if policy != limits.evictionPolicy { policy = limits.evictionPolicy }
         member.node.withStore { learn(from: $0) }
     }

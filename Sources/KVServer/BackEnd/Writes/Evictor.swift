@@ -35,9 +35,28 @@ final class Evictor {
         guard pendingBytes == 0 else { return pendingBytes }
         // The spare space lets many writes share one eviction.
         let target = limit - min(limit / 20, 1 << 20)
+        return propose { $0.datasetBytes + byteCount - target }
+    }
+
+    /// Proposes an eviction if the keys are near their limit, unless one is in flight.
+    /// - Returns: Whether writes can expect one to be applied soon.
+    func makeRoomForKeys() -> Bool {
+        guard isEnabled, let limit = dataLimit.keys.effective else { return false }
+        let excess: Int = dataLimit.keys.usedBytes - (limit - min(limit / 64, 1 << 20))
+        guard pendingBytes == 0, excess > 0 else { return pendingBytes > 0 && !hasFailed }
+        // Keys are chosen by the size of their data, which is taken to be proportional.
+        let freed: Int = propose { store in
+            Int(Double(excess) / Double(max(1, store.keyBytes)) * Double(store.datasetBytes)) + 1
+        }
+        return freed > 0 && !hasFailed
+    }
+
+    /// - Parameter excess: Returns the bytes of data to free.
+    /// - Returns: The bytes that the eviction is expected to free; 0 if none was proposed.
+    private func propose(_ excess: (borrowing KVStore) -> Int) -> Int {
         var generator = random ?? SplitMix64(seed: member.appliedIndex.rawValue)
         let eviction = member.node.inspect { store in
-            let excess = store.datasetBytes + byteCount - target
+            let excess: Int = excess(store)
             return excess <= 0
                 ? nil
                 : EvictionSample.command(
@@ -53,10 +72,12 @@ final class Evictor {
     /// Evicts without a write if the data exceeds the limit, as it does after the limit was lowered. Only the leader does so.
     func enforceLimit() {
         guard isEnabled, member.view.isLeader, member.view.isServing, !member.isHalted,
-            !member.view.isRetiring,
-            dataLimit.isExceeded
+            !member.view.isRetiring
         else { return }
-        _ = makeRoom(for: 0)
+        if dataLimit.isExceeded { _ = makeRoom(for: 0) }
+        if dataLimit.keys.evicts, dataLimit.keys.usedBytes > dataLimit.keys.effective ?? .max {
+            _ = makeRoomForKeys()
+        }
     }
 
     private func finish(_ reply: KVReply?) {

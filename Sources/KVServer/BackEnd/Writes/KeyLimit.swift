@@ -17,6 +17,8 @@ struct KeyLimit {
     var own: Int?
     /// The smallest limit of the other members.
     var others: Int?
+    /// Whether the eviction policy applies at this limit too.
+    var evicts: Bool = false
     var allowance: Allowance = Allowance()
     /// The store's `keyBytes` after the latest entry. It is current only while there is a limit.
     var usedBytes: Int = 0
@@ -34,10 +36,12 @@ struct KeyLimit {
     var configured: Int? { Allowance().limit(own: own, others: others) }
 
     /// What happens to a command that makes the data grow.
+    /// - Parameter isEvicting: Whether an eviction is on its way through the log.
     @inline(__always)
-    func verdict(inFlightBytes: Int) -> Verdict {
+    func verdict(inFlightBytes: Int, isEvicting: Bool = false) -> Verdict {
         guard let limit = effective else { return .admit }
         let excess: Int = usedBytes - limit
+        if excess > 0, isEvicting { return .wait }
         guard excess <= 0 else { return excess > limit / 8 ? .refuseGrowth : .refuseNewKeys }
         return excess + Self.bytesPerCommandByte * inFlightBytes > limit / 32 ? .wait : .admit
     }

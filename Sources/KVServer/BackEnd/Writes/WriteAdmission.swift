@@ -52,6 +52,7 @@ final class WriteAdmission {
         {
             return step
         }
+        if member.hasLostValues, unsafe refusesForLostValue(command, bytes, ticket) { return .done }
         var header: CommandID?
         if command.makesDataGrow, member.refusesGrowth || dataLimit.effective != nil,
             let step = checkDataLimits(
@@ -72,6 +73,21 @@ final class WriteAdmission {
         if command.expands { dataLimit.proposeOwnLimit() }
         unsafe writes.append(command, details, bytes, header: header, reservation, ticket)
         return .done
+    }
+
+    /// Refuses a command that would have to be skipped, because it needs a value that the only member has lost.
+    @inline(never)
+    private func refusesForLostValue(
+        _ command: LogCommand, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket
+    ) -> Bool {
+        let arguments = unsafe UnsafeRawBufferPointer(rebasing: bytes[LogCommand.headerBytes...])
+        guard member.node.inspect({ unsafe $0.needsLostValue(command.id, arguments) }) else {
+            return false
+        }
+        let error: [UInt8] = KVError.valueLost.text
+        let isTransaction: Bool = command.id.kind == .transaction
+        ticket.refuse(isTransaction ? ErrorText.transactionDiscarded(because: error) : error)
+        return true
     }
 
     /// While memory is short, long commands go through the log one at a time.
@@ -174,7 +190,8 @@ final class WriteAdmission {
         _ command: LogCommand, hasIdentity: Bool, _ bytes: UnsafeRawBufferPointer, _ ticket: Ticket,
         header: inout CommandID?
     ) -> Step? {
-        switch dataLimit.keys.verdict(inFlightBytes: inFlight.bytes) {
+        let isEvicting: Bool = dataLimit.keys.evicts && evictor.makeRoomForKeys()
+        switch dataLimit.keys.verdict(inFlightBytes: inFlight.bytes, isEvicting: isEvicting) {
         case .admit: return nil
         case .wait:
             inFlight.awaitRelease(ticket.client)

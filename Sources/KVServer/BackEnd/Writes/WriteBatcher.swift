@@ -277,6 +277,9 @@ final class WriteBatcher {
         if command.isBlockingPop, popOutcome?(client, result) == true { return }
         switch result {
         case .success(let applied):
+            if case .error(let error) = applied.output, member.hasLostValues, error == .skipped {
+                return ticket.refuse(KVError.valueLost.text)
+            }
             ticket.send(
                 output: pubSub.countingReceivers(in: applied), byteCount: command.answerBytes)
         case .failure(let error): ticket.send(.failed(error))

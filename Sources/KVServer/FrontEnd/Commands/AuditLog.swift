@@ -42,6 +42,7 @@ enum AuditLog {
         case ("kv.group", _): !["list", "status", "select"].contains(word)
         // A backup is read in many parts.
         case ("kv.snapshot", "read"): arguments.count > 3 && arguments.matches(3, "0")
+        case ("kv.scrub", _): word != "status"
         case ("slowlog", _), ("commandlog", _), ("latency", _): word == "reset"
         case ("role", _), ("lastsave", _), ("module", _), ("replconf", _): false
         case _: true

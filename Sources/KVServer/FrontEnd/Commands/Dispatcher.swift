@@ -193,6 +193,7 @@ enum Dispatcher {
         case .hash: return connection.ask(.stateHash)
         case .age: return connection.ask(.stateAge)
         case .role: return connection.ask(.role(connection.info.view))
+        case .scrub: return MemberCommands.scrub(arguments, on: connection)
         case .snapshot: return MemberCommands.snapshot(arguments, on: connection)
         case .moveLeader: return MemberCommands.moveLeader(id, arguments, on: connection)
         case .member: return MemberCommands.member(arguments, on: connection)

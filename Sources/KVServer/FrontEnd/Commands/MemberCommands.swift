@@ -96,6 +96,15 @@ enum MemberCommands {
             .readSnapshot(LogIndex(index), offset: Int(offset), count: Int(count)))
     }
 
+    /// `KV.SCRUB [STATUS]`
+    static func scrub(_ arguments: RequestArguments, on connection: Connection) -> Step {
+        guard arguments.count > 1 else { return connection.ask(.startScrub) }
+        guard arguments.count == 2, arguments.matches(1, "STATUS") else {
+            return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.SCRUB"))
+        }
+        return connection.ask(.scrubStatus)
+    }
+
     /// True for `HOST:PORT` with a plausible host.
     private static func isAddress(_ text: String) -> Bool {
         guard text.utf8.count <= 255, let colon = text.lastIndex(of: ":"), colon > text.startIndex

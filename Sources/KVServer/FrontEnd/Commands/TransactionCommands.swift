@@ -163,7 +163,7 @@ enum TransactionCommands {
                 if let error = expectRevision(id, arguments, on: connection) {
                     return reject(id, error, on: connection)
                 }
-            case .session, .hello, .auth, .readonly, .readwrite, .hash, .age, .snapshot,
+            case .session, .hello, .auth, .readonly, .readwrite, .hash, .age, .snapshot, .scrub,
                 .replconf, .sync, .psync,
                 .moveLeader, .member, .group, .forward, .acl, .sentinel, .cluster, .role,
                 .subscribe,

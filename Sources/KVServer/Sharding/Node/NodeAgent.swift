@@ -247,7 +247,7 @@ final class NodeAgent {
         let limits: DataLimit = backEnd.dataLimit
         return DatasetOptions(
             maximumBytes: limits.own, evictionPolicy: limits.policy,
-            maximumKeyBytes: limits.keys.own)
+            maximumKeyBytes: limits.keys.own, evictsAtKeyLimit: limits.keys.evicts)
     }
 
     private func shareLimits(_ map: ClusterMap) {

@@ -61,8 +61,16 @@ struct MemoryShare {
     }
 
     var keyRoom: Int? {
-        limits.maximumKeyBytes.map {
-            max(1, $0 - max(0, node.keys.load(ordering: .relaxed) - counted.keys))
+        limits.maximumKeyBytes.map { limit in
+            let others: Int = max(0, node.keys.load(ordering: .relaxed) - counted.keys)
+            guard limits.evictsAtKeyLimit, limits.evictionPolicy != .noEviction else {
+                return max(1, limit - others)
+            }
+            // As for the data: a small group may overfill the node a little, and each group frees its part of the excess.
+            let left: Int = limit - others
+            let extra: Int = max(0, min(limit / replicaCount - left, limit / 16))
+            let part: Double = Double(held.keys) / Double(max(limit, held.keys + others))
+            return max(1, left + extra, Int(part * Double(limit)))
         }
     }
 

@@ -49,6 +49,8 @@ final class Manifest: Sendable {
         /// The content pieces with their offsets in the content; empty until they are needed.
         var pieces: [(start: Int, piece: ManifestMark.Piece)] = []
         var value: (address: ValueAddress, bytes: [UInt8])?
+        /// The value on which the last read has failed.
+        var damaged: ValueAddress?
     }
 
     static let version: UInt32 = 3
@@ -66,13 +68,17 @@ final class Manifest: Sendable {
     private let path: String
     private let fileSystem: any FileSystem
     private let values: ValueDirectory
+    private let pinsFiles: Bool
     private let cursor: Locked<Cursor> = Locked(Cursor())
 
     /// Opens a snapshot file and reads its index.
+    /// - Parameter pinsFiles: False if its value files may be deleted while it is open.
     /// - Returns: nil if the file is not a manifest.
     /// - Throws: `.logDamaged` or `.inputOutput`.
-    init?(_ path: String, in fileSystem: any FileSystem, _ values: ValueDirectory) throws(RaftError)
-    {
+    init?(
+        _ path: String, in fileSystem: any FileSystem, _ values: ValueDirectory,
+        pinsFiles: Bool = true
+    ) throws(RaftError) {
         let file: FileHandle = try reporting { () throws(FileError) in
             try fileSystem.open(path, .read)
         }
@@ -108,12 +114,12 @@ final class Manifest: Sendable {
         }
         (self.blocks, self.starts, self.files, fileBytes) = (blocks, starts, files, size)
         (self.file, self.path, self.fileSystem, self.values) = (file, path, fileSystem, values)
-        isKept = true
-        values.pin(files.map(\.number), by: 1)
+        (self.pinsFiles, isKept) = (pinsFiles, true)
+        if pinsFiles { values.pin(files.map(\.number), by: 1) }
     }
 
     deinit {
-        values.pin(files.map(\.number), by: -1)
+        if pinsFiles { values.pin(files.map(\.number), by: -1) }
         fileSystem.close(file)
     }
 
@@ -145,6 +151,7 @@ final class Manifest: Sendable {
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func read(_ range: Range<Int>, of view: View) throws(RaftError) -> [UInt8] {
         try withCursor { cursor throws(RaftError) in
+            cursor.damaged = nil
             var bytes: [UInt8] = []
             bytes.reserveCapacity(range.count)
             while bytes.count < range.count {
@@ -174,7 +181,15 @@ final class Manifest: Sendable {
             case .literal(let literal): source = cursor.bytes[literal]
             case .value(let address, _):
                 if cursor.value?.address != address {
-                    cursor.value = (address, try values.read(address))
+                    do throws(RaftError) {
+                        cursor.value = (address, try values.read(address))
+                    } catch {
+                        cursor.damaged = address
+                        if !values.damage.isObsolete(address) {
+                            values.damage.report(address, error)
+                        }
+                        throw error
+                    }
                 }
                 source = cursor.value?.bytes[...] ?? []
             }
@@ -219,31 +234,59 @@ final class Manifest: Sendable {
         cursor = Cursor(block: block, bytes: Array(bytes[split...]), marks: Array(bytes[..<split]))
     }
 
+    /// Whether the last read has failed on a value that the member is repairing.
+    var awaitsRepair: Bool {
+        guard let address = cursor.withLock({ $0.damaged }) else { return false }
+        return values.damage.isEnabled && !values.damage.isObsolete(address)
+    }
+
+    var blockCount: Int { blocks.count }
+
+    /// The addresses in a block, and the size of the block.
+    /// - Throws: `.logDamaged` or `.inputOutput`.
+    func addresses(inBlock block: Int) throws(RaftError) -> (
+        addresses: [ValueAddress], byteCount: Int
+    ) {
+        try withCursor { cursor throws(RaftError) in
+            try move(&cursor, to: block)
+            var addresses: [ValueAddress] = []
+            try visit(cursor) { if case .value(let address, _) = $0 { addresses.append(address) } }
+            return (addresses, cursor.bytes.count)
+        }
+    }
+
     /// Checks that the value files exist and are long enough, and reads the values that are in suspect files.
+    ///
+    /// A member that repairs single values only has such files scrubbed, unless too much is missing.
     /// - Returns: The files with their real sizes.
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func checkFiles() throws(RaftError) -> [File] {
         guard values.options?.toleratesDamage != true else { return files }
+        let isRepairable: Bool = values.damage.isEnabled
+        var tolerated: Int =
+            isRepairable
+            ? max(files.reduce(0) { $0 + $1.size } / 4, values.options?.fileBytes.upperBound ?? 0)
+            : 0
         var found: [File] = []
         for file in files {
-            let size: Int = try values.size(of: file.number)
-            guard size >= file.size else {
-                throw .damage(ValueDirectory.path(file.number), at: size, "it is too short")
+            let size: Result<Int, RaftError> = Result { () throws(RaftError) in
+                try values.size(of: file.number)
             }
-            found.append(File(number: file.number, size: size))
+            let known: Int = (try? size.get()) ?? 0
+            found.append(File(number: file.number, size: max(known, file.size)))
+            guard known < file.size else { continue }
+            tolerated -= file.size - known
+            guard tolerated >= 0 else {
+                throw .damage(
+                    ValueDirectory.path(file.number), at: try size.get(), "it is too short")
+            }
+            values.damage.report(files: [file.number])
         }
-        let suspects: [UInt32] = values.suspects
+        let suspects: [UInt32] = isRepairable ? [] : values.suspects
         guard files.contains(where: { suspects.contains($0.number) }) else { return found }
-        try withCursor { cursor throws(RaftError) in
-            for block in blocks.indices {
-                try move(&cursor, to: block)
-                var addresses: [ValueAddress] = []
-                try visit(cursor) { piece in
-                    guard case .value(let address, _) = piece else { return }
-                    if suspects.contains(address.file) { addresses.append(address) }
-                }
-                for address in addresses { _ = try values.read(address) }
-            }
+        for block in blocks.indices {
+            for address in try addresses(inBlock: block).addresses
+            where suspects.contains(address.file) { _ = try values.read(address) }
         }
         return found
     }

@@ -20,13 +20,14 @@ package final class ValueDirectory: Sendable {
         var suspects: [UInt32] = []
         /// Open files that no thread is reading.
         var idle: [(number: UInt32, handle: FileHandle)] = []
+        var maximumIdle: Int = 128
     }
 
     package static let name: String = "values"
-    private static let maximumIdleHandles: Int = 128
 
     /// nil if the member keeps its whole state in memory. It can then still read the files of an earlier run.
     package let options: ValueOptions?
+    let damage: DamageRegistry = DamageRegistry()
     private let fileSystem: any FileSystem
     private let state: Locked<State> = Locked(State())
 
@@ -59,6 +60,7 @@ package final class ValueDirectory: Sendable {
                 if isMarker, !state.suspects.contains(number) { state.suspects.append(number) }
             }
         }
+        damage.report(files: suspects)
     }
 
     private func list() throws(FileError) -> [(number: UInt32, isMarker: Bool)]? {
@@ -90,6 +92,8 @@ package final class ValueDirectory: Sendable {
 
     func use(_ numbers: [UInt32]) { state.withLock { $0.inUse.formUnion(numbers) } }
 
+    func isInUse(_ number: UInt32) -> Bool { state.withLock { $0.inUse.contains(number) } }
+
     func stopUsing(_ numbers: [UInt32]) { state.withLock { $0.inUse.subtract(numbers) } }
 
     /// Counts a manifest that is opened (1) or closed (-1).
@@ -118,6 +122,7 @@ package final class ValueDirectory: Sendable {
         for (number, isMarker) in garbage {
             try fileSystem.remove(Self.path(number, ending: isMarker ? ".suspect" : ".values"))
             state.withLock { $0.suspects.removeAll { $0 == number } }
+            if !isMarker { damage.forget(file: number) }
         }
     }
 
@@ -133,22 +138,37 @@ package final class ValueDirectory: Sendable {
     /// - Throws: `.logDamaged` or `.inputOutput`.
     func read(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
         if let bytes = try? readOnce(address) { return bytes }
+        if let bytes = damage.patch(for: address) { return bytes }
         // The process may have run out of file descriptors.
         closeIdleHandles()
         do throws(RaftError) { return try readOnce(address) } catch {
+            let isShort: Bool = (try? size(of: address.file)) ?? 0 < address.range.upperBound
+            if isShort, !suspects.contains(address.file), isInUse(address.file) {
+                damage.report(files: [address.file])
+            }
             suspect(address.file)
             throw error
         }
     }
 
-    private func readOnce(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
+    /// Returns a value as it is on disk, or with one bit corrected, if it then matches its address.
+    func guess(_ address: ValueAddress) -> [UInt8]? {
+        guard let bytes = try? readUnverified(address) else { return nil }
+        return address.matches(bytes) ? bytes : address.correctingOneBit(of: bytes)
+    }
+
+    private func readUnverified(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
         var bytes: [UInt8] = []
-        let count: Int = try withHandle(address.file) { handle throws(FileError) in
+        _ = try withHandle(address.file) { handle throws(FileError) in
             try fileSystem.read(
                 handle, at: Int(address.offset), count: Int(address.length), into: &bytes)
         }
-        guard count == address.length, CRC32C.checksum(bytes, in: 0..<count) == address.checksum
-        else {
+        return bytes
+    }
+
+    private func readOnce(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
+        let bytes: [UInt8] = try readUnverified(address)
+        guard address.matches(bytes) else {
             throw .damage(
                 Self.path(address.file), at: Int(address.offset),
                 "the checksum of a value does not match")
@@ -185,13 +205,22 @@ package final class ValueDirectory: Sendable {
     private func keep(_ handle: FileHandle, of number: UInt32) {
         let oldest: FileHandle? = state.withLock { state in
             state.idle.append((number, handle))
-            return state.idle.count > Self.maximumIdleHandles
+            return state.idle.count > state.maximumIdle
                 ? state.idle.removeFirst().handle : nil
         }
         if let oldest { fileSystem.close(oldest) }
     }
 
-    private func closeIdleHandles() {
+    /// Sets how many files stay open while no thread reads them.
+    func limitIdleHandles(to count: Int) {
+        let isOver: Bool = state.withLock { state in
+            state.maximumIdle = count
+            return state.idle.count > count
+        }
+        if isOver { closeIdleHandles() }
+    }
+
+    func closeIdleHandles() {
         for (_, handle) in state.withLock({ exchange(&$0.idle, with: []) }) {
             fileSystem.close(handle)
         }
@@ -210,7 +239,7 @@ package final class ValueDirectory: Sendable {
         fileSystem.close(marker)
     }
 
-    /// Records that all values that the loaded snapshot has in suspect files could be read.
+    /// Records that no value in the suspect files is known to be damaged any more.
     func clearSuspects() {
         for number in state.withLock({ exchange(&$0.suspects, with: []) }) {
             try? fileSystem.remove(Self.path(number, ending: ".suspect"))
@@ -221,6 +250,28 @@ package final class ValueDirectory: Sendable {
 
     /// Asks the file system how much space is free; nil if it does not tell.
     var freeBytes: Int? { fileSystem.space()?.freeBytes }
+
+    /// Writes a repaired value over the damaged one. If the disk does not keep it, it stays a patch in memory.
+    func rewrite(_ bytes: [UInt8], at address: ValueAddress) {
+        guard isInUse(address.file) else { return }
+        let path: String = Self.path(address.file)
+        do {
+            let existing: FileHandle? = try? fileSystem.open(path, .update)
+            if existing == nil { try fileSystem.createDirectory(Self.name) }
+            let file: FileHandle = try existing ?? fileSystem.open(path, .create)
+            defer { fileSystem.close(file) }
+            try fileSystem.write(file, at: Int(address.offset), bytes)
+            try fileSystem.sync(file)
+            if existing == nil {
+                try fileSystem.syncDirectory(Self.name)
+                closeIdleHandles()
+            }
+            _ = try readOnce(address)
+            damage.setPatch(nil, for: address)
+        } catch {
+            damage.noteUnwritable(address.file)
+        }
+    }
 
     /// Writes chunks and makes them durable. After an error, the same chunks can be written again.
     func write(_ chunks: [ValueChunk]) throws(FileError) {

@@ -15,6 +15,9 @@ struct OpenManifests: Sendable {
     /// The snapshot of which a read has failed. Requests already on their way may open it again, but its transfer is over.
     private var failed: LogIndex?
 
+    /// Set by a read that fails on a value which is being repaired. Its manifest stays open.
+    var awaitsRepair: Bool = false
+
     private static let maximumCount: Int = 4
 
     /// Reads content; less at its end.
@@ -37,17 +40,22 @@ struct OpenManifests: Sendable {
         let size: Int = manifest.byteCount(of: .content)
         let range: Range<Int> =
             0..<size ~= offset && count > 0 ? offset..<offset + min(count, size - offset) : 0..<0
-        let bytes: [UInt8]
-        do throws(RaftError) { bytes = try manifest.read(range, of: .content) } catch {
-            failed = index
-            throw error
+        let bytes: Result<[UInt8], RaftError> = Result { () throws(RaftError) in
+            try manifest.read(range, of: .content)
+        }
+        if case .failure(let error) = bytes {
+            awaitsRepair = manifest.awaitsRepair
+            guard awaitsRepair else {
+                failed = index
+                throw error
+            }
         }
         if open.count == Self.maximumCount { open.removeFirst() }
         open.append(
             Open(
-                index: index, manifest: manifest, isInUse: range.upperBound < size,
+                index: index, manifest: manifest, isInUse: awaitsRepair || range.upperBound < size,
                 hasClient: hasClient))
-        return bytes
+        return try bytes.get()
     }
 
     /// Closes a manifest that only members have read.

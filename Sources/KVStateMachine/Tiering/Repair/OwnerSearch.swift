@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// The cursor of a walk over all keys that finds the owners of damaged values. It reads no value.
+struct OwnerSearch {
+    private var database: UInt8 = 0
+    private var place: KeyPlace = KeyPlace(rawValue: 0)
+
+    /// Describes the strings and small collections that loads are waiting for, which need no walk.
+    static func visitOwners(of search: ValueSearch, in store: borrowing KVStore) {
+        for case let load as PendingLoad in search.owners {
+            guard case .value(let cell)? = load.item else { continue }
+            let key: Key = Key(cell.entry.key)
+            for database in 0..<UInt8(max(1, store.databases.count)) {
+                guard let entry = store.storedEntry(key, in: database) else { continue }
+                visit(entry, in: database, of: store, search)
+            }
+        }
+    }
+
+    /// - Returns: Whether the search has ended.
+    mutating func proceed(_ search: ValueSearch, in store: borrowing KVStore, steps: Int) -> Bool {
+        var left: Int = steps
+        while database < max(1, store.databases.count), !search.isComplete {
+            var next: KeyPlace?
+            store.withDatabase(database) { [database, place] keys in
+                keys.visitEntries(from: place) { its, entry in
+                    // Keys at the same place come together, so that the cursor advances.
+                    if left <= 0 && its != place || search.isComplete { next = its }
+                    if next == nil { left -= Self.visit(entry, in: database, of: store, search) }
+                    return next == nil
+                }
+            }
+            if let next {
+                place = next
+                return search.isComplete
+            }
+            (database, place) = (database + 1, KeyPlace(rawValue: 0))
+        }
+        return true
+    }
+
+    /// - Returns: The steps that it took.
+    @discardableResult
+    private static func visit(
+        _ entry: Entry, in database: UInt8, of store: borrowing KVStore, _ search: ValueSearch
+    ) -> Int {
+        if entry.isEvictable, let address = entry.cell.address {
+            search.visit(address) {
+                ValueDescription(
+                    name: KVStore.name(ofKey: entry.key.prefix(200).bytes, in: database),
+                    locator: ValueLocator(.whole, of: entry.key.bytes).bytes,
+                    isValue: Evictable.value(entry.cell).verifier)
+            }
+        }
+        guard let tree = entry.tree else { return 1 }
+        var steps: Int = 1
+        for (part, root) in [
+            (ValueLocator.Part.root, tree.root), (.secondary, tree.secondary?.root),
+        ] {
+            var (offset, described): (Int, IndexRunBuilder?) = (0, nil)
+            root.map { Elements($0, secondary: nil) }?.visitRuns(0..<Int.max) { node, _ in
+                described.take()?.lastWord = TreeNode.Branch(node).word
+                defer { (offset, steps) = (offset + node.extent.bytes, steps + 1) }
+                guard let run = node.run, let address = run.address else { return true }
+                search.visit(address) {
+                    var locator: ValueLocator = ValueLocator(part, of: entry.key.bytes)
+                    (locator.offset, locator.extent) = (offset, node.extent)
+                    locator.revision = store.revision
+                    var description: ValueDescription = ValueDescription(
+                        name: KVStore.name(ofKey: entry.key.prefix(200).bytes, in: database),
+                        locator: locator.bytes, isValue: Evictable(run).verifier)
+                    if part == .secondary, tree.type == .sortedSet {
+                        described = IndexRunBuilder(for: node, of: tree.root)
+                        description.rebuild = described?.proceed
+                    }
+                    store.allocator.cache?.damagedCollections.insert(locator.key)
+                    return description
+                }
+                return true
+            }
+        }
+        return steps
+    }
+}
+
+extension KVStore {
+    /// The entry of a key, even if it is due.
+    func storedEntry(_ key: Key, in database: UInt8) -> Entry? {
+        withDatabase(database) { $0.shards[key.hash].table.find(key)?.entry }
+    }
+}
+
+extension ByteView {
+    fileprivate func prefix(_ length: Int) -> ByteView { self[0..<min(count, length)] }
+}
+
+extension Evictable {
+    /// Tells by the item's digest whether some bytes are its stored copy. The closure outlives the item.
+    var verifier: ([UInt8]) -> Bool {
+        switch self {
+        case .value(let cell):
+            let (type, digest): (KVType, ValueDigest) = unsafe (
+                cell.entry.type, cell.entry.header.pointee.digest
+            )
+            return { bytes in
+                guard type == .string else {
+                    return Extent(unchecked: bytes, type)?.digest(type) == digest
+                }
+                return unsafe bytes.withUnsafeBytes { unsafe ValueDigest(ByteView($0)) } == digest
+            }
+        case .run(let run):
+            let (type, extent): (KVType, Extent) = unsafe run.takeUnretainedValue().summary
+            return { Extent(unchecked: $0, type)?.hasSameElements(as: extent) == true }
+        }
+    }
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Collects the parts of a tree that may contain a run which another member has lost.
+struct RunCopies {
+    private let root: TreeNode
+    private let locator: ValueLocator
+
+    /// How far the run may have moved because the two members are at different entries.
+    private static var margin: Int { 192 << 10 }
+
+    /// - Returns: The candidates, the cheapest first.
+    static func all(below root: TreeNode, for locator: ValueLocator) -> [ValueCopy] {
+        let copies: RunCopies = RunCopies(root: root, locator: locator)
+        let (extent, type): (Extent, KVType) = (locator.extent, root.type)
+        let candidates: [[ValueCopy.Piece]?] = [
+            copies.pieces(margin: 0) { _ in false }, copies.pieces(margin: margin) { _ in false },
+            copies.pieces(margin: margin, needsUndo: true) { $0.isAtOrAfter(locator.revision) },
+            copies.pieces(margin: margin, needsUndo: true) { _ in true },
+        ]
+        return candidates.compactMap { pieces in
+            pieces.map { ValueCopy($0) { extent.find(in: $0, type) } }
+        }
+    }
+
+    /// - Parameters:
+    ///   - needsUndo: Whether the result is nil unless a change was undone.
+    ///   - undoes: Tells for which runs the former copy is taken.
+    private func pieces(margin: Int, needsUndo: Bool = false, undoes: (FormerRun) -> Bool)
+        -> [ValueCopy.Piece]?
+    {
+        let core: Range<Int> = locator.offset..<locator.offset + max(1, locator.extent.bytes)
+        var pieces: [ValueCopy.Piece] = []
+        var hasUndone: Bool = false
+        func visit(_ node: TreeNode, at start: Int) {
+            let range: Range<Int> = start..<start + node.extent.bytes
+            guard range.overlaps(core.lowerBound - margin..<core.upperBound + margin) else {
+                return
+            }
+            // A long element in the margin is not worth its memory.
+            if node.isPage || node.run != nil, range.count > 4 * margin, !range.overlaps(core) {
+                return
+            }
+            if let former = node.run?.former, undoes(former) {
+                hasUndone = true
+                if let address = former.address { pieces.append(.stored(address)) }
+            } else if let run = node.run, run.isCold, let address = run.address {
+                pieces.append(.stored(address))
+            } else if node.isPage {
+                pieces.append(.bytes(node.page.bytes))
+            } else {
+                var offset: Int = start
+                for branch in node.branches {
+                    visit(branch.node, at: offset)
+                    offset += branch.extent.bytes
+                }
+            }
+        }
+        visit(root, at: 0)
+        return pieces.isEmpty || needsUndo && !hasUndone ? nil : pieces
+    }
+}
+
+/// The stored copy that a run had before its recent changes. Its file may have been deleted since.
+struct FormerRun {
+    /// nil if the run was split off the one before it, whose former copy includes it.
+    var address: ValueAddress?
+    /// The store's revision at the first of those changes.
+    let revision: UInt32
+
+    /// For how many entries further changes keep this copy.
+    private static var lifetime: UInt32 { 1024 }
+
+    func isAtOrAfter(_ other: UInt32) -> Bool { Int32(bitPattern: revision &- other) >= 0 }
+
+    func isRecent(at now: UInt32) -> Bool { now &- revision <= Self.lifetime }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a member keeps about damage across its states.
+struct DamageState: Sendable {
+    /// The counters. ``Member/diskHealth(at:)`` adds the other figures.
+    var health: DiskHealth = DiskHealth()
+    /// The number of the state's damaged values that are being repaired, and of those that are lost.
+    var values: (repairing: Int, lost: Int) = (0, 0)
+    /// The messages that wait for the state machine.
+    var inbox: [(peer: MemberID, message: ValueMessage)] = []
+    /// The value files that all usable snapshots need.
+    var neededFiles: [UInt32] = []
+    /// The file without which the state is being rebuilt, if any.
+    var avoidedFile: UInt32?
+    /// No run of this member has completed a later entry, except in its current state; nil before the log has been read.
+    var completedIndex: LogIndex?
+    var replacement: SnapshotReplacement?
+    /// The read of a backup that waits for the repair of a value, and when to try it again.
+    var postponed: (job: LogReader.SnapshotJob, until: MonotonicTime)?
+
+    static var maximumInbox: Int { 1024 }
+
+    /// Forgets what concerned the previous state.
+    mutating func begin(logEnd: LogIndex) {
+        (values, inbox, neededFiles) = ((0, 0), [], [])
+        completedIndex = completedIndex ?? logEnd
+    }
+}
+
+/// Gets rid of damage in snapshots and in the log, by taking a new snapshot and deleting what it makes unnecessary.
+struct SnapshotReplacement: Sendable {
+    enum Stage: Sendable {
+        /// The snapshot has not been requested.
+        case waiting
+        case writing
+        /// The older snapshot is being deleted.
+        case deleting
+    }
+
+    var stage: Stage = .waiting
+    /// The number of findings that the replacement resolves.
+    var findingCount: Int = 0
+    /// The snapshot has to cover this entry.
+    var index: LogIndex = .zero
+    /// Whether the older snapshot has to go.
+    var deletesOlder: Bool = false
+    /// When to start again, unless a snapshot is in progress.
+    var retryAt: MonotonicTime = .zero
+    /// True if an attempt has failed, for example on a full disk.
+    var hasFailed: Bool = false
+}

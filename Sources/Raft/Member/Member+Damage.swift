@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Carries out what the scrub and the repairs of values need.
+extension Member {
+    /// Starts a full scrub at once, in place of one that is running.
+    package mutating func requestScrub() { scrub.request() }
+
+    /// Whether messages about values wait for ``Applier/serveValues(of:isBeingRead:at:)``.
+    package var hasValueMessages: Bool { !damage.inbox.isEmpty }
+
+    /// Whether commands may be waiting for a repair.
+    package var hasDamagedValues: Bool { damage.values != (0, 0) }
+
+    package func diskHealth(at now: Moment) -> DiskHealth {
+        var health: DiskHealth = damage.health
+        (health.repairingCount, health.unrepairedCount) = damage.values
+        if let replacement = damage.replacement {
+            health.unrepairedCount += replacement.hasFailed ? replacement.findingCount : 0
+            health.repairingCount += replacement.hasFailed ? 0 : replacement.findingCount
+        }
+        scrub.describe(in: &health, at: now)
+        return health
+    }
+
+    mutating func report(_ problem: String) { actions.append(.tell(.diskTrouble(problem))) }
+
+    mutating func send(_ message: ValueMessage, to peer: MemberID, at now: Moment) {
+        guard let frame = replica?.frame(of: .value(message), to: peer, at: now) else { return }
+        actions.append(.send(frame))
+    }
+
+    /// When ``maintainFiles(at:)`` next has something to do.
+    @inline(__always)
+    var fileDeadline: MonotonicTime? {
+        guard let until = damage.postponed?.until else { return scrub.deadline }
+        return min(until, scrub.deadline ?? until)
+    }
+
+    @inline(__always)
+    mutating func maintainFiles(at now: Moment) {
+        if damage.replacement != nil { continueReplacement(at: now.monotonic) }
+        if let deadline = fileDeadline, now.monotonic >= deadline { startFileJobs(at: now) }
+    }
+
+    @inline(never)
+    private mutating func startFileJobs(at now: Moment) {
+        if let (job, until) = damage.postponed, now.monotonic >= until {
+            damage.postponed = nil
+            actions.append(.read(.snapshot(job)))
+        }
+        // Findings that wait for their repair take memory.
+        let isHeld: Bool = damage.values.repairing > DamagedValues.capacity / 2
+        guard let job = replica?.nextJob(of: &scrub, isHeld: isHeld, at: now) else { return }
+        actions.append(.read(.scrub(job)))
+    }
+
+    mutating func take(_ report: ScrubReport, at now: Moment) {
+        scrub.take(report, at: now)
+        guard let error = report.error else { return }
+        self.report("\(error)")
+        damage.health.foundCount += report.findingCount
+        replaceSnapshot(resolving: report.findingCount)
+        damage.replacement?.deletesOlder = true
+        guard case .log = report.subject, let index = replica?.glance().log.lastIndex else {
+            return
+        }
+        damage.replacement?.index = index
+    }
+
+    // MARK: Replacing snapshots
+
+    /// Has a snapshot taken that begins after this call.
+    mutating func replaceSnapshot(resolving findingCount: Int) {
+        var replacement: SnapshotReplacement = damage.replacement ?? SnapshotReplacement()
+        (replacement.stage, replacement.retryAt) = (.waiting, .zero)
+        replacement.findingCount += findingCount
+        damage.replacement = replacement
+    }
+
+    @inline(never)
+    private mutating func continueReplacement(at now: MonotonicTime) {
+        guard var replacement = damage.replacement, now >= replacement.retryAt,
+            replica?.wantSnapshot(covering: replacement.index) == true
+        else { return }
+        if replacement.stage != .waiting { replacement.hasFailed = true }
+        (replacement.stage, replacement.retryAt) = (.writing, now + .seconds(10))
+        damage.replacement = replacement
+    }
+
+    mutating func noteForReplacement(finished snapshot: Snapshot, at now: MonotonicTime) {
+        guard let replacement = damage.replacement, replacement.stage == .writing,
+            snapshot.last.index >= replacement.index
+        else { return }
+        guard replacement.deletesOlder else { return endReplacement() }
+        damage.replacement?.stage = .deleting
+        damage.replacement?.retryAt = now + .seconds(60)
+        actions.append(.read(.snapshot(.keepOnly(snapshot))))
+    }
+
+    mutating func endReplacement() {
+        damage.health.repairedCount += damage.replacement.take()?.findingCount ?? 0
+    }
+
+    // MARK: Lost values
+
+    mutating func findSnapshot(without file: UInt32) {
+        guard let base = replica?.glance().log.base.index else { return }
+        actions.append(.read(.snapshot(.find(without: file, notBefore: base))))
+    }
+
+    /// Rebuilds the state from a snapshot that does not need a damaged file, and from the log after it.
+    /// - Parameter index: nil if there is no such snapshot.
+    mutating func found(snapshot index: LogIndex?, without file: UInt32) {
+        if damage.avoidedFile == file {
+            (damage.avoidedFile, lastTrusted) = (nil, index)
+            return
+        }
+        guard index != nil else { return damage.neededFiles.append(file) }
+        guard case .serving = phase else { return }
+        // Jobs that are queued may delete that snapshot. Only the answer after them counts.
+        damage.avoidedFile = file
+        findSnapshot(without: file)
+        take(
+            damage: .damage(
+                ValueDirectory.path(file), at: 0,
+                "no other member has sent a damaged value, so the state is rebuilt from the log"))
+    }
+
+    /// Logs the decision to skip a command that needs a value which the only member has lost.
+    /// - Returns: False if the command may have been completed before.
+    mutating func decideToSkip(_ command: CommandPosition, at now: Moment) -> Bool {
+        guard let completed = damage.completedIndex, command.index > completed else { return false }
+        return replica?.appendSkipAlone(command, at: now) ?? false
+    }
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Passes repairs between a member and its state machine.
+extension Applier where Machine: ~Copyable {
+    /// Whether all members run a program that answers requests for values, and understands a logged skip.
+    private var isRepairVersionActive: Bool {
+        tiering?.repairs.map { versions.machine >= $0.version } ?? false
+    }
+
+    /// Has damage repaired value by value, if the state machine can, and a running member uses the directory.
+    static func enableRepairs(in directory: ValueDirectory) {
+        directory.damage.isEnabled =
+            Machine._tiering?.repairs != nil && directory.options?.writesManifests == true
+    }
+
+    /// Takes other members' requests and replies, and answers the requests.
+    /// - Returns: Whether more can be done at once.
+    @inline(never)
+    mutating func exchangeValues(with member: inout Member, at now: Moment) -> Bool {
+        // Without value files, the donor answers at once.
+        let messages = member.damage.inbox.prefix(values == nil ? ValueDonor.maximumAnswers : .max)
+        member.damage.inbox.removeFirst(messages.count)
+        for (peer, message) in messages {
+            switch message {
+            case .request(let address, let locator):
+                if donor == nil { donor = ValueDonor() }
+                donor?.add(address, locator: locator, from: peer)
+            case .reply(let address, let applied, let bytes):
+                values?.repairs?.repairer.receive(
+                    bytes, for: address, from: peer, isAhead: applied > index)
+            }
+        }
+        guard let donor else { return member.hasValueMessages }
+        let repairs: _TieringSupport<Machine>.Repairs? =
+            stateFailure == nil ? tiering?.repairs : nil
+        let answers = donor.advance(values?.files) { repairs?.copies(machine, $0) ?? [] }
+        for (peer, address, bytes) in answers {
+            member.damage.health.sentBytes += bytes.count
+            member.send(.reply(address, applied: index, bytes: bytes), to: peer, at: now)
+        }
+        if donor.isIdle { self.donor = nil }
+        return donor.hasMore || member.hasValueMessages
+    }
+
+    /// Advances the repairs of this member's values.
+    mutating func repairValues(of member: inout Member, at now: Moment) -> ValueWork {
+        guard let values, let service = values.repairs, let hooks = tiering?.repairs,
+            !values.files.hasFailed
+        else { return ValueWork() }
+        let wasHeld: Bool = !values.files.damaged.isEmpty && waitsForValues
+        let steps: Int = steps
+        let jobs: [ValueJob.Work] = service.serve(
+            &member, applied: index, hasPeers: isRepairVersionActive, at: now
+        ) { hooks.locate(machine, $0, 32 * steps) }
+        var work: ValueWork = ValueWork(
+            jobs: jobs.map { ValueJob(owner: values.files.owner, work: $0) })
+        if let deadline = service.repairer.deadline {
+            if deadline > now.monotonic { work.deadline = deadline } else { work.hasMore = true }
+        }
+        if let command = values.skippedCommand {
+            if member.replica?.skipDecision(on: command).isSettled == true {
+                skip(command, &member)
+            }
+        } else if let value = service.blocker(of: index.next, isHalfway: isHalfway),
+            service.bypass(value, at: index.next, &member, at: now)
+        {
+            work.hasMore = decideToSkip(needing: value, &member, at: now) || work.hasMore
+        }
+        if values.files.damaged.hasChanged || wasHeld && !waitsForValues { work.hasMore = true }
+        return work
+    }
+
+    /// - Returns: Whether the decision has been logged.
+    private mutating func decideToSkip(
+        needing value: DamagedValue, _ member: inout Member, at now: Moment
+    ) -> Bool {
+        if isRepairVersionActive, let command = pausedCommand, member.decideToSkip(command, at: now)
+        {
+            guard member.replica?.skipDecision(on: command).isLogged == true else { return false }
+            values?.skippedCommand = command
+            return true
+        }
+        member.fail(
+            RaftError(
+                .logDamaged,
+                "\(value.error.message), and entry \(index.next) of the log needs that value"
+            ).keepingFromStart)
+        return false
+    }
+
+    /// Fails the paused command. If it has changed the state already, the member replays its log without it.
+    private mutating func skip(_ command: CommandPosition, _ member: inout Member) {
+        guard tiering?.repairs?.abandon(&machine) == true else {
+            return member.take(
+                damage: RaftError(
+                    .logDamaged,
+                    "command \(command) needs a lost value, so the state is rebuilt without it"))
+        }
+        noteSkip(of: command)
+        member.replica?.noteSkipped(command)
+        values?.skippedCommand = nil
+        values?.files.isSuspended = false
+    }
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An entry that a member cannot apply, because it needs a value that the member has lost.
+struct Stall: Sendable {
+    let index: LogIndex
+    /// The member that has been asked for a snapshot.
+    let source: MemberID?
+    let nextRequest: MonotonicTime
+}
+
+// What repairs and the scrub need from a replica. The methods are mutating so that it is not copied.
+extension Replica {
+    /// The members that can be asked for a value, voters first.
+    @inline(never)
+    mutating func otherMembers() -> [MemberID] {
+        let others: [MemberID] = core.configuration.members.map(\.id).filter { $0 != member }
+        return others.filter(core.configuration.hasVote)
+            + others.filter { !core.configuration.hasVote($0) }
+    }
+
+    @inline(never)
+    mutating func frame(of message: WireMessage, to peer: MemberID, at now: Moment) -> Frame {
+        Frame(peer: peer, channel: message.channel, bytes: message.encoded(frameHeader(at: now)))
+    }
+
+    /// Requests a snapshot, unless one is in progress or an entry has not been applied yet.
+    /// - Returns: Whether it has.
+    @inline(never)
+    mutating func wantSnapshot(covering index: LogIndex) -> Bool {
+        guard applied >= min(index, core.log.lastIndex), applied > .zero,
+            !snapshots.local.isInProgress
+        else { return false }
+        wantSnapshot()
+        return true
+    }
+
+    @inline(never)
+    mutating func nextJob(of scrub: inout Scrub, isHeld: Bool, at now: Moment) -> ScrubJob? {
+        let files: Scrub.Files = Scrub.Files(
+            entries: core.log.base.index.next..<max(core.log.base.index, core.settledIndex).next,
+            map: map, isSnapshotCurrent: snapshotIndex >= applied,
+            isTakingSnapshot: isTakingSnapshot)
+        let step: Scrub.Step? = scrub.next(files, isHeld: isHeld, at: now)
+        switch step {
+        case .run(let job): return job
+        case .takeSnapshot: wantSnapshot()
+        case nil: break
+        }
+        return nil
+    }
+
+    /// The stall, until the member has applied its entry.
+    var currentStall: Stall? { snapshots.stall.flatMap { $0.index > applied ? $0 : nil } }
+
+    /// Asks for a snapshot in place of an entry that cannot be applied. The member keeps voting and replicating.
+    /// - Parameter ahead: A member that is known to have applied the entry.
+    @inline(never)
+    mutating func requestSnapshot(covering index: LogIndex, from ahead: MemberID?, at now: Moment) {
+        if let stall = currentStall, now.monotonic < stall.nextRequest { return }
+        let isLeader: Bool = core.role == .leader
+        let source: MemberID? = isLeader ? ahead : core.leader
+        let pause: Interval = options.core.electionTimeoutMaximum * (source == nil ? 8 : 1)
+        snapshots.stall = Stall(index: index, source: source, nextRequest: now.monotonic + pause)
+        if let source, !snapshots.receiver.hasAllParts {
+            let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: index)
+            send(.snapshotRequest(request), to: source, at: now)
+        }
+        // Another leader can serve clients meanwhile.
+        guard isLeader, transfers.isEmpty, source.map(core.configuration.hasVote) ?? true,
+            core.configuration.voters.count > 1
+        else { return }
+        wantLeader(source, for: nil, at: now)
+    }
+
+    /// Appends the decision to skip a command, on a member that has been alone since before the command.
+    /// - Returns: Whether it has.
+    @inline(never)
+    mutating func appendSkipAlone(_ command: CommandPosition, at now: Moment) -> Bool {
+        guard core.configuration.members.count == 1,
+            core.configurations.newest.index < command.index
+        else { return false }
+        if core.mayAppend,
+            !containment.gate.decisions.all.contains(where: { $0.command == command })
+        {
+            appendSkip(command, at: now)
+        }
+        return true
+    }
+
+    /// Whether the decision to skip a command is in the log, and whether it is committed and durable.
+    @inline(never)
+    mutating func skipDecision(on command: CommandPosition) -> (isLogged: Bool, isSettled: Bool) {
+        let index: LogIndex? = containment.gate.decisions.all.first { $0.command == command }?.index
+        return (index != nil, index.map { $0 <= core.settledIndex } ?? false)
+    }
+
+    /// Records that the state has skipped a command of the entry that it is applying.
+    @inline(never)
+    mutating func noteSkipped(_ command: CommandPosition) {
+        containment.gate.noteSkipped(command)
+    }
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+/// The rate at which the background scrubs of one or more nodes may read together.
+///
+/// Give the nodes on one disk the same object. This class is thread-safe.
+public final class ScrubRate: Sendable {
+    /// The rate in bytes per second. A value of less than 4 KiB counts as 4 KiB.
+    public let bytesPerSecond: Int
+    /// When everything that has been read so far is paid for.
+    private let paidAt: Locked<MonotonicTime> = Locked(.zero)
+
+    /// Creates a rate. A scrub that you request reads eight times as fast.
+    /// - Parameter bytesPerSecond: The rate. Less than 1,024 counts as 1,024.
+    public init(bytesPerSecond: Int) { self.bytesPerSecond = max(1024, bytesPerSecond) }
+
+    /// Pays for a read.
+    /// - Returns: When the next read may begin.
+    func charge(_ bytes: Int, at now: MonotonicTime) -> MonotonicTime {
+        let time: Interval = Interval(nanoseconds: UInt64(bytes * 1_000_000_000 / bytesPerSecond))
+        return paidAt.withLock { paidAt in
+            paidAt = max(paidAt, now) + time
+            return paidAt
+        }
+    }
+}

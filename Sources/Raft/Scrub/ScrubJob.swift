@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// One step of a scrub, for the reader thread.
+package enum ScrubJob: Sendable {
+    /// Reads the time of the last full scrub. If none is stored, it stores this time.
+    case recall(ClusterTime)
+    /// Opens the snapshots. With `files`, only the values in those files are verified.
+    case begin(files: [UInt32]?)
+    /// Verifies the next values, or the next part of a snapshot file.
+    case proceed
+    case log(LogReadJob)
+    /// Stores the time of a full scrub.
+    case record(ClusterTime)
+}
+
+/// The result of a ``ScrubJob``.
+package struct ScrubReport: Sendable {
+    enum Subject: Sendable {
+        /// The stored time, and whether a scrub has finished then.
+        case recalled(ClusterTime, hasFinished: Bool)
+        /// The bytes of values and snapshots that are done, and their total.
+        case snapshots(done: Int, total: Int, isFinished: Bool)
+        /// The entry to continue with; nil if the segment is damaged.
+        case log(segment: UInt64, next: LogIndex?)
+        case recorded
+    }
+
+    var subject: Subject
+    var readBytes: Int = 0
+    /// The bytes to charge, which are more than ``readBytes`` for short reads.
+    var cost: Int = 0
+    /// The first damage that only a new snapshot can repair.
+    var error: RaftError?
+    /// The number of such findings.
+    var findingCount: Int = 0
+
+    mutating func note(_ found: RaftError) {
+        error = error ?? found
+        findingCount += 1
+    }
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Reads a member's files for a ``Scrub``: first the values of the newest manifest, then the snapshot files.
+///
+/// It keeps no value file from being deleted. Compaction has verified the values that it has moved.
+struct ScrubReader: Sendable {
+    /// A snapshot file that is being verified.
+    private final class OpenSnapshot: Sendable {
+        let index: LogIndex
+        let file: FileHandle
+        let size: Int
+        private let fileSystem: any FileSystem
+
+        init(_ index: LogIndex, in fileSystem: any FileSystem) throws(FileError) {
+            let file: FileHandle = try fileSystem.open(SnapshotStore.path(index), .read)
+            do throws(FileError) { size = try fileSystem.size(of: file) } catch {
+                fileSystem.close(file)
+                throw error
+            }
+            (self.index, self.file, self.fileSystem) = (index, file, fileSystem)
+        }
+
+        deinit { fileSystem.close(file) }
+    }
+
+    private struct ValueCursor: Sendable {
+        let manifest: Manifest
+        /// False once a newer snapshot has been stored, which may have freed some of its files.
+        var isNewest: Bool = true
+        var nextBlock: Int = 0
+        /// What is left of the previous block.
+        var addresses: ArraySlice<ValueAddress> = []
+    }
+
+    private let fileSystem: any FileSystem
+    private let identity: Identity
+    private let values: ValueDirectory
+    /// nil for a full pass.
+    private var files: Set<UInt32>?
+    private var cursor: ValueCursor?
+    /// The snapshots that are left, and how far the first has been read.
+    private var indexes: [LogIndex] = []
+    private var current: (snapshot: OpenSnapshot, offset: Int, checksum: UInt32)?
+    private var progress: (done: Int, total: Int) = (0, 0)
+    private var needsRestart: Bool = false
+
+    /// What the read of a short value counts as.
+    private static var smallestRead: Int { 4096 }
+
+    init(fileSystem: any FileSystem, identity: Identity, values: ValueDirectory) {
+        self.fileSystem = fileSystem
+        self.identity = identity
+        self.values = values
+    }
+
+    /// Call it after a snapshot has been stored. The new file needs no verification.
+    mutating func noteNewSnapshot(at index: LogIndex) {
+        cursor?.isNewest = false
+        let kept: [LogIndex] = (try? SnapshotStore.indexes(in: fileSystem)) ?? []
+        indexes.removeAll { $0 == index || !kept.contains($0) }
+        if current?.snapshot.index != indexes.first { current = nil }
+    }
+
+    /// Lets go of a manifest that has been deleted, so that its space is freed.
+    mutating func releaseDeletedFiles() {
+        current = nil
+        if cursor?.isNewest == false { (cursor, needsRestart) = (nil, true) }
+    }
+
+    /// Ends the pass.
+    mutating func close() { (cursor, current, indexes) = (nil, nil, []) }
+
+    mutating func run(_ job: ScrubJob) -> ScrubReport {
+        switch job {
+        case .recall(let now):
+            if let record = ScrubRecord(in: fileSystem) {
+                return ScrubReport(subject: .recalled(record.time, hasFinished: record.hasFinished))
+            }
+            ScrubRecord(time: now, hasFinished: false).store(in: fileSystem)
+            return ScrubReport(subject: .recalled(now, hasFinished: false))
+        case .record(let now):
+            ScrubRecord(time: now, hasFinished: true).store(in: fileSystem)
+            return ScrubReport(subject: .recorded)
+        case .begin(let chosen):
+            (files, needsRestart) = (chosen.map(Set.init), true)
+            return proceed()
+        case .proceed: return proceed()
+        case .log(let job): return verify(job)
+        }
+    }
+
+    private mutating func proceed() -> ScrubReport {
+        var report: ScrubReport = ScrubReport(subject: .recorded)
+        if exchange(&needsRestart, with: false) { begin() }
+        if cursor != nil { verifyValues(&report) } else { verifySnapshot(&report) }
+        progress.done += report.readBytes
+        report.subject = .snapshots(
+            done: progress.done, total: progress.total,
+            isFinished: cursor == nil && indexes.isEmpty)
+        return report
+    }
+
+    private mutating func begin() {
+        // An open handle would hide that its file has been deleted.
+        values.closeIdleHandles()
+        let all: [LogIndex] = (try? SnapshotStore.indexes(in: fileSystem)) ?? []
+        (indexes, current) = (files == nil ? all : [], nil)
+        // The checksum of its file shows a manifest that cannot be opened.
+        cursor = all.first.flatMap {
+            try? Manifest(SnapshotStore.path($0), in: fileSystem, values, pinsFiles: false)
+        }.map { ValueCursor(manifest: $0) }
+        let sizes: [Int] = indexes.compactMap { try? OpenSnapshot($0, in: fileSystem).size }
+        progress = (0, sizes.reduce(cursor?.manifest.byteCount(of: .content) ?? 0, +))
+    }
+
+    private mutating func verifyValues(_ report: inout ScrubReport) {
+        guard var cursor = cursor.take() else { return }
+        while report.cost < Scrub.stepBytes {
+            guard let address = cursor.addresses.popFirst() else {
+                guard cursor.nextBlock < cursor.manifest.blockCount else { return }
+                do throws(RaftError) {
+                    let block = try cursor.manifest.addresses(inBlock: cursor.nextBlock)
+                    cursor.addresses =
+                        block.addresses.filter { files?.contains($0.file) ?? true }
+                        .sorted { ($0.file, $0.offset) < ($1.file, $1.offset) }[...]
+                    report.cost += block.byteCount
+                } catch {
+                    // The next pass verifies the values, in the manifest that replaces this one.
+                    indexes = []
+                    return report.note(error)
+                }
+                cursor.nextBlock += 1
+                continue
+            }
+            guard cursor.isNewest || values.isInUse(address.file) else { continue }
+            report.readBytes += Int(address.length)
+            report.cost += max(Self.smallestRead, Int(address.length))
+            do throws(RaftError) { _ = try values.read(address) } catch {
+                guard values.damage.isEnabled else {
+                    report.note(error)
+                    continue
+                }
+                values.damage.report(address, error)
+            }
+        }
+        self.cursor = cursor
+    }
+
+    private mutating func verifySnapshot(_ report: inout ScrubReport) {
+        guard let index = indexes.first else { return }
+        let path: String = SnapshotStore.path(index)
+        do throws(FileError) {
+            let start: (snapshot: OpenSnapshot, offset: Int, checksum: UInt32) =
+                if let current { current } else { (try OpenSnapshot(index, in: fileSystem), 0, 0) }
+            let rest: Int = start.snapshot.size - start.offset
+            // The last part includes the whole checksum.
+            let isLast: Bool = rest < Scrub.stepBytes + 4
+            var bytes: [UInt8] = []
+            let count: Int = try fileSystem.read(
+                start.snapshot.file, at: start.offset, count: isLast ? rest : Scrub.stepBytes,
+                into: &bytes)
+            (report.readBytes, report.cost) = (count, count)
+            let end: Int = isLast ? max(0, count - 4) : count
+            let checksum: UInt32 = CRC32C.checksum(bytes, in: 0..<end, continuing: start.checksum)
+            if !isLast, count > 0 {
+                return current = (start.snapshot, start.offset + count, checksum)
+            }
+            var trailer: ByteReader = ByteReader(bytes, in: end..<count)
+            if (try? trailer.read(UInt32.self)) != checksum {
+                report.note(.damage(path, at: 0, "its checksum does not match"))
+            }
+        } catch {
+            if error.reason != .notFound { report.note(RaftError(.inputOutput, error.description)) }
+        }
+        indexes.removeFirst()
+        current = nil
+    }
+
+    private func verify(_ job: LogReadJob) -> ScrubReport {
+        var report: ScrubReport = ScrubReport(
+            subject: .log(segment: job.position.segment, next: nil))
+        do throws(RaftError) {
+            let entries: [LogEntry] =
+                if let read = try? WriteAheadLog.read(job, in: fileSystem, identity: identity) {
+                    read
+                } else { try WriteAheadLog.read(job, in: fileSystem, identity: identity) }
+            report.subject = .log(segment: job.position.segment, next: job.from + entries.count)
+            report.readBytes = entries.reduce(0) { $0 + $1.bytes.count }
+            report.cost = max(Self.smallestRead, report.readBytes)
+        } catch {
+            report.note(error)
+        }
+        return report
+    }
+}

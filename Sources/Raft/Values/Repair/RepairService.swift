@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Connects a state's ``ValueRepairer`` to its member, and finds the entry that waits for a lost value.
+final class RepairService {
+    let repairer: ValueRepairer
+    private let files: ValueFiles
+    /// True from the first damaged value until none is left.
+    private var isBusy: Bool = false
+    /// The files for which the member has looked for a snapshot without them.
+    private var examinedFiles: Set<UInt32> = []
+    /// The files that the scrub has yet to be told of.
+    private var suspects: [UInt32] = []
+    private var loggedCount: Int = 0
+    private var repairedCount: Int = 0
+    /// The findings of the current scrub that did not fit beside the lost values.
+    private var untracked: (scrub: Int, count: Int) = (0, 0)
+
+    /// Further findings are not logged until all have been repaired.
+    private static var maximumLogged: Int { 10 }
+
+    init(_ files: ValueFiles) {
+        self.files = files
+        repairer = ValueRepairer(files)
+    }
+
+    private var directory: ValueDirectory { files.owner.directory }
+
+    /// Whether an entry must not begin because of a damaged value.
+    func holds(_ index: LogIndex) -> Bool {
+        files.damaged.all.contains { value in
+            value.heldEntry.map { $0 <= index } == true
+                || value.requiredBy.map { $0 <= index } == true
+        }
+    }
+
+    /// Takes over what other threads and earlier states have found.
+    func takeFindings(during scrub: Int = 0) {
+        guard let news = directory.damage.takeNews() else { return }
+        suspects += news.files
+        if untracked.scrub != scrub { untracked = (scrub, 0) }
+        for finding in news.findings {
+            guard
+                finding.requiredBy != nil || files.damaged.lostCount < DamagedValues.capacity
+                    || files.damaged[finding.address] != nil
+            else {
+                untracked.count += 1
+                continue
+            }
+            let value: DamagedValue = files.damaged.add(finding.address, finding.error)
+            if let entry = finding.requiredBy { value.requiredBy = entry }
+        }
+    }
+
+    /// Advances the repairs, and tells the member what has happened.
+    /// - Parameter hasPeers: Whether all members run a program that answers requests for values.
+    func serve(
+        _ member: inout Member, applied: LogIndex, hasPeers: Bool, at now: Moment,
+        locate: (ValueSearch) -> Bool
+    ) -> [ValueJob.Work] {
+        takeFindings(during: member.scrub.passCount)
+        guard isBusy || !suspects.isEmpty || !files.damaged.isEmpty else { return [] }
+        if !suspects.isEmpty { member.scrub.verify(files: exchange(&suspects, with: [])) }
+        isBusy = true
+        let others: [MemberID] = member.replica?.otherMembers() ?? []
+        files.isAlone = others.isEmpty
+        repairer.advance(
+            ValueRepairer.Context(
+                peers: hasPeers ? others : [], isAlone: others.isEmpty, applied: applied,
+                now: now.monotonic), locate: locate)
+        var output: ValueRepairer.Output = repairer.takeOutput()
+        for (peer, message) in output.requests { member.send(message, to: peer, at: now) }
+        report(output, to: &member)
+        if files.damaged.isEmpty, !member.scrub.verifiesFiles {
+            if repairedCount > 0 { member.report("\(NodeEvent.valuesRepaired)\(repairedCount)") }
+            (isBusy, loggedCount, repairedCount) = (false, 0, 0)
+            output.jobs.append(.clearSuspects)
+        }
+        return output.jobs
+    }
+
+    private func report(_ output: ValueRepairer.Output, to member: inout Member) {
+        for error in output.found.prefix(max(0, Self.maximumLogged - loggedCount)) {
+            member.report("\(error)")
+        }
+        loggedCount += output.found.count
+        repairedCount += output.repairedCount
+        for value in output.lost {
+            let name: String = value.description?.name ?? "a command in progress"
+            member.report("\(NodeEvent.valueLost)\(name): \(value.error)")
+            if value.peerAhead == nil { examine(value.address.file, &member) }
+        }
+        if output.obsoleteCount > 0 { member.replaceSnapshot(resolving: output.obsoleteCount) }
+        let lostCount: Int = files.damaged.lostCount
+        member.damage.health.foundCount += output.found.count
+        member.damage.health.repairedCount += output.repairedCount
+        member.damage.health.receivedBytes += output.receivedBytes
+        member.damage.values = (
+            files.damaged.all.count - lostCount, lostCount == 0 ? 0 : lostCount + untracked.count
+        )
+    }
+
+    /// Has the member rebuild its state if it has a snapshot that does not need a file.
+    private func examine(_ file: UInt32, _ member: inout Member) {
+        if examinedFiles.insert(file).inserted { member.findSnapshot(without: file) }
+    }
+
+    /// The value that keeps an entry from being applied, unless a repair may still come soon.
+    /// - Parameter isHalfway: Whether the entry has begun.
+    func blocker(of index: LogIndex, isHalfway: Bool) -> DamagedValue? {
+        guard !files.damaged.isEmpty else { return nil }
+        func isHopeless(_ value: DamagedValue) -> Bool {
+            value.isLost || value.failedAttempts > 0 && value.peerAhead != nil
+        }
+        guard isHalfway else {
+            return files.damaged.all.first { $0.requiredBy == index && isHopeless($0) }
+        }
+        // A paused command that waits for nothing else must be waiting for one of the parked loads.
+        guard files.isSuspended, files.loads.isEmpty, !files.isBackedUp else { return nil }
+        let awaited: [DamagedValue] = files.damaged.all.filter { !$0.waiters.isEmpty }
+        return awaited.allSatisfy(isHopeless) ? awaited.first : nil
+    }
+
+    /// Decides how the member gets past an entry that needs a lost value.
+    /// - Returns: True if nothing but skipping the command can help.
+    func bypass(_ value: DamagedValue, at index: LogIndex, _ member: inout Member, at now: Moment)
+        -> Bool
+    {
+        if value.peerAhead == nil {
+            examine(value.address.file, &member)
+            guard member.damage.neededFiles.contains(value.address.file) else { return false }
+        }
+        guard !files.isAlone else { return true }
+        member.replica?.requestSnapshot(covering: index, from: value.peerAhead, at: now)
+        return false
+    }
+}

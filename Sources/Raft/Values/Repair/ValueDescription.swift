@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a ``TieredStateMachine`` knows about a damaged value, so that the member can repair it.
+public struct ValueDescription {
+    /// The result of one step of rebuilding a value.
+    public enum Rebuild {
+        /// The next step can follow at once.
+        case more
+        /// The next step needs a load that has not finished.
+        case waiting
+        /// The value, or `nil` if it cannot be rebuilt.
+        case done([UInt8]?)
+    }
+
+    /// Tells an operator what the value belongs to. It is logged if the value cannot be repaired.
+    public var name: String
+    /// The bytes that other members pass to ``TieredStateMachine/copies(of:)``, at most 128 KiB.
+    public var locator: [UInt8]
+    /// Whether some bytes are the value, according to a hash that is independent of its CRC-32C.
+    ///
+    /// The bytes have the right length and CRC-32C, but may be malformed.
+    public var isValue: ([UInt8]) -> Bool
+    /// For derived data, does a bounded part of the work of computing it again.
+    ///
+    /// The member calls it until it returns ``Rebuild/done(_:)``, if no other member has the value.
+    public var rebuild: (() -> Rebuild)?
+
+    /// Creates the description of a value that cannot be rebuilt.
+    /// - Parameters:
+    ///   - name: What the value belongs to.
+    ///   - locator: How other members find the value.
+    ///   - isValue: Verifies a candidate.
+    public init(name: String, locator: [UInt8], isValue: @escaping ([UInt8]) -> Bool) {
+        self.name = name
+        self.locator = locator
+        self.isValue = isValue
+    }
+}
+
+/// A place where this member may have a value that another member has lost.
+public struct ValueCopy {
+    /// Some consecutive bytes.
+    public enum Piece {
+        /// Bytes that were in memory.
+        case bytes([UInt8])
+        /// A value of this state, which need not be retained any more.
+        case stored(ValueAddress)
+    }
+
+    /// The pieces that contain the value, in order.
+    public var pieces: [Piece]
+    /// Returns the value from the joined pieces, or `nil` if they do not contain it.
+    public var select: ([UInt8]) -> [UInt8]?
+
+    /// Creates a candidate. The member verifies it before it sends it.
+    /// - Parameters:
+    ///   - pieces: The pieces that contain the value.
+    ///   - select: Cuts the value out of them. By default, they are the value.
+    public init(_ pieces: [Piece], select: @escaping ([UInt8]) -> [UInt8]? = { $0 }) {
+        self.pieces = pieces
+        self.select = select
+    }
+}
+
+/// One search of a state for the owners of some damaged values.
+public final class ValueSearch {
+    /// The owners that were passed to ``ValueFiles/load(_:for:_:)`` for these values.
+    public let owners: [AnyObject]
+    /// Where the state machine keeps its progress between calls.
+    public var cursor: Any?
+    private var missing: Set<ValueAddress>
+    private(set) var found: [ValueAddress: ValueDescription] = [:]
+
+    init(_ addresses: [ValueAddress], owners: [AnyObject]) {
+        missing = Set(addresses)
+        self.owners = owners
+    }
+
+    /// Whether all values have been described.
+    public var isComplete: Bool { missing.isEmpty }
+
+    /// Shows the search an address that the state holds.
+    /// - Parameters:
+    ///   - address: The address.
+    ///   - describe: Called only if it is one of the damaged values.
+    public func visit(_ address: ValueAddress, _ describe: () -> ValueDescription) {
+        if missing.remove(address) != nil { found[address] = describe() }
+    }
+}

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Repairs the damaged values of one state, in place. `docs/internals/damage.md` describes the steps of an attempt.
+final class ValueRepairer {
+    /// What a repair needs to know about its member.
+    struct Context {
+        /// The other members that answer requests for values.
+        let peers: [MemberID]
+        /// True if the group has no other member.
+        let isAlone: Bool
+        let applied: LogIndex
+        let now: MonotonicTime
+    }
+
+    /// What has happened since the last call of ``takeOutput()``.
+    struct Output {
+        var jobs: [ValueJob.Work] = []
+        var requests: [(peer: MemberID, message: ValueMessage)] = []
+        var found: [RaftError] = []
+        var repairedCount: Int = 0
+        /// The number of values that only snapshots refer to.
+        var obsoleteCount: Int = 0
+        var lost: [DamagedValue] = []
+        var receivedBytes: Int = 0
+    }
+
+    private let files: ValueFiles
+    private var output: Output = Output()
+    private var search: (search: ValueSearch, values: [DamagedValue])?
+    /// The peer that is asked first. It is the last one that has sent a value.
+    private var preferredPeer: MemberID?
+    /// When ``advance(_:locate:)`` next has something to do.
+    private(set) var deadline: MonotonicTime?
+
+    /// How long loads wait for peers.
+    private static var loadTimeout: Interval { .seconds(3) }
+    /// How long the load of a lost value takes to fail. It keeps a command that tries again from spinning.
+    private static var failureDelay: Interval { .milliseconds(20) }
+    /// The most attempts beyond their search, and the most bytes of all but the last of them.
+    private static var window: (count: Int, bytes: Int) { (64, 1 << 20) }
+
+    init(_ files: ValueFiles) { self.files = files }
+
+    private var registry: DamageRegistry { files.owner.directory.damage }
+
+    func takeOutput() -> Output { exchange(&output, with: Output()) }
+
+    // MARK: Inputs
+
+    /// Has a load wait for the repair of its value.
+    func park(_ load: ValueLoads.Load, _ error: RaftError, at now: MonotonicTime) -> DamagedValue {
+        let isNew: Bool = files.damaged[load.address] == nil
+        let value: DamagedValue = files.damaged.add(load.address, error)
+        if isNew, registry.isObsolete(load.address) { value.isUnlisted = true }
+        if value.waiters.isEmpty { value.waitersDeadline = now + Self.failureDelay }
+        value.waiters.append(load)
+        files.damaged.waiterCount += 1
+        if case .writing(let bytes) = value.stage { complete(value, with: bytes) }
+        return value
+    }
+
+    /// - Parameter guess: What is on disk, with at most one bit corrected, if that matches the address.
+    func inspected(_ address: ValueAddress, guess: [UInt8]?) {
+        guard let value = files.damaged[address], case .inspecting = value.stage else { return }
+        files.damaged.hasChanged = true
+        if let guess, accept(guess, for: value) { return }
+        value.stage = .asking([], until: .zero)
+    }
+
+    func written(_ address: ValueAddress) {
+        guard let value = files.damaged[address], case .writing = value.stage else { return }
+        output.repairedCount += 1
+        files.damaged.finish(value)
+    }
+
+    /// - Parameter isAhead: Whether the peer has applied more entries than this member.
+    func receive(_ bytes: [UInt8], for address: ValueAddress, from peer: MemberID, isAhead: Bool) {
+        output.receivedBytes += bytes.count
+        guard let value = files.damaged[address] else { return }
+        if case .writing = value.stage { return }
+        files.damaged.hasChanged = true
+        if accept(bytes, for: value) { return preferredPeer = peer }
+        guard case .asking(let peers, _) = value.stage, peers.first == peer else { return }
+        if isAhead { value.peerAhead = peer }
+        value.stage = .asking(peers, until: .zero)
+    }
+
+    // MARK: Attempts
+
+    /// Takes every step that is possible now.
+    /// - Parameter locate: Continues a search in the state machine, and returns whether it has ended.
+    func advance(_ context: Context, locate: (ValueSearch) -> Bool) {
+        let now: MonotonicTime = context.now
+        let isDue: Bool = deadline.map { now >= $0 } ?? false
+        guard exchange(&files.damaged.hasChanged, with: false) || isDue else { return }
+        for value in files.damaged.all where value.foundAt == nil { begin(value, at: now) }
+        continueSearch(context, locate)
+        files.damaged.removeFinished()
+        deadline = search == nil ? nil : now
+        var active: (count: Int, bytes: Int) = (0, registry.patchBytes / 16)
+        for value in files.damaged.all where value.isActive {
+            active = (active.count + 1, active.bytes + Int(value.address.length))
+        }
+        for value in files.damaged.all {
+            let fits: Bool = active.count < Self.window.count && active.bytes < Self.window.bytes
+            if case .queued = value.stage, fits || !value.waiters.isEmpty {
+                active = (active.count + 1, active.bytes + Int(value.address.length))
+                value.stage = .inspecting
+                output.jobs.append(.inspect(value.address))
+            }
+            step(value, context)
+            checkTimeouts(of: value, context)
+        }
+    }
+
+    private func begin(_ value: DamagedValue, at now: MonotonicTime) {
+        value.foundAt = now
+        if !value.isUnlisted { output.found.append(value.error) }
+        // A blocking read has corrected it already.
+        if let bytes = registry.patch(for: value.address) { write(bytes, for: value) }
+    }
+
+    private func continueSearch(_ context: Context, _ locate: (ValueSearch) -> Bool) {
+        if search == nil {
+            // A search may visit the whole state, so it also serves the values that are due later.
+            let due: [DamagedValue] = files.damaged.all.filter { $0.dueTime != nil }
+            guard due.contains(where: { $0.dueTime ?? .zero <= context.now }) else { return }
+            for value in due { value.stage = .locating }
+            let owners: [AnyObject] = due.flatMap { $0.waiters.compactMap(\.owner) }
+            search = (ValueSearch(due.map(\.address), owners: owners), due)
+        }
+        guard let (current, values) = search, locate(current) else { return }
+        search = nil
+        for value in values {
+            // A late reply may have repaired it.
+            guard case .locating = value.stage else { continue }
+            value.description = current.found[value.address]
+            if value.description != nil {
+                value.stage = .queued
+            } else if value.isUnlisted,
+                !value.waiters.isEmpty || context.now < value.waitersDeadline + .seconds(1)
+            {
+                fail(value, context)
+            } else {
+                registry.noteObsolete(value.address)
+                if !value.isUnlisted { output.obsoleteCount += 1 }
+                files.damaged.finish(value)
+                complete(value, with: nil)
+            }
+        }
+    }
+
+    private func step(_ value: DamagedValue, _ context: Context) {
+        if case .asking(let peers, let until) = value.stage, context.now >= until {
+            askNext(for: value, after: peers, context)
+        }
+        if case .rebuilding = value.stage {
+            switch value.description?.rebuild?() ?? .done(nil) {
+            case .more: wake(at: context.now)
+            case .waiting: wake(at: context.now + .milliseconds(1))
+            case .done(let bytes): if !accept(bytes ?? [], for: value) { fail(value, context) }
+            }
+        }
+        if case .asking(_, let until) = value.stage { wake(at: until) }
+        if let time = value.dueTime { wake(at: time) }
+    }
+
+    /// - Parameter asked: The peer that has failed, and those after it; empty at the start of an attempt.
+    private func askNext(for value: DamagedValue, after asked: [MemberID], _ context: Context) {
+        let rest: [MemberID] =
+            asked.isEmpty
+            ? context.peers.filter { $0 == preferredPeer }
+                + context.peers.filter { $0 != preferredPeer } : Array(asked.dropFirst())
+        if asked.isEmpty { value.peerAhead = nil }
+        guard let peer = rest.first, let locator = value.description?.locator,
+            locator.count <= ValueMessage.maximumLocatorBytes
+        else { return value.stage = .rebuilding }
+        // A second, and the time to send the value at 20 MB/s.
+        let timeout: Interval = Interval(
+            nanoseconds: 1_000_000_000 + 50 * UInt64(value.address.length))
+        value.stage = .asking(rest, until: context.now + timeout)
+        output.requests.append((peer, .request(value.address, locator: locator)))
+    }
+
+    private func fail(_ value: DamagedValue, _ context: Context) {
+        value.failedAttempts += 1
+        value.heldEntry = nil
+        // A rebuild holds parts of the state.
+        value.description?.rebuild = nil
+        let pause: Interval = .milliseconds(min(30_000, 50 << min(value.failedAttempts, 10)))
+        value.stage = .due(context.now + pause)
+        // Another value can take its turn.
+        wake(at: context.now)
+    }
+
+    private func checkTimeouts(of value: DamagedValue, _ context: Context) {
+        if !value.isLost, value.failedAttempts > 0 {
+            let end: MonotonicTime = (value.foundAt ?? context.now) + Self.loadTimeout
+            guard context.isAlone || context.now >= end else { return wake(at: end) }
+            value.isLost = true
+            files.damaged.lostCount += 1
+            output.lost.append(value)
+        }
+        guard value.isLost, !value.waiters.isEmpty else { return }
+        guard context.now >= value.waitersDeadline else { return wake(at: value.waitersDeadline) }
+        complete(value, with: nil)
+    }
+
+    private func wake(at time: MonotonicTime) { deadline = min(deadline ?? time, time) }
+
+    // MARK: Results
+
+    /// - Returns: Whether the bytes are the value.
+    private func accept(_ bytes: [UInt8], for value: DamagedValue) -> Bool {
+        guard value.address.matches(bytes), value.description?.isValue(bytes) == true else {
+            return false
+        }
+        registry.setPatch(bytes, for: value.address)
+        write(bytes, for: value)
+        return true
+    }
+
+    private func write(_ bytes: [UInt8], for value: DamagedValue) {
+        if exchange(&value.isLost, with: false) { files.damaged.lostCount -= 1 }
+        (value.stage, value.description, value.failedAttempts) = (.writing(bytes), nil, 0)
+        (value.heldEntry, value.requiredBy, value.peerAhead) = (nil, nil, nil)
+        output.jobs.append(.rewrite(value.address, bytes))
+        complete(value, with: bytes)
+    }
+
+    private func complete(_ value: DamagedValue, with bytes: [UInt8]?) {
+        let waiters: [ValueLoads.Load] = exchange(&value.waiters, with: [])
+        files.damaged.waiterCount -= waiters.count
+        if !waiters.isEmpty { files.isSuspended = false }
+        for load in waiters { load.completion(bytes) }
+    }
+
+    /// Fails the waiting loads of a state that is being discarded, and leaves its damage to the next state.
+    func close() {
+        for value in files.damaged.all {
+            complete(value, with: nil)
+            guard value.requiredBy != nil || value.foundAt == nil else { continue }
+            registry.report(value.address, value.error, requiredBy: value.requiredBy)
+        }
+        files.damaged = DamagedValues()
+    }
+}
+
+extension DamagedValue {
+    /// Whether its attempt holds memory, or keeps a disk or a peer busy.
+    fileprivate var isActive: Bool {
+        switch stage {
+        case .inspecting, .asking, .rebuilding, .writing: true
+        case .due, .locating, .queued, .finished: false
+        }
+    }
+
+    fileprivate var dueTime: MonotonicTime? { if case .due(let time) = stage { time } else { nil } }
+}
