@@ -22,7 +22,7 @@ groups:
         expr: increase(raft_skipped_commands_total[15m]) > 0 or raft_skipped_commands_total > 0 and changes(process_start_time_seconds[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has skipped a command that crashed the members"
+          summary: "{{ $labels.instance }} has skipped a command that crashed the members or needed a lost value"
           description: The member's log names the command. Stop the client that sent it, and report the bug.
       - alert: KvdMemberIsDown
         expr: up{job="kvd"} == 0
@@ -66,6 +66,26 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} has been stalled for {{ $value | humanizeDuration }}"
           description: Check the kernel log with `dmesg`. If the stall continues, stop this member; the others keep serving.
+      - alert: KvdFoundDamage
+        expr: increase(raft_damage_found_total[60m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its files"
+          description: The member repairs it. Run `kvcli check disk`, and replace the disk if this recurs.
+      - alert: KvdHasUnrepairedDamage
+        expr: raft_damage_unrepaired > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair some of its files"
+          description: Its log names the keys. Start the other members, or delete or overwrite those keys.
+      - alert: KvdScrubIsOverdue
+        expr: raft_scrub_age_seconds > 21 * 24 * 3600
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its files for {{ $value | humanizeDuration }}"
+          description: Run `kvcli check disk`. A restart makes a scrub begin again, so raise --scrub-rate if it takes too long.
       - alert: KvdDiskFillsUp
         expr: raft_disk_free_bytes < 2 * kv_dataset_bytes + 1e9
         for: 5m

@@ -38,7 +38,7 @@ extension KVStore {
         }
         defer {
             if tree.isChanged {
-                lookups.handledBytes &+= Self.bytesPerChange + tree.copiedBytes
+                lookups.handledBytes &+= Self.bytesPerChange + Int(tree.copiedBytes)
                 shards[key.hash].store(tree, key, at: position, revision: revision)
             }
         }

@@ -83,8 +83,7 @@ final class FakeNode: GroupNode {
 
     func takeSnapshot() { snapshotCount += 1 }
 
-    var scrubCount = 0
-    func scrub() { scrubCount += 1 }
+    func scrub() {}
 
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void

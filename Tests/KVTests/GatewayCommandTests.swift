@@ -137,6 +137,12 @@ import Testing
         #expect(client.call("KV.SNAPSHOT") == "+OK" && harness.snapshotCount == 1)
     }
 
+    @Test func `KV.SCRUB refuses an unknown subcommand`() {
+        let client = harness.connect()
+        #expect(client.call("KV.SCRUB") == "+OK")
+        #expect(client.call("KV.SCRUB NOW").hasSuffix("KV.SCRUB supports STATUS"))
+    }
+
     @Test func `a snapshot is read in parts, of which a client gets one after the other`() throws {
         let (client, other) = (harness.connect(), harness.connect())
         func takePart() throws -> FakeNode.SnapshotPart {

@@ -58,6 +58,8 @@ extension NamedProfile {
             profile.drills = false
             profile.valueFiles.damagesMajority = true
             profile.faults.budget = .minority
+            // A member that starts without its budget reads all values at once, and cannot repair any.
+            profile.valueFiles.redrawOneIn = 0
             if random.isOne(in: 2) {
                 profile.valueFiles.scrubInterval = .milliseconds(500 + random.next(below: 8000))
             }

@@ -9,14 +9,15 @@ final class PackedTree {
     @safe @exclusivity(unchecked) private(set) var root: TreeNode
     /// For a large sorted set, a hash from member to score. For a hash, its ``ExpiringFields``, if it has any.
     @safe @exclusivity(unchecked) private(set) var secondary: PackedTree?
-    /// Whether there is something else in it than when this was last made false.
-    @safe @exclusivity(unchecked) var isChanged = false
-    /// Bytes of nodes that had to be copied because somebody else has them, since they were last taken.
-    @safe @exclusivity(unchecked) private(set) var copiedBytes = 0
     /// Nodes that went with all that is below them, and are too much to be freed at once.
     @safe @exclusivity(unchecked) private var removed: [TreeNode] = []
     /// Bytes that its shard has counted.
     private(set) var countedBytes = 0
+    // In this order the properties take 38 bytes, which fit a malloc chunk of 64.
+    /// Bytes of nodes that had to be copied because somebody else has them, since they were last taken.
+    @safe @exclusivity(unchecked) private(set) var copiedBytes: UInt32 = 0
+    /// Whether there is something else in it than when this was last made false.
+    @safe @exclusivity(unchecked) var isChanged = false
     /// Whether the fields of a hash are in insertion order, as of ``prepareForEviction()``; nil without a ``ValueCache``.
     var isUnsortedHash: Bool?
 
@@ -226,7 +227,7 @@ extension PackedTree {
     private func changeRoot<Result>(_ body: (TreeNode) -> Result) -> Result {
         if !isKnownUniquelyReferenced(&root) {
             root = root.copy()
-            copiedBytes += root.memoryBytes
+            copiedBytes = UInt32(clamping: Int(copiedBytes) + root.memoryBytes)
         }
         return root.withoutCounting { node in node.changing { body(node) } }
     }
@@ -236,7 +237,7 @@ extension PackedTree {
         while root.withoutCounting({ $0.branches.count == 1 && $0.run == nil }) {
             root = root.branches[0].node
         }
-        copiedBytes += copied
+        if copied > 0 { copiedBytes = UInt32(clamping: Int(copiedBytes) + copied) }
         isChanged = true
     }
 
@@ -265,15 +266,22 @@ extension PackedTree {
     func prepareForEviction() {
         guard !isSmall else { return }
         if type == .hash { isUnsortedHash = !elements.isSortedByHash }
-        for tree in [self, secondary ?? self] where tree.root.isPage && tree.count > 0 {
-            tree.root = TreeNode(tree.type, above: [TreeNode.Branch(tree.root)], in: allocator)
+        prepareRoot()
+        secondary?.prepareRoot()
+    }
+
+    private func prepareRoot() {
+        if root.isPage, count > 0 {
+            root = TreeNode(type, above: [TreeNode.Branch(root)], in: allocator)
         }
+        // A shared run may be below a node of another tree.
+        if isKnownUniquelyReferenced(&root) { root.run?.markAsRoot() }
     }
 
     /// Gives the number of bytes that were copied since the last call.
     func takeCopiedBytes() -> Int {
         defer { copiedBytes = 0 }
-        return copiedBytes + (secondary?.takeCopiedBytes() ?? 0)
+        return Int(copiedBytes) + (secondary?.takeCopiedBytes() ?? 0)
     }
 
     /// Whether there is something for ``takeRemoved()``.

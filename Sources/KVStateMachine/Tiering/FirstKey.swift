@@ -3,7 +3,7 @@
 /// What a cold run keeps of its first element, so that a search can tell whether to enter the run.
 ///
 /// The bytes are those of the element without its value. From machine version 15 on, a long name is cut off, and one more byte
-/// follows the element to say so. Earlier releases would take such a name in a manifest for the whole one.
+/// follows the element to say so, and the only run of a tree has no key. Earlier releases would take such a name in a manifest for the whole one.
 struct FirstKey {
     /// Empty in a list.
     private(set) var bytes: [UInt8] = []

@@ -15,7 +15,13 @@ extension KVStore: TieredStateMachine {
         restoring reader: inout ByteReader, isManifest: Bool, files: ValueFiles, _: Void
     ) throws(DecodingFailure) {
         self.init(files: files, ())
+        // Values would fill the memory that later keys need, and it cannot be compacted during a restore.
+        let budget: Int = files.budget.bytes
+        if reader.remaining > budget / 2 {
+            allocator.cache?.restoreBytes = max(1 << 20, budget / 16)
+        }
         try restore(from: &reader, isManifest: isManifest)
+        allocator.cache?.restoreBytes = .max
         if let cache = allocator.cache { reportMemory(to: cache) }
     }
 

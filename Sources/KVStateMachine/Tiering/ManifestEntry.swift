@@ -188,6 +188,7 @@ enum ManifestEntry {
         guard sum == bytes else {
             throw DecodingFailure("runs of \(bytes) bytes", at: reader.position)
         }
+        if runs.count == 1 { runs[0].run?.markAsRoot() }
         return TreeBuilder.stack(runs)
     }
 }

@@ -7,24 +7,49 @@ internal import Raft
 /// A cold run keeps its extent and the key of its first element, which is all that the nodes above it need. Evicting and
 /// loading change no element, so they may happen while the node is shared.
 @safe final class StoredRun {
+    // In this order, and without optional addresses, the properties take 88 bytes, which fit a malloc chunk of 112.
     /// The node owns this object, and the cache through its allocator.
     private unowned(unsafe) let node: TreeNode
     private unowned(unsafe) let cache: ValueCache
+    var pendingLoad: PendingLoad?
+    /// Valid while there is an address. It is empty if the run ``isRoot``.
+    private(set) var firstKey: FirstKey = FirstKey()
     @safe @exclusivity(unchecked) var slot: CacheSlot = CacheSlot()
     @safe @exclusivity(unchecked) private(set) var isCold: Bool = false
+    /// True if no node is above the run. Only a change of the run can give it one.
+    @safe @exclusivity(unchecked) private var isRoot: Bool = false
     /// The run's position in ``ValueCache/runs``.
     var position: UInt32 = 0
     /// The memory that the cache has counted for the pages.
     @safe @exclusivity(unchecked) private var countedBytes: UInt32 = 0
-    @safe @exclusivity(unchecked) var address: ValueAddress?
-    var pendingLoad: PendingLoad?
-    /// Valid while there is an address.
-    private(set) var firstKey: FirstKey = FirstKey()
-    /// A member that is behind may need a part of it for a repair.
-    private(set) var former: FormerRun?
+    @safe @exclusivity(unchecked) private var stored: ValueAddress = .absent
+    private var formerAddress: ValueAddress = .absent
+    /// 0 if the run has no former copy.
+    private var formerRevision: UInt32 = 0
 
-    /// The memory of this object, without the bytes of its key.
-    private static var overheadBytes: Int { 176 }
+    var address: ValueAddress? {
+        get { stored.file == 0 ? nil : stored }
+        set { stored = newValue ?? .absent }
+    }
+
+    /// A member that is behind may need a part of it for a repair.
+    private(set) var former: FormerRun? {
+        get {
+            guard formerRevision != 0 else { return nil }
+            return FormerRun(
+                address: formerAddress.file == 0 ? nil : formerAddress, revision: formerRevision)
+        }
+        set {
+            (formerAddress, formerRevision) = (
+                newValue?.address ?? .absent, newValue?.revision ?? 0
+            )
+        }
+    }
+
+    /// The memory of this object and its key. A root also stands for its ``PackedTree``.
+    private var overheadBytes: Int {
+        112 + (isRoot ? 64 : 0) + (firstKey.bytes.isEmpty ? 0 : 48 + firstKey.bytes.count)
+    }
 
     init(of node: TreeNode, in cache: ValueCache) {
         unsafe (self.node, self.cache) = (node, cache)
@@ -36,14 +61,14 @@ internal import Raft
     init(of node: TreeNode, at address: ValueAddress, firstKey: [UInt8], in cache: ValueCache) {
         unsafe (self.node, self.cache) = (node, cache)
         (self.address, isCold) = (address, true)
-        keep(FirstKey(stored: firstKey, node.type, isShortened: cache.shortensFirstKeys))
         register()
+        keep(FirstKey(stored: firstKey, node.type, isShortened: cache.shortensFirstKeys))
         cache.coldBytes += node.extent.bytes
     }
 
     private func register() {
         unsafe cache.register(self)
-        unsafe cache.allocator.nodeBytes += Self.overheadBytes
+        unsafe cache.allocator.nodeBytes += overheadBytes
     }
 
     /// Call this when the node is destroyed.
@@ -57,12 +82,18 @@ internal import Raft
         }
         if let address { cache.files.release(address) }
         cache.unregister(self)
-        cache.allocator.nodeBytes -= Self.overheadBytes + firstKey.bytes.count
+        cache.allocator.nodeBytes -= overheadBytes
     }
 
-    private func keep(_ key: FirstKey) {
-        unsafe cache.allocator.nodeBytes += key.bytes.count - firstKey.bytes.count
-        firstKey = key
+    private func keep(_ key: FirstKey, asRoot: Bool = false) {
+        let before: Int = overheadBytes
+        (firstKey, isRoot) = (key, asRoot)
+        unsafe cache.allocator.nodeBytes += overheadBytes - before
+    }
+
+    /// Drops the first key of a run that no node refers to. Many small collections have just one run.
+    func markAsRoot() {
+        if !isRoot, unsafe cache.shortensFirstKeys { keep(FirstKey(), asRoot: true) }
     }
 
     // MARK: Reading and changing
@@ -79,6 +110,7 @@ internal import Raft
     @inline(never)
     func beginChange() {
         _ = use()
+        if isRoot { keep(FirstKey()) }
         guard let old = address else { return }
         (former, address) = (formerAfterChange, nil)
         unsafe cache.files.release(old)
@@ -134,14 +166,13 @@ internal import Raft
     func store() -> ValueAddress {
         if let address { return address }
         let node: TreeNode = unsafe node
-        keep(
-            FirstKey(ofPage: node.firstKey, node.type, isShortened: unsafe cache.shortensFirstKeys))
-        let stored: ValueAddress = unsafe cache.files.append { writer in
+        let isShortened: Bool = unsafe cache.shortensFirstKeys
+        if !isRoot { keep(FirstKey(ofPage: node.firstKey, node.type, isShortened: isShortened)) }
+        stored = unsafe cache.files.append { writer in
             for branch in node.branches {
                 unsafe writer.bytes.append(contentsOf: branch.node.page.buffer)
             }
         }
-        address = stored
         return stored
     }
 
@@ -182,5 +213,11 @@ internal import Raft
             offset = end
         }
         return pages
+    }
+}
+
+extension ValueAddress {
+    fileprivate static var absent: ValueAddress {
+        ValueAddress(file: 0, offset: 0, length: 0, checksum: 0)
     }
 }

@@ -47,7 +47,7 @@ internal import Raft
     /// See ``FirstKey``.
     var shortensFirstKeys: Bool
     /// All runs, cold or not.
-    private(set) var runs: [Evictable] = []
+    private var runs: [Unmanaged<StoredRun>] = unsafe []
     /// The items that are in memory.
     @safe @exclusivity(unchecked) private var ring: [Evictable] = []
     @safe @exclusivity(unchecked) private var hand: Int = 0
@@ -55,6 +55,9 @@ internal import Raft
     @safe @exclusivity(unchecked) private var heldCount: Int = 0
     /// The memory of the allocator at the last report during a restore.
     private var reportedBytes: Int = 0
+
+    /// The most memory for values while a snapshot is restored.
+    var restoreBytes: Int = .max
 
     /// The memory that loads for commands may take, besides the allowance.
     let loadBytes: Int
@@ -85,7 +88,8 @@ internal import Raft
     func report() {
         var usage: ValueUsage = ValueUsage()
         // An estimate: the real capacities depend on malloc, and would make simulations unrepeatable.
-        let ringBytes: Int = 2 * (ring.count + runs.count) * MemoryLayout<Evictable>.stride
+        let ringBytes: Int =
+            unsafe 2 * (ring.count * MemoryLayout<Evictable>.stride + runs.count * 8)
         usage.fixedBytes = max(0, allocator.usedBytes - cachedBytes) + indexBytes + ringBytes
         (usage.cachedBytes, usage.coldBytes) = (cachedBytes, coldBytes)
         (usage.hits, usage.misses) = outcomes
@@ -112,16 +116,20 @@ internal import Raft
     func noteMove(of item: Evictable) { ring[Int(item.slot.index)] = item }
 
     func register(_ run: StoredRun) {
-        run.position = UInt32(runs.count)
-        runs.append(Evictable(run))
+        run.position = unsafe UInt32(runs.count)
+        unsafe runs.append(.passUnretained(run))
     }
 
     func unregister(_ run: StoredRun) {
-        let last: Evictable = runs.removeLast()
-        guard run.position < runs.count, case .run(let moved) = last else { return }
-        unsafe moved.takeUnretainedValue().position = run.position
-        runs[Int(run.position)] = last
+        let last: Unmanaged<StoredRun> = unsafe runs.removeLast()
+        guard run.position < runCount else { return }
+        unsafe last.takeUnretainedValue().position = run.position
+        unsafe runs[Int(run.position)] = last
     }
+
+    var runCount: Int { unsafe runs.count }
+
+    func run(at position: Int) -> Evictable { unsafe .run(runs[position]) }
 
     // MARK: Loading
 
@@ -170,7 +178,7 @@ internal import Raft
 
     // MARK: Evicting
 
-    var isOverAllowance: Bool { cachedBytes > files.allowance }
+    var isOverAllowance: Bool { cachedBytes > min(files.allowance, restoreBytes) }
 
     /// Evicts items until the rest fits. No pointer into a value may be in use, except into `pages`.
     /// - Parameter steps: The number of items to look at.
@@ -229,7 +237,8 @@ internal import Raft
         for (index, item) in ring.enumerated() {
             precondition(!item.isCold && item.slot.index == index, "item \(index) of the ring")
         }
-        precondition(runs.allSatisfy { !$0.isCold || $0.address != nil }, "a run is lost")
+        let all: [Evictable] = (0..<runCount).map(run)
+        precondition(all.allSatisfy { !$0.isCold || $0.address != nil }, "a run is lost")
         precondition(
             cachedBytes >= 0 && (cachedBytes == 0 || !ring.isEmpty), "\(cachedBytes) cached bytes")
     }

@@ -18,10 +18,10 @@ struct ValueCompaction {
     /// - Returns: Whether more can be done at once; nil if the pass is complete.
     mutating func proceed(in store: borrowing KVStore, _ cache: ValueCache, steps: Int) -> Bool? {
         var left: Int = steps
-        runCount = min(runCount, cache.runs.count)
+        runCount = min(runCount, cache.runCount)
         while runCount > 0 {
             guard left > 0 else { return true }
-            guard Self.move(cache.runs[runCount - 1], cache) else { return false }
+            guard Self.move(cache.run(at: runCount - 1), cache) else { return false }
             (runCount, left) = (runCount - 1, left - 1)
         }
         while database < max(1, store.databases.count) {

@@ -51,7 +51,11 @@ extension Applier where Machine: ~Copyable {
         let steps: Int = steps
         let jobs: [ValueJob.Work] = service.serve(
             &member, applied: index, hasPeers: isRepairVersionActive, at: now
-        ) { hooks.locate(machine, $0, 32 * steps) }
+        ) {
+            hooks.locate(machine, $0, 32 * steps)
+        } copies: {
+            hooks.copies(machine, $0)
+        }
         var work: ValueWork = ValueWork(
             jobs: jobs.map { ValueJob(owner: values.files.owner, work: $0) })
         if let deadline = service.repairer.deadline {

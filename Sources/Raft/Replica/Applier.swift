@@ -262,8 +262,11 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         swap(&batch.streams, &holder.table.streams)
         if let failure = batch.failure { throw Self.undecodable(entry, "\(failure)") }
         values?.files.failedValue?.requiredBy = entry.index
-        // The commands behind one that waits for the disk are likely to wait too.
-        if values?.files.isSuspended == true, batch.precautions == nil {
+        // The commands behind one that waits for the disk are likely to wait too. During a repair, their values would be
+        // loaded and evicted over and over.
+        if let files = values?.files, files.isSuspended, files.damaged.isEmpty,
+            batch.precautions == nil
+        {
             tiering?.preload(machine, batch.rest, entry.time)
         }
         if batch.isFinished, machine.wantsCachedOutputs {

@@ -36,6 +36,11 @@ struct ValueLedger {
         index(of: number).map { files[$0].liveBytes > 0 } ?? false
     }
 
+    /// Whether a file is still in use, but has no live value.
+    func isEmptyFile(_ number: UInt32) -> Bool {
+        index(of: number).map { files[$0].liveBytes == 0 } ?? false
+    }
+
     /// Whether a snapshot would free a file.
     func hasEmptyFile(except isUnfinished: (UInt32) -> Bool) -> Bool {
         emptyFileBytes > 0 && files.contains { $0.liveBytes == 0 && !isUnfinished($0.number) }

@@ -220,6 +220,8 @@ final class ValueService {
         holdsReserve = usesReserve && isDue
         if !holdsReserve { files.budget.releaseReserve(of: files.owner) }
         if isShort, files.ledger.hasEmptyFile(except: files.buffer.isUnfinished) { return true }
+        // Until then, the newest snapshot depends on values that are only in memory.
+        if repairs != nil, suspects.contains(where: files.ledger.isEmptyFile) { return true }
         return needsManifest || files.ledger.emptyFileBytes - unfinished > tolerated
     }
 

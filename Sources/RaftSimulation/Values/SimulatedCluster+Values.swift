@@ -8,7 +8,6 @@ extension SimulatedCluster where Machine: ~Copyable {
     /// Only a snapshot frees files, and a transfer that was given up keeps its files for two more.
     func demandFreedValues(of members: [SimulatedMember]) {
         guard failure == nil, group.profile.valueFiles.isEnabled else { return }
-        if group.profile.valueFiles.damagesMajority { demandScrub(of: members) }
         var waiting: [SimulatedMember] = members
         var found: String = ""
         for _ in 0..<20 where failure == nil && !waiting.isEmpty {
@@ -33,7 +32,8 @@ extension SimulatedCluster where Machine: ~Copyable {
     }
 
     /// Requires that one scrub leaves each member with a snapshot whose values are intact.
-    private func demandScrub(of members: [SimulatedMember]) {
+    func demandScrub(of members: [SimulatedMember]) {
+        guard failure == nil, group.profile.valueFiles.damagesMajority else { return }
         func isDone(_ member: SimulatedMember) -> Bool {
             let disk: DiskHealth = member.process.diskHealth(at: member.moment(group.now))
             return member.takesPart && member.replica?.isTakingSnapshot == false

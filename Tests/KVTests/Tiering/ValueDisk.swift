@@ -54,6 +54,8 @@ final class ValueDisk {
     /// Loads the newest intact snapshot, as a start does.
     func load(into bench: StoreBench, isTiered: Bool = true) throws {
         let restoration = Applier<KVStore>.restoration((), values: isTiered ? directory : nil)
+        // There is no member that could repair single values.
+        directory.damage.isEnabled = false
         let loader = try SnapshotLoader(in: disk, of: Self.identity, lastTrusted: nil, restoration)
         guard let newest = loader.newest else { throw try #require(loader.damage.first).error }
         var applier = try #require(try newest.restored.get() as? Restored<KVStore>).take()

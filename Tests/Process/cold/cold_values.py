@@ -283,6 +283,21 @@ def keys_do_not_fit(limit: int) -> None:
         peaks.check()
 
 
+def keys_are_evicted(limit: int) -> None:
+    """With --evict-at-key-limit, new keys replace old ones, also in several groups."""
+    count = limit // 1000
+    for groups in (1, 3):
+        with Sharded(1, groups) as cluster:
+            tiering.configure(member := cluster.members[0], limit)
+            member.environment["KVD_EVICT_AT_KEY_LIMIT"] = "yes"
+            member.environment["KVD_MAX_MEMORY_POLICY"] = "allkeys-lru"
+            with cluster.start().proxy(member, TIMEOUT) as connection:
+                pipeline(connection, [["SET", long_key(n), "a"] for n in range(count)])
+                expect_reply(connection, ["EXISTS", long_key(count - 1)], 1)
+                kept = connection.call("DBSIZE")
+            expect(0.4 * count < kept < 0.5 * count, f"{kept:,} of {count:,} keys were kept")
+
+
 def loads_do_not_block(limit: int) -> None:
     """Common commands and scripts load their cold values in the background."""
     with cold_cluster(limit, small_data()) as cluster:
@@ -360,7 +375,7 @@ def hit_rate(limit: int) -> None:
         expect_equal(counts(), [200, 400], "hits and misses")
 
 
-NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, bulk_writes, hit_rate]
+NEED_A_LIMIT = [*value_damage.CHECKS, keys_do_not_fit, keys_are_evicted, bulk_writes, hit_rate]
 CHECKS = [
     different_limits,
     option_added_and_removed,

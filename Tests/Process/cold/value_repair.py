@@ -16,10 +16,9 @@ import json
 import os
 import random
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from pathlib import Path
 
 import _harness  # noqa: F401
 import tiering
@@ -38,6 +37,7 @@ from sharded import (
     select_checks,
 )
 from tiering import MIB
+from value_marks import Corruption, corrupt, damage, flip, forget_log, garble, text
 
 LIMIT = 64 * MIB
 TIMEOUT = 60
@@ -51,42 +51,6 @@ COLLECTIONS = {
     "stream": lambda key, n, text: ["XADD", key, f"{n + 1}-1", "f", text],
 }
 ELEMENTS = 1500
-
-Corruption = Callable[[bytes], bytes]
-
-
-def text(name: str, size: int = 2000) -> bytes:
-    """A value that starts with a mark by which it can be found in the files."""
-    return f"<{name}>".encode().ljust(size, b".")
-
-
-def flip(old: bytes) -> bytes:
-    bit = random.randrange(8 * len(old))
-    return (int.from_bytes(old) ^ 1 << bit).to_bytes(len(old))
-
-
-def garble(old: bytes) -> bytes:
-    return bytes(byte ^ 0x55 for byte in old)
-
-
-def corrupt(paths: Iterable[Path], names: Iterable[str], change: Corruption) -> int:
-    """Changes 64 bytes after the mark of every copy of some values. Returns how many it found."""
-    marks, found = [f"<{name}>".encode() for name in names], set()
-    for path in paths:
-        with suppress(FileNotFoundError), path.open("r+b") as file:
-            image = file.read()
-            for mark in marks:
-                start = -1
-                while (start := image.find(mark, start + 1)) >= 0:
-                    at = start + len(mark) + 10
-                    os.pwrite(file.fileno(), change(image[at : at + 64]), at)
-                    found.add(mark)
-    return len(found)
-
-
-def damage(member: Member, names: list[str], change: Corruption = garble) -> None:
-    found = corrupt(member.data.glob("**/values/*.values"), names, change)
-    expect_equal(found, len(names), f"the values found in the files of member {member.id}")
 
 
 def health(member: Member) -> dict[str, int]:
@@ -112,15 +76,6 @@ def expect_no_rebuild(cluster: Cluster, term: str) -> None:
         log = member.log.read_text()
         for event in ("installed", "waiting for a snapshot", "rebuilt"):
             expect(event not in log, f"the log of member {member.id} has '{event}'")
-
-
-def forget_log(cluster: Cluster) -> None:
-    """Has the members drop the log entries and snapshots that could derive the values."""
-    for _ in range(3):
-        with cluster.leader().connect(TIMEOUT) as connection:
-            pipeline(connection, [["SET", "filler", "x" * 100_000]] * 12 + [["DEL", "filler"]])
-        for member in cluster.alive:
-            tiering.take_snapshot(member)
 
 
 @contextmanager
@@ -336,6 +291,15 @@ def derived_data() -> None:
         wait_until("the value is rebuilt from the log", is_rebuilt, TIMEOUT)
 
 
+def cached_value() -> None:
+    """The only member repairs the stored copy of a value from the one in its memory."""
+    with filled(1, cache=8 * MIB) as cluster, cluster.leader().connect(TIMEOUT) as connection:
+        for name in (names := ["s1", "hash1.700"]):
+            touch(connection, name, is_write=False)
+        damage(cluster.leader(), names)
+        expect_equal(total(check_disk(cluster), "repaired"), 2, "the repaired values")
+
+
 def snapshots_and_log() -> None:
     """A background scrub repairs snapshots and the log of a member without the option."""
     with Cluster(1) as cluster:
@@ -384,6 +348,7 @@ def body(options: argparse.Namespace) -> None:
         only_member,
         script_on_only_member,
         derived_data,
+        cached_value,
         snapshots_and_log,
         sharded_cluster,
     ]

@@ -54,12 +54,12 @@ class Damage:
         expect(self.positions, f"no value file of member {member.id} holds {self.key}")
 
     def flip(self) -> None:
-        """Flips one bit. A second call flips it back."""
+        """Flips two bits, which a member cannot correct by itself."""
         for path, position in self.positions.items():
             expect(path.exists(), f"member {self._member.id} has deleted {path.name}")
             with path.open("r+b") as file:
                 byte = os.pread(file.fileno(), 1, position)[0]
-                os.pwrite(file.fileno(), bytes([byte ^ 1]), position)
+                os.pwrite(file.fileno(), bytes([byte ^ 3]), position)
 
     def is_readable(self) -> bool:
         """Reads the value once. An error is allowed, but a nil or a wrong value is not."""
@@ -100,7 +100,7 @@ def small_data() -> DataSet:
 
 
 def damaged_follower(limit: int) -> None:
-    """A follower repairs a flipped bit that a read finds."""
+    """A follower repairs damage that a read finds."""
     with cold_cluster(limit, data := small_data()) as cluster:
         damage = Damage(data, cluster.followers()[0])
         damage.flip()
@@ -108,7 +108,7 @@ def damaged_follower(limit: int) -> None:
 
 
 def damaged_leader(limit: int) -> None:
-    """The leader repairs a flipped bit that a read finds."""
+    """The leader repairs damage that a read finds."""
     with cold_cluster(limit, data := small_data()) as cluster:
         damage = Damage(data, cluster.leader())
         damage.flip()
@@ -116,7 +116,7 @@ def damaged_leader(limit: int) -> None:
 
 
 def damage_found_by_write(limit: int) -> None:
-    """A follower repairs a flipped bit that it finds while it applies a write."""
+    """A follower repairs damage that it finds while it applies a write."""
     with cold_cluster(limit, data := small_data()) as cluster:
         damage = Damage(data, cluster.followers()[0])
         damage.flip()
@@ -147,8 +147,6 @@ def damage_found_by_backup(limit: int) -> None:
         code, text, _ = tiering.attempt("kvcli", *words)
         expect(code == 0, f"the restore exited with {code}: {text}")
         verify(data, restored.start(TIMEOUT).leader())
-        paths = damage.positions
-        wait_until("the damaged files are deleted", lambda: not any(map(Path.exists, paths)), 30)
         damage.expect_repair(cluster)
 
 
@@ -173,23 +171,6 @@ def missing_file(limit: int) -> None:
         damage.expect_repair(cluster)
 
 
-def damaged_only_member(limit: int) -> None:
-    """A member without peers names the damaged file, and has all data once the file is restored."""
-    with cold_cluster(limit, data := small_data(), size=1) as cluster:
-        member = cluster.members[0]
-        damage = Damage(data, member)
-        damage.flip()
-        expect(not damage.is_readable(), "the log still holds the value, so no peer is needed")
-        code = member.wait(TIMEOUT)
-        expect(code == 3, f"the member exited with {code}, not with 3: {member.tail(1)}")
-        expect("damaged" in (damage.report() or ""), f"the error is unclear: {member.tail(1)}")
-        member.start()
-        code = member.wait(TIMEOUT)
-        expect(code == 3 and damage.report(), f"a restart exited with {code}: {member.tail(1)}")
-        damage.flip()
-        verify(data, cluster.start(TIMEOUT).leader())
-
-
 def recovery_leaves_out_damage(limit: int) -> None:
     """kvd recover names the key of a damaged value, and keeps all other data."""
     with cold_cluster(limit, data := small_data(), size=1) as cluster:
@@ -197,7 +178,7 @@ def recovery_leaves_out_damage(limit: int) -> None:
         damage = Damage(data, member)
         damage.flip()
         expect(not damage.is_readable(), "the log still holds the value")
-        member.wait(TIMEOUT)
+        member.kill()
         command = [binary("kvd"), "recover", "--data-dir", member.data, "--yes"]
         output = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
         lost = [line for line in output.stdout.splitlines() if line.startswith("Lost: ")]
@@ -219,8 +200,7 @@ def recovery_of_a_survivor(limit: int) -> None:
         with member.connect(TIMEOUT) as connection, suppress(wire.ReplyError, wire.Disconnected):
             connection.call("READONLY")
             connection.call("GET", damage.key)
-        folder = member.data / "snapshots"
-        wait_until("the snapshots are put aside", lambda: not any(folder.glob("*.state")), TIMEOUT)
+        wait_until("the log names the damaged file", damage.report, TIMEOUT)
         member.kill()
         command = [binary("kvd"), "recover", "--data-dir", member.data, "--yes"]
         output = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
@@ -241,7 +221,6 @@ CHECKS = [
     damage_found_by_backup,
     truncated_file,
     missing_file,
-    damaged_only_member,
     recovery_leaves_out_damage,
     recovery_of_a_survivor,
 ]

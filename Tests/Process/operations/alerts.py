@@ -23,6 +23,7 @@ from contextlib import ExitStack, contextmanager
 import _harness  # noqa: F401
 import environment
 
+import value_marks
 import wire
 from wall_clock import HOUR, WallClock
 from cluster import Cluster, expect, free_ports, wait_until
@@ -230,6 +231,43 @@ def check_containment(text):
         ], text)
 
 
+@contextmanager
+def lost_value(cluster):
+    call(cluster.leader(), "SET", "lost", value_marks.text("lost"))
+    value_marks.forget_log(cluster)
+    for member in cluster.members:
+        value_marks.damage(member, ["lost"])
+    call(cluster.leader(), "KV.SCRUB")
+    yield
+    call(cluster.leader(), "DEL", "lost")
+
+
+@contextmanager
+def old_scrub(member):
+    """Writes the record of a scrub that finished a month ago."""
+    member.kill()
+    record = struct.pack("<I?q", 1, True, int(time.time() - 30 * 24 * 3600) * 1000)
+    checksum = 0xFFFFFFFF
+    for byte in record:
+        checksum ^= byte
+        for _ in range(8):
+            checksum = checksum >> 1 ^ 0x82F63B78 * (checksum & 1)
+    (member.data / "snapshots/scrubbed").write_bytes(record + struct.pack("<I", checksum ^ 0xFFFFFFFF))
+    member.start()
+    yield
+    call(member, "KV.SCRUB")
+
+
+def check_damage(text):
+    with with_http(Cluster()) as cluster:
+        for member in cluster.members:
+            member.environment |= {"KVD_RESIDENT_MEMORY": "64mi", "KVD_VALUE_CACHE": "0", "KVD_SNAPSHOT_LOG": "1mi"}
+        return check_all(cluster.start(), [
+            ({"KvdFoundDamage", "KvdHasUnrepairedDamage"}, lost_value(cluster)),
+            ({"KvdScrubIsOverdue"}, old_scrub(cluster.members[0])),
+        ], text)
+
+
 def check(api, names, reason):
     wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
     start = time.monotonic()
@@ -266,7 +304,7 @@ def body(_):
         ]
         caused = check_all(cluster, reasons, text)
     alerts = set(re.findall(r"alert: (\w+)", text))
-    uncaused = alerts - caused - check_sharded(text) - check_certificates(text) - check_containment(text)
+    uncaused = alerts - caused - check_sharded(text) - check_certificates(text) - check_containment(text) - check_damage(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 

@@ -192,6 +192,8 @@ import Testing
             .versionAnswer(VersionAnswer(term: term, number: 1, abilities: Abilities())),
             .snapshotRequest(SnapshotRequest(term: term, needed: index)),
             .stateMark(StateMark(index: index, hash: 7)),
+            .value(
+                .request(ValueAddress(file: 1, offset: 2, length: 3, checksum: 4), locator: [5])),
             .haltReport(
                 HaltReport(
                     term: Term(1), stream: StreamID(rawValue: 1), applied: index, commit: index,

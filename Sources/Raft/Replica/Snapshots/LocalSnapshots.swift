@@ -36,6 +36,9 @@ struct LocalSnapshots: Sendable {
     /// The size of the log at the last attempt to free disk space, and when to try again although it has hardly grown.
     private var reclaimAttempt: (logBytes: Int, retryAt: MonotonicTime) = (0, .zero)
 
+    /// For the latest snapshots, the entry after which each began, and the bytes of log that it added. The oldest is first.
+    private var intervals: [(start: LogIndex, bytes: Int)] = []
+
     private static let maximumDeferredCompactions = 4
     private static let maximumUnwrittenParts = 4
 
@@ -179,6 +182,11 @@ extension LocalSnapshots {
         if before != snapshot.last { previous = before }
         if snapshot.isKeptAlone { previous = snapshot.last }
         newest = snapshot
+        if finished.logBytes > 0 { intervals.append((before.index, finished.logBytes)) }
+        var bytes: Int = intervals.reduce(0) { $0 + $1.bytes }
+        while bytes > contentBytes / 16 || intervals.count > 1024 {
+            bytes -= intervals.removeFirst().bytes
+        }
         (isNewestDamaged, needsReplacement) = (false, false)
         inProgress = nil
         retryLogBytes = 0
@@ -199,15 +207,16 @@ extension LocalSnapshots {
     /// Returns the index through which to compact the log after a snapshot.
     ///
     /// Compaction waits for a follower for a few snapshots. Otherwise a follower that has just installed one could need
-    /// another at once.
+    /// another at once. Behind a manifest, a log of up to a 16th of the data stays in any case, for members that return.
     /// - Parameter slowestFollower: The lowest match index of the followers that are catching up; nil if there is none.
     mutating func compactionIndex(slowestFollower: LogIndex?) -> LogIndex {
-        guard let slowestFollower, slowestFollower < previous.index,
+        let needless: LogIndex = min(previous.index, intervals.first?.start ?? previous.index)
+        guard let slowestFollower, slowestFollower < needless,
             deferredCompactions < Self.maximumDeferredCompactions
                 + contentBytes / max(1, logThreshold(0))
         else {
             deferredCompactions = 0
-            return previous.index
+            return needless
         }
         deferredCompactions += 1
         return slowestFollower
@@ -223,7 +232,7 @@ extension LocalSnapshots {
     /// - Returns: Whether it is still the newest, so that the log that it covers can be deleted too.
     mutating func keptAlone(_ snapshot: Snapshot) -> Bool {
         guard newest == snapshot else { return false }
-        previous = snapshot.last
+        (previous, intervals) = (snapshot.last, [])
         return true
     }
 }

@@ -55,7 +55,7 @@ final class RepairService {
     /// - Parameter hasPeers: Whether all members run a program that answers requests for values.
     func serve(
         _ member: inout Member, applied: LogIndex, hasPeers: Bool, at now: Moment,
-        locate: (ValueSearch) -> Bool
+        locate: (ValueSearch) -> Bool, copies: ([UInt8]) -> [ValueCopy]
     ) -> [ValueJob.Work] {
         takeFindings(during: member.scrub.passCount)
         guard isBusy || !suspects.isEmpty || !files.damaged.isEmpty else { return [] }
@@ -66,7 +66,7 @@ final class RepairService {
         repairer.advance(
             ValueRepairer.Context(
                 peers: hasPeers ? others : [], isAlone: others.isEmpty, applied: applied,
-                now: now.monotonic), locate: locate)
+                now: now.monotonic), locate: locate, copies: copies)
         var output: ValueRepairer.Output = repairer.takeOutput()
         for (peer, message) in output.requests { member.send(message, to: peer, at: now) }
         report(output, to: &member)

@@ -60,6 +60,13 @@ public struct ValueCopy {
         self.pieces = pieces
         self.select = select
     }
+
+    /// The value, if it is among the pieces that are in memory.
+    var cachedValue: [UInt8]? {
+        var joined: [UInt8] = []
+        for case .bytes(let bytes) in pieces { joined += bytes }
+        return joined.isEmpty ? nil : select(joined)
+    }
 }
 
 /// One search of a state for the owners of some damaged values.

@@ -29,7 +29,7 @@ final class ValueRepairer {
     private var search: (search: ValueSearch, values: [DamagedValue])?
     /// The peer that is asked first. It is the last one that has sent a value.
     private var preferredPeer: MemberID?
-    /// When ``advance(_:locate:)`` next has something to do.
+    /// When ``advance(_:locate:copies:)`` next has something to do.
     private(set) var deadline: MonotonicTime?
 
     /// How long loads wait for peers.
@@ -88,8 +88,12 @@ final class ValueRepairer {
     // MARK: Attempts
 
     /// Takes every step that is possible now.
-    /// - Parameter locate: Continues a search in the state machine, and returns whether it has ended.
-    func advance(_ context: Context, locate: (ValueSearch) -> Bool) {
+    /// - Parameters:
+    ///   - locate: Continues a search in the state machine, and returns whether it has ended.
+    ///   - copies: See ``TieredStateMachine/copies(of:)``.
+    func advance(
+        _ context: Context, locate: (ValueSearch) -> Bool, copies: ([UInt8]) -> [ValueCopy]
+    ) {
         let now: MonotonicTime = context.now
         let isDue: Bool = deadline.map { now >= $0 } ?? false
         guard exchange(&files.damaged.hasChanged, with: false) || isDue else { return }
@@ -105,8 +109,7 @@ final class ValueRepairer {
             let fits: Bool = active.count < Self.window.count && active.bytes < Self.window.bytes
             if case .queued = value.stage, fits || !value.waiters.isEmpty {
                 active = (active.count + 1, active.bytes + Int(value.address.length))
-                value.stage = .inspecting
-                output.jobs.append(.inspect(value.address))
+                inspect(value, copies(value.description?.locator ?? []))
             }
             step(value, context)
             checkTimeouts(of: value, context)
@@ -148,6 +151,13 @@ final class ValueRepairer {
                 complete(value, with: nil)
             }
         }
+    }
+
+    /// Takes the value from memory if it is cached, and otherwise has it read again.
+    private func inspect(_ value: DamagedValue, _ copies: [ValueCopy]) {
+        if copies.contains(where: { accept($0.cachedValue ?? [], for: value) }) { return }
+        value.stage = .inspecting
+        output.jobs.append(.inspect(value.address))
     }
 
     private func step(_ value: DamagedValue, _ context: Context) {
@@ -238,6 +248,8 @@ final class ValueRepairer {
     /// Fails the waiting loads of a state that is being discarded, and leaves its damage to the next state.
     func close() {
         for value in files.damaged.all {
+            // Freeing a description can release addresses, which looks at the table.
+            value.description = nil
             complete(value, with: nil)
             guard value.requiredBy != nil || value.foundAt == nil else { continue }
             registry.report(value.address, value.error, requiredBy: value.requiredBy)
