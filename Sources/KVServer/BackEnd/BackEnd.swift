@@ -171,6 +171,7 @@ package final class BackEnd {
         let isNext = index == member.appliedIndex.next && store.news.isWatched
         member.appliedIndex = index
         let messages = store.news.takeMessages()
+        if !isNext { self.service?.stateWasReplaced() }
         let service: GroupService? = store.isSharded ? service : nil
         service?.applied(store, isNext: isNext, messages)
         if service != nil { agent?.applied(store, at: index, isNext: isNext) }

@@ -243,6 +243,7 @@ extension KVStore {
         case .gateway(.operations), .gateway(.replconf), .gateway(.sync), .gateway(.psync):
             return version >= Self.redis8Version
         case .gateway(.group), .gateway(.forward): return version >= Self.shardingVersion
+        case .gateway(.scrub): return version >= Self.selfHealingVersion
         case .gateway, .read, .write, .longWrite, .transaction:
             return command.spec.version <= max(version, Self.scriptVersion)
         }

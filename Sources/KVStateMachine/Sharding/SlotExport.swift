@@ -55,6 +55,8 @@ package final class SlotExport {
     private var sentBytes: Int = 0
     /// Keeps the values of the next chunk in memory while some are being loaded.
     private var lease: ValueLease?
+    /// Whether a value could neither be read nor repaired in time. The export cannot continue then.
+    package var hasFailed: Bool { lease?.hasFailed == true }
     private let allocator: SlabAllocator
     private let removedNodes: RemovedNodes
 

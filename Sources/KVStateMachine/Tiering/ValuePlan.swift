@@ -101,10 +101,7 @@ struct ValuePlan {
                 store.probePatterns(ofSort: call)
                 store.lookups.counters = counters
             }
-        case .metadata:
-            Self.visitKeys(of: call, in: store) { entry in
-                if entry.isString, entry.valueLength <= Change.mostValueBytes { entry.requireAll() }
-            }
+        case .metadata: visitUsedKeys(of: call, in: store) { $0.requireAll() }
         case .set:
             guard Self.readsOldValue(call) else { return }
             Self.visitKeys(of: call, in: store) { if $0.isString { $0.requireAll() } }
@@ -138,7 +135,11 @@ struct ValuePlan {
             }
         case .wholeKeys, .sort, .combination:
             Self.visitKeys(of: call, in: store, skippingTargets: true, body)
-        case .trial, .metadata, .script, .collection: Self.visitKeys(of: call, in: store, body)
+        case .metadata:
+            Self.visitKeys(of: call, in: store, skippingTargets: true) { entry in
+                if entry.isString, entry.valueLength <= Change.mostValueBytes { body(entry) }
+            }
+        case .trial, .script, .collection: Self.visitKeys(of: call, in: store, body)
         }
     }
 

@@ -104,8 +104,8 @@ extension Member {
     // MARK: Lost values
 
     mutating func findSnapshot(without file: UInt32) {
-        guard let base = replica?.glance().log.base.index else { return }
-        actions.append(.read(.snapshot(.find(without: file, notBefore: base))))
+        guard let search = replica?.fallbackSearch(without: file) else { return }
+        actions.append(.read(.snapshot(.find(search))))
     }
 
     /// Rebuilds the state from a snapshot that does not need a damaged file, and from the log after it.

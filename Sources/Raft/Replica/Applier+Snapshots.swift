@@ -211,6 +211,7 @@ extension Applier where Machine: ~Copyable {
         }
         var values: ValueService?
         if Machine._tiering != nil, let directory, let options = directory.options {
+            enableRepairs(in: directory)
             values = ValueService(directory, options, restoring: saved.local?.files)
             values?.files.restoredVersion = origin.versions.machine
         }

@@ -18,6 +18,16 @@ extension Replica {
             + others.filter { !core.configuration.hasVote($0) }
     }
 
+    /// Whether all other members are learners that have yet to get a state from this one.
+    @inline(never)
+    mutating func hasOnlyState() -> Bool {
+        guard core.configuration.members.count > 1 else { return true }
+        guard core.configuration.voters == [member], let leadership = core.leadership else {
+            return false
+        }
+        return leadership.progress.allSatisfy { $0.match == .zero || $0.mode == .snapshot }
+    }
+
     @inline(never)
     mutating func frame(of message: WireMessage, to peer: MemberID, at now: Moment) -> Frame {
         Frame(peer: peer, channel: message.channel, bytes: message.encoded(frameHeader(at: now)))
@@ -49,6 +59,11 @@ extension Replica {
         return nil
     }
 
+    @inline(never)
+    mutating func fallbackSearch(without file: UInt32) -> FallbackSearch {
+        FallbackSearch(file: file, base: core.log.base.index, end: core.settledIndex, map: map)
+    }
+
     /// The stall, until the member has applied its entry.
     var currentStall: Stall? { snapshots.stall.flatMap { $0.index > applied ? $0 : nil } }
 
@@ -76,8 +91,10 @@ extension Replica {
     /// - Returns: Whether it has.
     @inline(never)
     mutating func appendSkipAlone(_ command: CommandPosition, at now: Moment) -> Bool {
-        guard core.configuration.members.count == 1,
-            core.configurations.newest.index < command.index
+        // In an earlier term, a learner may have had more of the log than it is known to have now.
+        let isSameTerm: Bool = core.log.term(at: command.index) == .term(core.term)
+        guard hasOnlyState(), core.configurations.newest.index < command.index,
+            isSameTerm || core.configuration.members.count == 1
         else { return false }
         if core.mayAppend,
             !containment.gate.decisions.all.contains(where: { $0.command == command })

@@ -113,7 +113,9 @@ struct Scrub: Sendable {
         }
         guard !isHeld else { return nil }
         switch current.stage {
-        case .starting where hasValueFiles && !files.isSnapshotCurrent:
+        // The pass leaves damaged segments out, so a snapshot has to cover their entries.
+        case .starting
+        where (hasValueFiles || hasDamagedLog(files.map)) && !files.isSnapshotCurrent:
             // No snapshot can begin while an entry waits for a value.
             pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
             return .takeSnapshot
@@ -130,6 +132,10 @@ struct Scrub: Sendable {
             }
             return readLog((rest ?? files.entries).clamped(to: files.entries), files.map, at: now)
         }
+    }
+
+    private func hasDamagedLog(_ map: LogMap) -> Bool {
+        damagedSegments.contains { $0 >= map.placements.first?.position.segment ?? .max }
     }
 
     private mutating func choosePass(at now: MonotonicTime) {

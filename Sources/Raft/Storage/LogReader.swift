@@ -39,8 +39,7 @@ package struct LogReader: Sendable {
         case verify(Snapshot)
         /// Keep none that comes before this, if it is what was written.
         case keepOnly(Snapshot)
-        /// Find the newest intact snapshot that does not name a value file, and that is not before an entry.
-        case find(without: UInt32, notBefore: LogIndex)
+        case find(FallbackSearch)
     }
 
     /// What makes a snapshot, one after the other.
@@ -101,6 +100,7 @@ package struct LogReader: Sendable {
     private let options: WriteAheadLog.Options
     private var snapshots: SnapshotStore
     private var scrub: ScrubReader
+    private let values: ValueDirectory
     /// How often in a row the read of a backup has been postponed.
     private var postponedCount: Int = 0
     /// Value files compete with the log for the disk, so it then goes without zeros under bulk writes.
@@ -116,6 +116,7 @@ package struct LogReader: Sendable {
         self.options = options
         hasValueFiles = values?.options != nil
         let directory: ValueDirectory = values ?? ValueDirectory(fileSystem)
+        self.values = directory
         snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: directory)
         scrub = ScrubReader(fileSystem: fileSystem, identity: identity, values: directory)
     }
@@ -210,8 +211,9 @@ package struct LogReader: Sendable {
                 return .snapshotCorrupt(snapshot, error)
             }
             return nil
-        case .find(let file, let base):
-            return .foundSnapshot(snapshots.find(without: file, notBefore: base), without: file)
+        case .find(let search):
+            return .foundSnapshot(
+                search.run(in: fileSystem, of: identity, values), without: search.file)
         case .keepOnly(let snapshot):
             scrub.releaseDeletedFiles()
             do throws(RaftError) { try snapshots.keepOnly(snapshot) } catch {

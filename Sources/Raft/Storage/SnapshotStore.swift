@@ -338,19 +338,6 @@ extension SnapshotStore {
     /// Whether the last read of a snapshot has failed on a value that is being repaired.
     var awaitsRepair: Bool { manifests.awaitsRepair }
 
-    /// The newest intact snapshot that does not name a value file; zero for the start of the log, or nil.
-    func find(without file: UInt32, notBefore base: LogIndex) -> LogIndex? {
-        guard let indexes = try? Self.indexes(in: fileSystem) else { return nil }
-        let found: LogIndex? = indexes.first { index in
-            guard index >= base,
-                let saved = try? Self.open(
-                    Self.path(index), in: fileSystem, identity: identity, values: values)
-            else { return false }
-            return saved.local?.files.contains { $0.number == file } != true
-        }
-        return found ?? (base == .zero ? .zero : nil)
-    }
-
     /// Deletes the value files that only a cancelled transfer has kept.
     mutating func close(_ index: LogIndex) {
         if manifests.close(index) { collector.run() }

@@ -163,6 +163,7 @@ final class ValueService {
             return
         }
         value.heldEntry = preloads.elements.first { $0.loads.contains(number) }?.index
+        if value.heldEntry != nil { files.damaged.holders.append(value) }
     }
 
     /// Tells the member what it has to know, and starts a compaction if one is due.

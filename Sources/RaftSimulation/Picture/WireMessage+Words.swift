@@ -103,7 +103,7 @@ extension LogReader.SnapshotJob {
         case .receive(_, let offset): "write a received snapshot from byte \(offset)"
         case .adopt(let snapshot): "adopt the snapshot after \(snapshot.last.words)"
         case .verify(let snapshot): "verify the snapshot after \(snapshot.last.words)"
-        case .find(let file, _): "find a snapshot without value file \(file)"
+        case .find(let search): "find a snapshot without value file \(search.file)"
         case .keepOnly(let snapshot): "keep only the snapshot after \(snapshot.last.words)"
         }
     }

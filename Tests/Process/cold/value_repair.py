@@ -23,7 +23,7 @@ from contextlib import contextmanager, suppress
 import _harness  # noqa: F401
 import tiering
 import wire
-from cluster import Cluster, Member, expect, wait_until
+from cluster import Cluster, Member, expect, free_ports, wait_until
 from script import run, say
 from sharded import (
     Sharded,
@@ -245,6 +245,30 @@ def only_member() -> None:
         expect_equal(total(check_disk(cluster), "unrepaired"), 0, "the lost values")
 
 
+def joining_member() -> None:
+    """A learner that cannot get a snapshot past a lost value does not block the only member."""
+    with filled(1) as cluster, cluster.leader().connect(TIMEOUT) as connection:
+        damage(cluster.leader(), ["s1", "s2"])
+        connection.call("KV.MEMBER", "ADD", f"127.0.0.1:{free_ports(1)[0]}", "LEARNER")
+        for command in ("APPEND 1 x", "GET 2"):
+            expect_error(connection, command, LOST)
+        pipeline(connection, [["EXPIRE", 1, 1000], ["RENAME", 3, 2], ["DEL", 1]])
+        expect_reply(connection, "GET 2", text("s3"))
+
+
+def damaged_older_snapshot() -> None:
+    """The only member does not rebuild a value from a snapshot whose replay would fail."""
+    with filled(1) as cluster, cluster.leader().connect(TIMEOUT) as connection:
+        member = cluster.leader()
+        pipeline(connection, [["SETRANGE", 1, 0, "!"], ["SET", "young", text("young")]])
+        tiering.take_snapshot(member)
+        damage(member, ["s1", "young"])
+        for _ in range(2):
+            expect_error(connection, "GET young", LOST)
+            expect_equal(total(check_disk(cluster, code=1), "unrepaired"), 1, "the lost values")
+        expect_reply(connection, "GET 1", b"!" + text("s1")[1:])
+
+
 def script_on_only_member() -> None:
     """A script that reaches a lost value after it has written leaves no trace."""
     with filled(1) as cluster:
@@ -346,6 +370,8 @@ def body(options: argparse.Namespace) -> None:
         peer_without_the_option,
         overwritten_everywhere,
         only_member,
+        joining_member,
+        damaged_older_snapshot,
         script_on_only_member,
         derived_data,
         cached_value,

@@ -194,9 +194,11 @@ final class GroupService {
 
     // MARK: Observing the replica
 
+    /// Drops what refers to the previous state. The new one may not be sharded yet.
+    func stateWasReplaced() { mover.discard() }
+
     /// Observes a sharded store after every entry, and after a snapshot is installed.
     func applied(_ store: borrowing KVStore, isNext: Bool, _ messages: [News.Message]) {
-        if !isNext { mover.discard() }
         if !isNext || store.shardChanges.slots != slotChanges {
             slotChanges = store.shardChanges.slots
             backEnd.blocked.haveSlotsChanged = true

@@ -73,7 +73,7 @@ final class SlotCopy {
         if !export.isPassComplete {
             let chunk: [UInt8] = export.nextChunk(
                 from: store, byteCount: limits.chunkBytes, keyCount: Self.keysPerIteration)
-            guard !store.hasFailed else { return .abort }
+            guard !store.hasFailed, !export.hasFailed else { return .abort }
             // The first chunk opens the move in the target.
             if !chunk.isEmpty || sentChunks == 0 {
                 send(.copy(id: id, chunk: sentChunks), chunk)

@@ -224,7 +224,9 @@ extension LocalSnapshots {
 
     /// The newest snapshot, if deleting the previous one and its log could free space.
     var candidateToKeepAlone: Snapshot? {
-        guard let newest, previous < newest.last, !isNewestDamaged else { return nil }
+        guard let newest, previous < newest.last || !intervals.isEmpty, !isNewestDamaged else {
+            return nil
+        }
         return newest
     }
 

@@ -27,8 +27,8 @@ final class DamageRegistry: Sendable {
         var patchBytes: Int = 0
         /// The files in which a repaired value could not be written.
         var unwritableFiles: [UInt32] = []
-        /// The latest damaged values that the state did not hold.
-        var obsolete: Queue<ValueAddress> = Queue()
+        /// The latest damaged values that a search did not find, each with the applied index at its start.
+        var obsolete: Queue<(address: ValueAddress, index: LogIndex)> = Queue()
     }
 
     private let state: Locked<State> = Locked(State())
@@ -65,15 +65,18 @@ final class DamageRegistry: Sendable {
     func takeNews() -> News? { state.withLock { $0.news.take() } }
 
     /// Records that only snapshots refer to a damaged value, so that nothing waits for its repair.
-    func noteObsolete(_ address: ValueAddress) {
+    func noteObsolete(_ address: ValueAddress, at index: LogIndex) {
         state.withLock { state in
             if state.obsolete.count == DamagedValues.capacity { state.obsolete.removeFirst(1) }
-            state.obsolete.append(address)
+            state.obsolete.append((address, index))
         }
     }
 
-    func isObsolete(_ address: ValueAddress) -> Bool {
-        state.withLock { $0.obsolete.elements.contains(address) }
+    /// - Parameter snapshot: The index of a snapshot that names the value. An earlier search may have missed a renamed key.
+    func isObsolete(_ address: ValueAddress, in snapshot: LogIndex = .zero) -> Bool {
+        state.withLock { state in
+            state.obsolete.elements.contains { $0.address == address && $0.index >= snapshot }
+        }
     }
 
     // MARK: Patches

@@ -185,9 +185,6 @@ final class Manifest: Sendable {
                         cursor.value = (address, try values.read(address))
                     } catch {
                         cursor.damaged = address
-                        if !values.damage.isObsolete(address) {
-                            values.damage.report(address, error)
-                        }
                         throw error
                     }
                 }
@@ -234,11 +231,8 @@ final class Manifest: Sendable {
         cursor = Cursor(block: block, bytes: Array(bytes[split...]), marks: Array(bytes[..<split]))
     }
 
-    /// Whether the last read has failed on a value that the member is repairing.
-    var awaitsRepair: Bool {
-        guard let address = cursor.withLock({ $0.damaged }) else { return false }
-        return values.damage.isEnabled && !values.damage.isObsolete(address)
-    }
+    /// The value on which the last read has failed, if any.
+    var damagedValue: ValueAddress? { cursor.withLock { $0.damaged } }
 
     var blockCount: Int { blocks.count }
 

@@ -44,11 +44,14 @@ struct OpenManifests: Sendable {
             try manifest.read(range, of: .content)
         }
         if case .failure(let error) = bytes {
-            awaitsRepair = manifest.awaitsRepair
-            guard awaitsRepair else {
+            guard let address = manifest.damagedValue, values.damage.isEnabled,
+                !values.damage.isObsolete(address, in: index)
+            else {
                 failed = index
                 throw error
             }
+            values.damage.report(address, error)
+            awaitsRepair = true
         }
         if open.count == Self.maximumCount { open.removeFirst() }
         open.append(

@@ -59,7 +59,10 @@ struct DamagedValues {
     /// True if the ``ValueRepairer`` has to look at them.
     var hasChanged: Bool = false
 
-    /// The most values that a scrub may add. The loads in progress bound the others.
+    /// The values that have had a ``DamagedValue/heldEntry`` or a ``DamagedValue/requiredBy``.
+    var holders: [DamagedValue] = []
+
+    /// The most lost values that are tracked. A scrub waits while half as many are being repaired.
     static var capacity: Int { 4096 }
 
     var isEmpty: Bool { all.isEmpty }
@@ -86,6 +89,7 @@ struct DamagedValues {
     }
 
     mutating func removeFinished() {
+        holders.removeAll { $0.heldEntry == nil && $0.requiredBy == nil }
         all.removeAll { if case .finished = $0.stage { true } else { false } }
     }
 

@@ -27,7 +27,7 @@ final class RepairService {
 
     /// Whether an entry must not begin because of a damaged value.
     func holds(_ index: LogIndex) -> Bool {
-        files.damaged.all.contains { value in
+        files.damaged.holders.contains { value in
             value.heldEntry.map { $0 <= index } == true
                 || value.requiredBy.map { $0 <= index } == true
         }
@@ -47,7 +47,9 @@ final class RepairService {
                 continue
             }
             let value: DamagedValue = files.damaged.add(finding.address, finding.error)
-            if let entry = finding.requiredBy { value.requiredBy = entry }
+            guard let entry = finding.requiredBy else { continue }
+            value.requiredBy = entry
+            files.damaged.holders.append(value)
         }
     }
 
@@ -62,14 +64,19 @@ final class RepairService {
         if !suspects.isEmpty { member.scrub.verify(files: exchange(&suspects, with: [])) }
         isBusy = true
         let others: [MemberID] = member.replica?.otherMembers() ?? []
-        files.isAlone = others.isEmpty
+        files.isAlone = member.replica?.hasOnlyState() ?? false
         repairer.advance(
             ValueRepairer.Context(
-                peers: hasPeers ? others : [], isAlone: others.isEmpty, applied: applied,
+                peers: hasPeers ? others : [], isAlone: files.isAlone, applied: applied,
                 now: now.monotonic), locate: locate, copies: copies)
         var output: ValueRepairer.Output = repairer.takeOutput()
         for (peer, message) in output.requests { member.send(message, to: peer, at: now) }
         report(output, to: &member)
+        if !hasPeers, !files.isAlone, let value = output.lost.first {
+            // Only a whole snapshot can come from an older release.
+            directory.damage.isEnabled = false
+            member.take(damage: RaftError(.logDamaged, value.error.message))
+        }
         if files.damaged.isEmpty, !member.scrub.verifiesFiles {
             if repairedCount > 0 { member.report("\(NodeEvent.valuesRepaired)\(repairedCount)") }
             (isBusy, loggedCount, repairedCount) = (false, 0, 0)
@@ -84,9 +91,12 @@ final class RepairService {
         }
         loggedCount += output.found.count
         repairedCount += output.repairedCount
+        untracked.count += output.forgottenCount
         for value in output.lost {
             let name: String = value.description?.name ?? "a command in progress"
-            member.report("\(NodeEvent.valueLost)\(name): \(value.error)")
+            if files.damaged.lostCount <= DamagedValues.capacity {
+                member.report("\(NodeEvent.valueLost)\(name): \(value.error)")
+            }
             if value.peerAhead == nil { examine(value.address.file, &member) }
         }
         if output.obsoleteCount > 0 { member.replaceSnapshot(resolving: output.obsoleteCount) }
@@ -112,7 +122,7 @@ final class RepairService {
             value.isLost || value.failedAttempts > 0 && value.peerAhead != nil
         }
         guard isHalfway else {
-            return files.damaged.all.first { $0.requiredBy == index && isHopeless($0) }
+            return files.damaged.holders.first { $0.requiredBy == index && isHopeless($0) }
         }
         // A paused command that waits for nothing else must be waiting for one of the parked loads.
         guard files.isSuspended, files.loads.isEmpty, !files.isBackedUp else { return nil }

@@ -6,7 +6,7 @@ final class ValueRepairer {
     struct Context {
         /// The other members that answer requests for values.
         let peers: [MemberID]
-        /// True if the group has no other member.
+        /// True if no other member has a state.
         let isAlone: Bool
         let applied: LogIndex
         let now: MonotonicTime
@@ -21,12 +21,16 @@ final class ValueRepairer {
         /// The number of values that only snapshots refer to.
         var obsoleteCount: Int = 0
         var lost: [DamagedValue] = []
+        /// The number of lost values that are no longer tracked.
+        var forgottenCount: Int = 0
         var receivedBytes: Int = 0
     }
 
     private let files: ValueFiles
     private var output: Output = Output()
-    private var search: (search: ValueSearch, values: [DamagedValue])?
+    private var search: (search: ValueSearch, values: [DamagedValue], start: LogIndex)?
+    /// The last value whose load has failed while there were too many lost values.
+    private var surplus: DamagedValue?
     /// The peer that is asked first. It is the last one that has sent a value.
     private var preferredPeer: MemberID?
     /// When ``advance(_:locate:copies:)`` next has something to do.
@@ -38,6 +42,9 @@ final class ValueRepairer {
     private static var failureDelay: Interval { .milliseconds(20) }
     /// The most attempts beyond their search, and the most bytes of all but the last of them.
     private static var window: (count: Int, bytes: Int) { (64, 1 << 20) }
+
+    /// Beyond this, only values that a command waits for are repaired.
+    private static var maximumPatchBytes: Int { 16 << 20 }
 
     init(_ files: ValueFiles) { self.files = files }
 
@@ -101,11 +108,15 @@ final class ValueRepairer {
         continueSearch(context, locate)
         files.damaged.removeFinished()
         deadline = search == nil ? nil : now
-        var active: (count: Int, bytes: Int) = (0, registry.patchBytes / 16)
+        var active: (count: Int, bytes: Int) = (0, 0)
         for value in files.damaged.all where value.isActive {
             active = (active.count + 1, active.bytes + Int(value.address.length))
         }
+        let isOutOfMemory: Bool = registry.patchBytes > Self.maximumPatchBytes
         for value in files.damaged.all {
+            if case .queued = value.stage, isOutOfMemory, value.waiters.isEmpty {
+                fail(value, context)
+            }
             let fits: Bool = active.count < Self.window.count && active.bytes < Self.window.bytes
             if case .queued = value.stage, fits || !value.waiters.isEmpty {
                 active = (active.count + 1, active.bytes + Int(value.address.length))
@@ -125,14 +136,15 @@ final class ValueRepairer {
 
     private func continueSearch(_ context: Context, _ locate: (ValueSearch) -> Bool) {
         if search == nil {
-            // A search may visit the whole state, so it also serves the values that are due later.
-            let due: [DamagedValue] = files.damaged.all.filter { $0.dueTime != nil }
-            guard due.contains(where: { $0.dueTime ?? .zero <= context.now }) else { return }
+            let due: [DamagedValue] = files.damaged.all.filter { value in
+                value.dueTime.map { $0 <= context.now } ?? false
+            }
+            guard !due.isEmpty else { return }
             for value in due { value.stage = .locating }
             let owners: [AnyObject] = due.flatMap { $0.waiters.compactMap(\.owner) }
-            search = (ValueSearch(due.map(\.address), owners: owners), due)
+            search = (ValueSearch(due.map(\.address), owners: owners), due, context.applied)
         }
-        guard let (current, values) = search, locate(current) else { return }
+        guard let (current, values, start) = search, locate(current) else { return }
         search = nil
         for value in values {
             // A late reply may have repaired it.
@@ -145,7 +157,7 @@ final class ValueRepairer {
             {
                 fail(value, context)
             } else {
-                registry.noteObsolete(value.address)
+                registry.noteObsolete(value.address, at: start)
                 if !value.isUnlisted { output.obsoleteCount += 1 }
                 files.damaged.finish(value)
                 complete(value, with: nil)
@@ -197,8 +209,11 @@ final class ValueRepairer {
         value.heldEntry = nil
         // A rebuild holds parts of the state.
         value.description?.rebuild = nil
-        let pause: Interval = .milliseconds(min(30_000, 50 << min(value.failedAttempts, 10)))
-        value.stage = .due(context.now + pause)
+        let doublings: Int = context.isAlone ? 9 : min(value.failedAttempts, 9)
+        let pause: UInt64 = Interval.milliseconds(50 << doublings).nanoseconds
+        // A search may visit the whole state, so values become due together.
+        value.stage = .due(
+            MonotonicTime(nanoseconds: (context.now.nanoseconds / pause + 2) * pause))
         // Another value can take its turn.
         wake(at: context.now)
     }
@@ -209,11 +224,31 @@ final class ValueRepairer {
             guard context.isAlone || context.now >= end else { return wake(at: end) }
             value.isLost = true
             files.damaged.lostCount += 1
+            guard
+                files.damaged.lostCount <= DamagedValues.capacity || !value.waiters.isEmpty
+                    || value.requiredBy != nil
+            else { return forget(value) }
             output.lost.append(value)
         }
         guard value.isLost, !value.waiters.isEmpty else { return }
         guard context.now >= value.waitersDeadline else { return wake(at: value.waitersDeadline) }
         complete(value, with: nil)
+        guard files.damaged.lostCount > DamagedValues.capacity, value.requiredBy == nil else {
+            return
+        }
+        // A paused command loads its value again, and must be seen to wait for a lost one.
+        if let last = exchange(&surplus, with: value), last !== value, last.isLost,
+            last.waiters.isEmpty
+        {
+            forget(last)
+        }
+    }
+
+    /// Keeps the table within its capacity.
+    private func forget(_ value: DamagedValue) {
+        value.description = nil
+        files.damaged.finish(value)
+        output.forgottenCount += 1
     }
 
     private func wake(at time: MonotonicTime) { deadline = min(deadline ?? time, time) }
