@@ -124,7 +124,8 @@ struct SnapshotSaver {
             guard attempts <= Self.attempts else {
                 throw Complaint(
                     "\(endpoint) replaced its snapshot \(Self.attempts) times during the download. Try "
-                        + "again when there are fewer writes", .failure)
+                        + "again when there are fewer writes, and run 'kvcli check disk' to look for damage",
+                    .failure)
             }
             try destination.restart()
             index = try await takeAnother()

@@ -29,6 +29,10 @@ package struct WebError: Error, Equatable {
     /// Understands an error reply of the gateway, without the minus.
     init(reply: String) {
         let code = String(reply.prefix { $0 != " " })
+        if reply.hasPrefix("ERR the value is damaged") {
+            self.init(.internalError, "DAMAGED", String(reply.dropFirst(code.count + 1)))
+            return
+        }
         let status: HTTPStatus =
             switch code {
             case "NOAUTH", "WRONGPASS": .unauthorized

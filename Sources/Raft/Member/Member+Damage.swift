@@ -50,8 +50,10 @@ extension Member {
         }
         // Findings that wait for their repair take memory.
         let isHeld: Bool = damage.values.repairing > DamagedValues.capacity / 2
-        guard let job = replica?.nextJob(of: &scrub, isHeld: isHeld, at: now) else { return }
-        actions.append(.read(.scrub(job)))
+        let isReplacing: Bool = damage.replacement?.hasFailed == false
+        let job: ScrubJob? = replica?.nextJob(
+            of: &scrub, isHeld: isHeld, isReplacingSnapshot: isReplacing, at: now)
+        if let job { actions.append(.read(.scrub(job))) }
     }
 
     mutating func take(_ report: ScrubReport, at now: Moment) {
@@ -98,7 +100,9 @@ extension Member {
     }
 
     mutating func endReplacement() {
-        damage.health.repairedCount += damage.replacement.take()?.findingCount ?? 0
+        guard let count = damage.replacement.take()?.findingCount, count > 0 else { return }
+        damage.health.repairedCount += count
+        report(NodeEvent.filesReplaced)
     }
 
     // MARK: Lost values

@@ -16,6 +16,8 @@ extension NodeEvent {
 
     /// How it starts if it reports the number of repaired values.
     package static let valuesRepaired: String = "repaired damaged values: "
+    /// The whole text, once a snapshot has made damaged files unnecessary.
+    package static let filesReplaced: String = "a new snapshot has replaced the damaged data"
     /// How it starts if it names a value that could not be repaired.
     package static let valueLost: String = "cannot repair a value of "
 
@@ -69,6 +71,7 @@ extension NodeEvent {
             LogRecord(
                 "cannot repair a damaged value yet; commands that need it fail on this member",
                 ["value": String(text.dropFirst(Self.valueLost.count))])
+        case .diskTrouble(Self.filesReplaced): LogRecord(Self.filesReplaced)
         case .diskTrouble(let problem):
             LogRecord("disk error; check this member's disk", ["error": problem])
         case .diskSilent(let time):

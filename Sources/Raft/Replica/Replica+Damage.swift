@@ -45,11 +45,13 @@ extension Replica {
     }
 
     @inline(never)
-    mutating func nextJob(of scrub: inout Scrub, isHeld: Bool, at now: Moment) -> ScrubJob? {
+    mutating func nextJob(
+        of scrub: inout Scrub, isHeld: Bool, isReplacingSnapshot: Bool, at now: Moment
+    ) -> ScrubJob? {
         let files: Scrub.Files = Scrub.Files(
             entries: core.log.base.index.next..<max(core.log.base.index, core.settledIndex).next,
             map: map, isSnapshotCurrent: snapshotIndex >= applied,
-            isTakingSnapshot: isTakingSnapshot)
+            isTakingSnapshot: isTakingSnapshot || isReplacingSnapshot)
         let step: Scrub.Step? = scrub.next(files, isHeld: isHeld, at: now)
         switch step {
         case .run(let job): return job

@@ -8,6 +8,7 @@ struct Scrub: Sendable {
         let entries: Range<LogIndex>
         let map: LogMap
         let isSnapshotCurrent: Bool
+        /// Whether a snapshot is being written, or a damaged one replaced.
         let isTakingSnapshot: Bool
     }
 
@@ -33,6 +34,9 @@ struct Scrub: Sendable {
         var stage: Stage = .starting
         var percent: Int = 0
         var entryCount: UInt64 = 0
+        /// A pass that meets a damaged manifest starts again, once, with the manifest that replaces it.
+        var hasMissedValues: Bool = false
+        var hasRestarted: Bool = false
     }
 
     /// When ``next(_:isHeld:at:)`` has something to do; nil while a job is in progress, or if nothing is planned.
@@ -198,7 +202,13 @@ struct Scrub: Sendable {
             nextPeriodic = now.monotonic + max(rest, min(interval, Self.startDelay))
         case .snapshots(let done, let total, let isFinished):
             pass?.percent = 90 * min(done, total) / max(1, total)
+            if report.hidesValues, hasValueFiles { pass?.hasMissedValues = true }
             guard isFinished else { break }
+            if pass?.hasMissedValues == true, pass?.hasRestarted == false {
+                pass?.hasRestarted = true
+                pass?.stage = .awaitingSnapshot(until: now.monotonic + .seconds(60))
+                break
+            }
             if pass?.files == nil { pass?.stage = .log(nil) } else { pass = nil }
         case .log(let segment, let next):
             guard let next else { return damagedSegments.append(segment) }

@@ -33,6 +33,8 @@ package struct ScrubReport: Sendable {
     var error: RaftError?
     /// The number of such findings.
     var findingCount: Int = 0
+    /// Whether that damage has kept values from being verified.
+    var hidesValues: Bool = false
 
     mutating func note(_ found: RaftError) {
         error = error ?? found

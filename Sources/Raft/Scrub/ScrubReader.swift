@@ -43,6 +43,7 @@ struct ScrubReader: Sendable {
     private var current: (snapshot: OpenSnapshot, offset: Int, checksum: UInt32)?
     private var progress: (done: Int, total: Int) = (0, 0)
     private var needsRestart: Bool = false
+    private var hasOpenedManifest: Bool = false
 
     /// What the read of a short value counts as.
     private static var smallestRead: Int { 4096 }
@@ -93,6 +94,7 @@ struct ScrubReader: Sendable {
         var report: ScrubReport = ScrubReport(subject: .recorded)
         if exchange(&needsRestart, with: false) { begin() }
         if cursor != nil { verifyValues(&report) } else { verifySnapshot(&report) }
+        if report.error != nil, !hasOpenedManifest { report.hidesValues = true }
         progress.done += report.readBytes
         report.subject = .snapshots(
             done: progress.done, total: progress.total,
@@ -109,6 +111,7 @@ struct ScrubReader: Sendable {
         cursor = all.first.flatMap {
             try? Manifest(SnapshotStore.path($0), in: fileSystem, values, pinsFiles: false)
         }.map { ValueCursor(manifest: $0) }
+        hasOpenedManifest = cursor != nil
         let sizes: [Int] = indexes.compactMap { try? OpenSnapshot($0, in: fileSystem).size }
         progress = (0, sizes.reduce(cursor?.manifest.byteCount(of: .content) ?? 0, +))
     }
@@ -125,8 +128,7 @@ struct ScrubReader: Sendable {
                         .sorted { ($0.file, $0.offset) < ($1.file, $1.offset) }[...]
                     report.cost += block.byteCount
                 } catch {
-                    // The next pass verifies the values, in the manifest that replaces this one.
-                    indexes = []
+                    (indexes, report.hidesValues) = ([], true)
                     return report.note(error)
                 }
                 cursor.nextBlock += 1

@@ -125,10 +125,13 @@ enum DiskCheck {
     private static func show(_ results: [Result], _ format: Arguments.Format) -> ExitCode {
         if format == .json {
             let members: [JSON] = results.map { result in
-                [
-                    "endpoint": .string(result.endpoint), "read_bytes": .integer(result.readBytes),
-                    "found": .integer(result.found), "repaired": .integer(result.repaired),
-                    "unrepaired": .integer(result.unrepaired),
+                func figure(_ count: Int) -> JSON {
+                    result.failure == nil ? .integer(count) : .null
+                }
+                return [
+                    "endpoint": .string(result.endpoint), "read_bytes": figure(result.readBytes),
+                    "found": figure(result.found), "repaired": figure(result.repaired),
+                    "unrepaired": figure(result.unrepaired),
                     "error": result.failure.map { .string($0.message) } ?? .null,
                 ]
             }
@@ -147,7 +150,8 @@ enum DiskCheck {
         }
         for result in results {
             if let failure = result.failure {
-                Console.complain("\(result.endpoint): \(failure.message)")
+                let isNamed: Bool = failure.message.hasPrefix("cannot connect to ")
+                Console.complain((isNamed ? "" : "\(result.endpoint): ") + failure.message)
             }
             guard result.unrepaired > 0 else { continue }
             Console.complain(

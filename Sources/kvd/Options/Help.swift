@@ -134,8 +134,8 @@ enum Help {
                                       size and the last snapshot (default: 32mb).
 
         Other options:
-          --scrub-interval DURATION   Verify and repair all files this often; 0 does so
-                                      only for kvcli check disk (default: 7d).
+          --scrub-interval DURATION   Verify and repair all files this often; off does
+                                      so only for kvcli check disk (default: 7d).
           --scrub-rate BYTES          Bytes per second that this reads (default: 8mb).
           --config FILE               Read options from a file of "name = value" lines.
           --log-level LEVEL           debug, info, warning or error (default: info).

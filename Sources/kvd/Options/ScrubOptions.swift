@@ -11,7 +11,10 @@ struct ScrubOptions: Equatable {
     static let names: [String] = ["scrub-interval", "scrub-rate"]
 
     init(_ settings: Settings) throws(OptionsError) {
-        let given: Interval? = try settings["scrub-interval"]?.duration(in: 0...365, unit: "days")
+        let isOff: Bool = try settings["scrub-interval"]?.text().lowercased() == "off"
+        let given: Interval? =
+            isOff
+            ? .seconds(0) : try settings["scrub-interval"]?.duration(in: 0...365, unit: "days")
         interval = given?.nanoseconds == 0 ? nil : given ?? .seconds(7 * 86_400)
         bytesPerSecond = try settings["scrub-rate"]?.bytes(in: 64 << 10...1 << 34) ?? 8 << 20
     }

@@ -12,6 +12,7 @@
 # arguments.release = "--seed {seed}"
 
 import argparse
+import http.client
 import json
 import os
 import random
@@ -236,6 +237,10 @@ def only_member() -> None:
             member.kill()
             cluster.start(TIMEOUT)
         expect_equal(total(check_disk(cluster, code=1), "unrepaired"), 5, "the lost values")
+        web = http.client.HTTPConnection(member.http_host, member.http_port, timeout=TIMEOUT)
+        web.request("GET", "/v1/kv/4")
+        expect_equal(web.getresponse().status, 500, "the HTTP status for a lost value")
+        web.close()
         expect('key \\"4\\"' in member.log.read_text(), "the log does not name a lost key")
         with member.connect(TIMEOUT) as connection:
             expect_reply(connection, "DEL 1 2 list1", 3)
@@ -346,6 +351,21 @@ def snapshots_and_log() -> None:
         expect_equal(health(member)["scrubs"], 0, "the scrubs after a restart")
 
 
+def damaged_manifest() -> None:
+    """One scrub finds a damaged value although the manifest that names it is damaged too."""
+    with filled(1) as cluster:
+        member = cluster.members[0]
+        tiering.take_snapshot(member)
+        newest = max(member.data.glob("snapshots/*.state"))
+        with newest.open("r+b") as file:
+            file.seek(newest.stat().st_size // 2)
+            file.write(b"\xff" * 64)
+        damage(member, ["s7"])
+        (result,) = check_disk(cluster)
+        expect_equal((result["found"], result["repaired"]), (2, 2), "the findings and repairs")
+        expect("replaced the damaged data" in member.log.read_text(), "the log has no repair")
+
+
 def sharded_cluster() -> None:
     """kvcli check disk repairs the replicas of all groups."""
     with Sharded(groups=3) as cluster:
@@ -376,6 +396,7 @@ def body(options: argparse.Namespace) -> None:
         derived_data,
         cached_value,
         snapshots_and_log,
+        damaged_manifest,
         sharded_cluster,
     ]
     run_checks(select_checks(checks, options.names))
