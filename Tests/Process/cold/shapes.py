@@ -195,7 +195,7 @@ def body(options: argparse.Namespace) -> None:
     if options.sample:
         shapes = random.Random(options.seed).sample(shapes, options.sample)
     say(f"{'':<24}{'MiB':>6}{'peak MiB':>12}{'restore':>7}{'growth':>14}")
-    say(f"{'shape':<16}{'keys':>8}{'data':>6}{'fill':>6}{'all':>6}{'CPU s':>7}{'CPU':>7}{'read':>7}")
+    say("shape               keys  data  fill   all  CPU s    CPU   read")
     problems = [problem for shape in shapes for problem in try_shape(shape, options.factor)]
     expect(not problems, "; ".join(problems))
 
