@@ -131,3 +131,17 @@ tests:
           - {labels: '{alertname="KvdMemberIsHalted",instance="a"}', value: 1}
           - {labels: '{alertname="KvdSkippedACommand",instance="b"}', value: 1}
           - {labels: '{alertname="KvdSkippedACommand",instance="c"}', value: 1}
+  - name: files are damaged or have not been scrubbed
+    interval: 1m
+    input_series:
+      - {series: 'raft_damage_found_total{job="kvd",instance="a"}', values: '0x60 1x20'}
+      - {series: 'raft_damage_unrepaired{job="kvd",instance="b"}', values: '1x80'}
+      - {series: 'raft_scrub_age_seconds{job="kvd",instance="c"}', values: '2000000x80'}
+      - {series: 'raft_scrub_age_seconds{job="kvd",instance="d"}', values: '700000x80'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="KvdFoundDamage",instance="a"}', value: 1}
+          - {labels: '{alertname="KvdHasUnrepairedDamage",instance="b"}', value: 1}
+          - {labels: '{alertname="KvdScrubIsOverdue",instance="c"}', value: 1}

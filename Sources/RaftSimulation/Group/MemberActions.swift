@@ -127,7 +127,10 @@ final class MemberActions: GroupPart {
                 found: "on member \(member.id), \(problem)", expected: "a snapshot")
         case .diskTrouble(let text) where text.hasPrefix(NodeEvent.valuesRepaired):
             mark(.valueRepairedInPlace)
-        case .diskTrouble: member.hadDiskTrouble = true
+        case .diskTrouble(let text):
+            member.hadDiskTrouble = true
+            guard text.contains(".values is damaged at byte ") else { break }
+            group.values.requireDamage(of: member, toExplain: text)
         case .snapshotTaken(let index, let byteCount):
             mark(.snapshotTaken)
             // A snapshot at the same index replaces the previous one.

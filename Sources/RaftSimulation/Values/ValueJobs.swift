@@ -140,15 +140,20 @@ final class ValueJobs: GroupPart {
         if member.values.isActive, member.takesPart, machines.stateFailure(member.position) != nil {
             mark(.valueDamageFound)
             member.values.isRepairing = true
-            let isDamaged: Bool = member.trouble.damagedValues.contains {
-                error.message.contains($0)
-            }
-            if !isDamaged, error.code != .inputOutput || !member.disk.incidents.isAnythingFailed {
-                fail(
-                    "a value can be read unless its file was damaged",
-                    found: "\(member.id): \(error.message)", expected: "the value")
+            if error.code != .inputOutput || !member.disk.incidents.isAnythingFailed {
+                requireDamage(of: member, toExplain: error.message)
             }
         }
         member.process.couldNotApply(error)
+    }
+
+    /// Fails unless a fault has damaged the value file that a message names, so that repairs hide no bugs.
+    func requireDamage(of member: SimulatedMember, toExplain message: String) {
+        guard !member.trouble.damagedValues.contains(where: { message.contains($0) }) else {
+            return
+        }
+        fail(
+            "a value can be read unless its file was damaged", found: "\(member.id): \(message)",
+            expected: "the value")
     }
 }

@@ -65,7 +65,7 @@ import Testing
 
         _ = cluster.propose([try command("APPEND", "key", "s")], on: cluster.members[0])
         cluster.run(for: .seconds(2))
-        #expect(cluster.failure == nil && cluster.isConverged && cluster.hitMembers.isEmpty)
+        #expect(cluster.failure == nil && cluster.isConverged && !victim.disk.hasDamagedValues)
         #expect(
             cluster.peek(at: victim.id) { $0.store.query(0, ["GET", "key"]).outline } == "values")
     }
@@ -86,7 +86,7 @@ import Testing
         victim.trouble.damagedValues = paths
         cluster.run(for: .seconds(2))
         #expect(cluster.failure == nil && cluster.isConverged)
-        #expect(cluster.report.valueMarks[ValueMark.valueDamageRepaired.rawValue] == 1)
+        #expect(cluster.report.valueMarks[ValueMark.valueRepairedInPlace.rawValue] > 0)
     }
 
     @Test func `offer blocked clients every element of a cold list`() throws {
