@@ -68,7 +68,9 @@ extension Applier where Machine: ~Copyable {
         } else if let value = service.blocker(of: index.next, isHalfway: isHalfway),
             service.bypass(value, at: index.next, &member, at: now)
         {
-            work.hasMore = decideToSkip(needing: value, &member, at: now) || work.hasMore
+            if decideToSkip(needing: value, &member, at: now) {
+                (work.hasMore, work.skipCause) = (true, value.error)
+            }
         }
         if values.files.damaged.hasChanged || wasHeld && !waitsForValues { work.hasMore = true }
         return work

@@ -43,6 +43,7 @@ extension Applier where Machine: ~Copyable {
         if !isHalfway, !isBeingRead, tiering.maintain(&machine, steps) { hasMore = true }
         var work: ValueWork = values.takeWork(at: now.monotonic)
         work.jobs += repairs.jobs
+        work.skipCause = repairs.skipCause
         if let next = repairs.deadline { work.deadline = min(next, work.deadline ?? next) }
         if hasMore || repairs.hasMore { work.hasMore = true }
         return work

@@ -7,6 +7,8 @@ package struct ValueWork {
     package var deadline: MonotonicTime?
     /// True if the next iteration must follow at once.
     package var hasMore: Bool = false
+    /// The damage for which the only member has just decided to skip a command.
+    package var skipCause: RaftError?
 }
 
 /// The member's side of a state's ``ValueFiles``: it turns their requests into jobs, and ties them to snapshots.

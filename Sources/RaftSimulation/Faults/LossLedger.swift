@@ -58,6 +58,7 @@ final class LossLedger: GroupPart {
         if error.code == .unsupportedMachineVersion {
             return group.upgrades.verdictOnVersion(member)
         }
+        if member.trouble.hasLostValue { return .lost }
         if error.code == .removed { return group.changes.verdictOnRemoval(member) }
         switch member.trouble.loss {
         case .wiped?:

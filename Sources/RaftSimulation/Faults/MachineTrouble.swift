@@ -32,6 +32,8 @@ struct MachineTrouble {
     var damagedPaths: Set<String> = []
     /// The value files among them.
     var damagedValues: [String] = []
+    /// Whether it has decided to skip a command that needs a value of which there is no other copy.
+    var hasLostValue: Bool = false
     var plannedCrash: PlannedCrash?
     /// How the member goes down when its disk stops, see ``SimulatedDisk/stop(after:)``.
     var crashBetweenOperations: CrashKind?

@@ -62,6 +62,7 @@ final class ValueJobs: GroupPart {
         for job in work.jobs {
             for part in job.split(into: 1 << member.values.random.below(5)) { begin(part, member) }
         }
+        if let error = work.skipCause { stop(member, beforeSkipping: error) }
         member.values.deadline = work.deadline
         if work.hasMore { group.loops.wake(member) }
         if member.hasActions { _ = group.actions.carryOut(member, moment) }
@@ -69,6 +70,13 @@ final class ValueJobs: GroupPart {
         member.nodeCalls?.awaitsValues =
             work.hasMore || !member.values.jobs.isEmpty || member.process.hasDamagedValues
             || member.values.isActive && !member.takesPart
+    }
+
+    /// Ends the only member for good, because the reference machine has applied the command that it would skip.
+    private func stop(_ member: SimulatedMember, beforeSkipping error: RaftError) {
+        if error.code != .inputOutput { requireDamage(of: member, toExplain: error.message) }
+        member.trouble.hasLostValue = true
+        member.process.fail(error)
     }
 
     private func begin(_ job: ValueJob, _ member: SimulatedMember) {

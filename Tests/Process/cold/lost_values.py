@@ -75,7 +75,7 @@ def joining_member() -> None:
         connection.call("KV.MEMBER", "ADD", f"127.0.0.1:{free_ports(1)[0]}", "LEARNER")
         for command in ("APPEND 1 x", "GET 2"):
             expect_error(connection, command, LOST)
-        pipeline(connection, [["EXPIRE", 1, 1000], ["RENAME", 3, 2], ["DEL", 1]])
+        pipeline(connection, [["RENAME", 3, 2], ["DEL", 1]])
         expect_reply(connection, "GET 2", text("s3"))
 
 
@@ -178,7 +178,7 @@ def damaged_manifest() -> None:
         with newest.open("r+b") as file:
             file.seek(newest.stat().st_size // 2)
             file.write(b"\xff" * 64)
-        damage(member, ["s7"])
+        damage(member, ["s7"], flip)
         (result,) = check_disk(cluster)
         expect_equal((result["found"], result["repaired"]), (2, 2), "the findings and repairs")
         expect("replaced the damaged data" in member.log.read_text(), "the log has no repair")

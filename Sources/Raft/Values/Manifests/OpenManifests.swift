@@ -15,6 +15,9 @@ struct OpenManifests: Sendable {
     /// The snapshot of which a read has failed. Requests already on their way may open it again, but its transfer is over.
     private var failed: LogIndex?
 
+    /// The files whose scrub has been requested since a read last reached the end of a snapshot.
+    private var scrubbedFiles: Set<UInt32> = []
+
     /// Set by a read that fails on a value which is being repaired. Its manifest stays open.
     var awaitsRepair: Bool = false
 
@@ -51,7 +54,13 @@ struct OpenManifests: Sendable {
                 throw error
             }
             values.damage.report(address, error)
+            // Each further damaged value would cost the transfer another retransmission.
+            if scrubbedFiles.insert(address.file).inserted {
+                values.damage.report(files: [address.file])
+            }
             awaitsRepair = true
+        } else if range.upperBound == size {
+            scrubbedFiles = []
         }
         if open.count == Self.maximumCount { open.removeFirst() }
         open.append(
