@@ -14,7 +14,7 @@ final class PackedTree {
     /// Bytes that its shard has counted.
     private(set) var countedBytes = 0
     // In this order the properties take 38 bytes, which fit a malloc chunk of 64.
-    /// Bytes of nodes that had to be copied because somebody else has them, since they were last taken.
+    /// Bytes of nodes that had to be copied because they are shared, since the count was last taken.
     @safe @exclusivity(unchecked) private(set) var copiedBytes: UInt32 = 0
     /// Whether there is something else in it than when this was last made false.
     @safe @exclusivity(unchecked) var isChanged = false

@@ -62,7 +62,7 @@ struct ScrubReader: Sendable {
         if current?.snapshot.index != indexes.first { current = nil }
     }
 
-    /// Lets go of a manifest that has been deleted, so that its space is freed.
+    /// Closes a manifest that has been deleted, so that its space is freed.
     mutating func releaseDeletedFiles() {
         current = nil
         if cursor?.isNewest == false { (cursor, needsRestart) = (nil, true) }

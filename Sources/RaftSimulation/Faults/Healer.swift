@@ -17,7 +17,7 @@ final class Healer: GroupPart {
         for member in members {
             if core.contains(where: { $0 === member }) {
                 mend(member)
-            } else if member === group.values.keeper {
+            } else if member === group.values.intactMember {
                 // The others may need its values.
                 mend(member)
             } else if member.trouble.loss != nil {

@@ -22,15 +22,16 @@ final class ValueJobs: GroupPart {
     }
 
     /// The member whose files stay intact if the profile damages a majority.
-    var keeper: SimulatedMember? { profile.valueFiles.damagesMajority ? members.first : nil }
+    var intactMember: SimulatedMember? { profile.valueFiles.damagesMajority ? members.first : nil }
 
-    /// Damages the values of all members but the ``keeper``, if that has them or can compute them.
+    /// Damages the values of all members but the ``intactMember``, if that has them or can compute them.
     private func strikeMajority(_ kind: DiskDamage.Kind, _ random: inout SplitMix64) -> Bool {
-        guard let keeper, keeper.takesPart, let safe = keeper.replica?.glance() else {
+        guard let intactMember, intactMember.takesPart, let safe = intactMember.replica?.glance()
+        else {
             return false
         }
         var count: Int = 0
-        for member in members where member !== keeper {
+        for member in members where member !== intactMember {
             guard member.takesPart, let glance = member.replica?.glance(),
                 glance.commitIndex <= min(safe.applied, safe.durableIndex)
             else { continue }
