@@ -118,7 +118,7 @@ extension ExpiringFields {
 extension ExpiringFields {
     private static func namePrefix(_ hash: UInt32) -> UInt64 { nameTag | UInt64(hash) << 24 }
 
-    private static func withNameKey<Result>(_ name: ByteView, _ body: (ByteView) -> Result)
+    static func withNameKey<Result>(_ name: ByteView, _ body: (ByteView) -> Result)
         -> Result
     {
         withKey(namePrefix(ElementKey.hash(of: name)), namePrefixBytes, name, body)

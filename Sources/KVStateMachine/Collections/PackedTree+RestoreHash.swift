@@ -68,6 +68,7 @@ extension Elements {
             }
         }
         guard let expiring = expiringFields else { return true }
+        if let check = LargeHashCheck(self) { return check.isValid }
         guard expiring.isConsistent else { return false }
         var areDistinct: Bool = true
         visit { element in

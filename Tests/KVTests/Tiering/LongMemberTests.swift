@@ -90,6 +90,35 @@ struct LongMemberTests {
         #expect(try reads(members: 2000) < 6 * reads(members: 500))
     }
 
+    @Test(arguments: [false, true])
+    func `a large hash is restored only if its field TTLs are consistent`(isAltered: Bool) throws {
+        let (source, target, restored) = (StoreBench(), ValueDisk(), StoreBench())
+        for number in 0..<500 {
+            let expiry = number % 5 == 0 ? "" : "EXAT \(4_000_000_000 + number % 9) "
+            let words = "HSETEX h \(expiry)FIELDS 1 f\(number)".words + [member(1, length: 400)]
+            _ = source.apply(try KVCommand(words))
+        }
+        let fields = try #require(
+            "h".bytes.withUnsafeBytes { source.store.entry(of: Key(ByteView($0)))?.tree?.secondary }
+        )
+        if isAltered {
+            "f1".bytes.withUnsafeBytes { name in
+                withUnsafeBytes(of: UInt64(1).bigEndian) { deadline in
+                    ExpiringFields.withNameKey(ByteView(name)) {
+                        _ = fields.put($0, ByteView(deadline))
+                    }
+                }
+            }
+        }
+        try source.takeSnapshot(to: target, steps: 256)
+        do {
+            try target.load(into: restored)
+            #expect(!isAltered && restored.stateHash == source.stateHash)
+        } catch {
+            #expect(isAltered && "\(error)".contains("distinct fields"), "\(error)")
+        }
+    }
+
     @Test func `a damaged index of a sorted set is rebuilt`() throws {
         for number in 0..<20 { try apply("ZADD z 1".words + [member(number)]) }
         try bench.takeSnapshot(to: disk, steps: 256)
