@@ -169,6 +169,21 @@ def snapshots_and_log() -> None:
         expect_equal(health(member)["scrubs"], 0, "the scrubs after a restart")
 
 
+def log_damaged_twice() -> None:
+    """A scrub also protects the entries that were added to a segment after its first damage."""
+    with Cluster(1) as cluster:
+        member = cluster.start().leader()
+        for first in (0, 3):
+            with member.connect(TIMEOUT) as connection:
+                for number in range(first, first + 3):
+                    connection.call("SET", number, text(f"s{number}"))
+            expect(corrupt(member.data.glob("wal/*.log"), [f"s{first + 1}"], flip), "no entry")
+            check_disk(cluster)
+        member.kill()
+        with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
+            expect_reply(connection, "MGET 1 4", [text("s1"), text("s4")])
+
+
 def damaged_manifest() -> None:
     """One scrub finds a damaged value although the manifest that names it is damaged too."""
     with filled(1) as cluster:
@@ -194,6 +209,7 @@ def body(options: argparse.Namespace) -> None:
         derived_data,
         cached_value,
         snapshots_and_log,
+        log_damaged_twice,
         damaged_manifest,
     ]
     run_checks(select_checks(checks, options.names))

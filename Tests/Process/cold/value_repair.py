@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import _harness  # noqa: F401
 import tiering
-from cluster import Cluster, Member, expect
+from cluster import Cluster, Member, expect, free_ports, wait_until
 from repair_cluster import (
     COLLECTIONS,
     ELEMENTS,
@@ -39,6 +39,7 @@ from sharded import (
     pipeline,
     run_checks,
     select_checks,
+    slot_of,
 )
 from tiering import MIB
 from value_marks import Corruption, damage, flip, garble, text
@@ -149,6 +150,44 @@ def overwritten_everywhere() -> None:
         expect("installed" in log and "waiting for a snapshot" not in log, member.tail(5))
 
 
+def transfer_of_damaged_values() -> None:
+    """A snapshot with many damaged values is sent without one retransmission for each."""
+    with filled(3) as cluster:
+        leader = cluster.leader()
+        damage(leader, [f"s{n}" for n in range(300)])
+        newcomer = cluster.newcomer(*free_ports(2))
+        cluster.start(TIMEOUT).wait_equal(TIMEOUT)
+        expect("installed" in newcomer.log.read_text(), "no snapshot was sent")
+        expect_equal(health(leader)["repaired"], 300, "the repaired values")
+
+
+def move_of_a_lost_value() -> None:
+    """A slot with a value that all replicas have lost moves once its key is deleted."""
+    with Sharded(groups=2) as cluster:
+        for member in cluster.members:
+            tiering.configure(member, LIMIT, cache=0)
+            member.environment["KVD_SNAPSHOT_LOG"] = "1mi"
+        with cluster.start().proxy() as proxy:
+            pipeline(proxy, [["SET", f"{{a}}{n}", text(f"s{n}")] for n in range(50)])
+            source = cluster.owner("a")
+            # The log must no longer have the value.
+            for member in cluster.members * 3:
+                pipeline(proxy, [["SET", "{a}filler", "x" * 100_000]] * 12)
+                with member.connect(TIMEOUT) as connection:
+                    pipeline(connection, [["KV.GROUP", "SELECT", source.id], ["KV.SNAPSHOT"]])
+            for member in cluster.members:
+                damage(member, ["s1"])
+            cluster.admin("MOVE", slot_of("a"), slot_of("a"), 3 - source.id)
+
+            def is_lost() -> bool:
+                return any("cannot repair" in it.log.read_text() for it in cluster.members)
+
+            wait_until("the move meets the lost value", is_lost, TIMEOUT, 0.1)
+            expect_reply(proxy, "DEL {a}1", 1)
+            wait_until("the slot moves", lambda: cluster.owner("a").id != source.id, TIMEOUT, 0.1)
+            expect_reply(proxy, "GET {a}2", text("s2"))
+
+
 def sharded_cluster() -> None:
     """kvcli check disk repairs the replicas of all groups."""
     with Sharded(groups=3) as cluster:
@@ -172,6 +211,8 @@ def body(options: argparse.Namespace) -> None:
         garbled_values,
         peer_without_the_option,
         overwritten_everywhere,
+        transfer_of_damaged_values,
+        move_of_a_lost_value,
         sharded_cluster,
     ]
     run_checks(select_checks(checks, options.names))
