@@ -177,12 +177,13 @@ def move_of_a_lost_value() -> None:
                     pipeline(connection, [["KV.GROUP", "SELECT", source.id], ["KV.SNAPSHOT"]])
             for member in cluster.members:
                 damage(member, ["s1"])
+            earlier = cluster.progress()["last_move"]
             cluster.admin("MOVE", slot_of("a"), slot_of("a"), 3 - source.id)
 
-            def is_lost() -> bool:
-                return any("cannot repair" in it.log.read_text() for it in cluster.members)
+            def is_retried() -> bool:
+                return cluster.progress()["last_move"] > earlier + 1
 
-            wait_until("the move meets the lost value", is_lost, TIMEOUT, 0.1)
+            wait_until("the move is aborted and begins again", is_retried, TIMEOUT, 0.1)
             expect_reply(proxy, "DEL {a}1", 1)
             wait_until("the slot moves", lambda: cluster.owner("a").id != source.id, TIMEOUT, 0.1)
             expect_reply(proxy, "GET {a}2", text("s2"))
