@@ -77,6 +77,7 @@ extension Member {
             actions.append(.tell(.diskTrouble("\(NodeEvent.stateNotEncoded): \(failure)")))
         case .snapshotRead(let snapshot, let offset, let bytes, let peer):
             replica?.snapshotRead(snapshot, from: offset, bytes, for: peer, at: now)
+        case .difference(let result): replica?.take(result, at: now)
         case .snapshotReceived(let count): replica?.snapshotReceived(count, at: now)
         case .snapshotNotReceived(let error):
             replica?.snapshotNotReceived(at: now)

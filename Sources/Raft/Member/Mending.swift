@@ -115,7 +115,7 @@ extension Member {
             fail(removal(since: index))
         case .message, .promise, .entries, .forward, .forwardAdmitted, .bootstrap,
             .versionQuestion, .versionAnswer, .snapshotReceipt, .snapshotRequest, .stateMark,
-            .haltReport, .value,
+            .haltReport, .value, .difference,
             .membership:
             break
         }
@@ -143,7 +143,7 @@ extension Member {
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotRead, .snapshotLent,
             .snapshotDamaged,
             .snapshotCorrupt, .keptOnly, .digested, .scrubbed, .foundSnapshot, .postponed,
-            .failed:
+            .difference, .failed:
             break
         }
     }

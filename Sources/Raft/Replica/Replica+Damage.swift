@@ -6,6 +6,8 @@ struct Stall: Sendable {
     /// The member that has been asked for a snapshot.
     let source: MemberID?
     let nextRequest: MonotonicTime
+    /// How much of a snapshot had been received at the request.
+    let receivedBytes: Int
 }
 
 // What repairs and the scrub need from a replica. The methods are mutating so that it is not copied.
@@ -70,14 +72,17 @@ extension Replica {
     var currentStall: Stall? { snapshots.stall.flatMap { $0.index > applied ? $0 : nil } }
 
     /// Asks for a snapshot in place of an entry that cannot be applied. The member keeps voting and replicating.
-    /// - Parameter ahead: A member that is known to have applied the entry.
+    /// - Parameter ahead: The members that are known to have applied the entry.
     @inline(never)
-    mutating func requestSnapshot(covering index: LogIndex, from ahead: MemberID?, at now: Moment) {
+    mutating func requestSnapshot(covering index: LogIndex, from ahead: [MemberID], at now: Moment)
+    {
         if let stall = currentStall, now.monotonic < stall.nextRequest { return }
         let isLeader: Bool = core.role == .leader
-        let source: MemberID? = isLeader ? ahead : core.leader
+        let source: MemberID? = isLeader ? nextSource(among: ahead, at: now) : core.leader
         let pause: Interval = options.core.electionTimeoutMaximum * (source == nil ? 8 : 1)
-        snapshots.stall = Stall(index: index, source: source, nextRequest: now.monotonic + pause)
+        snapshots.stall = Stall(
+            index: index, source: source, nextRequest: now.monotonic + pause,
+            receivedBytes: snapshots.receiver.writtenBytes)
         if let source, !snapshots.receiver.hasAllParts {
             let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: index)
             send(.snapshotRequest(request), to: source, at: now)
@@ -87,6 +92,24 @@ extension Replica {
             core.configuration.voters.count > 1
         else { return }
         wantLeader(source, for: nil, at: now)
+    }
+
+    /// The follower that a stalled leader asks next. One that answers no heartbeat, or sends nothing, is passed over.
+    private func nextSource(among ahead: [MemberID], at now: Moment) -> MemberID? {
+        let receiver: SnapshotReceiver = snapshots.receiver
+        if let stall = currentStall, let source = stall.source,
+            receiver.writtenBytes > stall.receivedBytes || receiver.hasAllParts
+                || receiver.signatureReceiver == source
+        {
+            return source
+        }
+        let timeout: Interval = options.core.electionTimeoutMaximum
+        let reachable: [MemberID] = ahead.filter { peer in
+            core.leadership?.progress.contains {
+                $0.member == peer && now.monotonic - $0.lastContact < timeout
+            } ?? false
+        }
+        return reachable.drop { $0 != currentStall?.source }.dropFirst().first ?? reachable.first
     }
 
     /// Appends the decision to skip a command, on a member that has been alone since before the command.

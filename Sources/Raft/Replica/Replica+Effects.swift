@@ -17,7 +17,7 @@ extension Replica {
             case .entries(_, let entries): self = .entries(entries)
             case .promise, .forward, .forwardAdmitted, .bootstrap, .versionQuestion,
                 .versionAnswer, .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark,
-                .haltReport, .value,
+                .haltReport, .value, .difference,
                 .membership:
                 self = .none
             }

@@ -157,13 +157,15 @@ extension Replica {
         (core.role == .leader || peer == core.leader) && mayShareState
     }
 
+    func isSending(_ snapshot: Snapshot, to peer: MemberID) -> Bool {
+        maySendSnapshot(to: peer) && snapshots.sender.snapshot(for: peer) == snapshot
+    }
+
     mutating func snapshotRead(
         _ snapshot: Snapshot, from offset: Int, _ bytes: [UInt8], for peer: MemberID,
         at now: Moment
     ) {
-        guard maySendSnapshot(to: peer), snapshots.sender.snapshot(for: peer) == snapshot else {
-            return
-        }
+        guard isSending(snapshot, to: peer) else { return }
         guard bytes.count == snapshots.sender.partSize(of: snapshot, at: offset) else {
             // The file is unreadable, or has been deleted because there is a newer one.
             if snapshots.local.newest == snapshot { snapshotDamaged(snapshot.last.index) }
@@ -171,7 +173,8 @@ extension Replica {
             return sendSnapshot(to: peer, at: now)
         }
         let part = SnapshotPart(
-            term: core.term, snapshot: snapshot, offset: offset, bytes: bytes)
+            term: core.term, snapshot: snapshot, offset: offset, bytes: bytes,
+            takesSignatures: true)
         send(.snapshotPart(part), to: peer, at: now)
     }
 
@@ -204,34 +207,60 @@ extension Replica {
 // Receiving a snapshot.
 extension Replica {
     mutating func receive(_ part: SnapshotPart, from peer: MemberID, at now: Moment) {
-        guard part.term == core.term, peer == snapshotSource,
+        guard admits(part.snapshot, in: part.term, from: peer, at: now) else { return }
+        // A sender that starts over has forgotten the signature.
+        let isStartingOver: Bool =
+            part.offset == 0
+            && snapshots.receiver.writtenBytes > SnapshotSender.windowParts * part.bytes.count
+        if snapshots.receiver.begin(part.snapshot) || isStartingOver, part.takesSignatures {
+            offerBasis(to: peer, at: now)
+        }
+        guard let job = snapshots.receiver.accept(part) else {
+            return acknowledgeWrittenParts(at: now)
+        }
+        output.readerJobs.append(.snapshot(job))
+    }
+
+    /// Whether the parts of a snapshot are taken from a peer. One that is not needed is acknowledged in full.
+    mutating func admits(
+        _ snapshot: Snapshot, in term: Term, from peer: MemberID, at now: Moment
+    ) -> Bool {
+        guard term == core.term, peer == snapshotSource,
             !snapshots.receiver.isPaused(at: now.monotonic)
-        else { return }
-        let snapshot = part.snapshot
+        else { return false }
         guard lacks(snapshot) else {
-            return acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
+            acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
+            return false
         }
-        guard snapshot.last.index > core.commitIndex || peer == askedSource else { return }
-        if let job = snapshots.receiver.accept(part) {
-            output.readerJobs.append(.snapshot(job))
-        } else if !snapshots.receiver.isVerifying {
-            acknowledge(snapshot, byteCount: snapshots.receiver.writtenBytes, at: now)
-        }
+        return snapshot.last.index > core.commitIndex || peer == askedSource
+    }
+
+    mutating func acknowledgeWrittenParts(at now: Moment) {
+        guard let snapshot = snapshots.receiver.snapshot, !snapshots.receiver.isVerifying,
+            snapshots.receiver.signatureReceiver == nil
+        else { return }
+        acknowledge(snapshot, byteCount: snapshots.receiver.writtenBytes, at: now)
     }
 
     /// - Parameter byteCount: How much of the incoming snapshot is in the file.
     mutating func snapshotReceived(_ byteCount: Int, at now: Moment) {
         guard let snapshot = snapshots.receiver.wrote(through: byteCount) else { return }
-        guard byteCount < snapshot.byteCount else {
-            return output.readerJobs.append(.snapshot(.adopt(snapshot)))
+        guard byteCount == snapshot.byteCount else { return acknowledgeWrittenParts(at: now) }
+        snapshots.receiver.endSigning()
+        if let basis = snapshots.receiver.basis {
+            output.readerJobs.append(.snapshot(.close(basis.snapshot.last.index)))
         }
-        acknowledge(snapshot, byteCount: byteCount, at: now)
+        output.readerJobs.append(.snapshot(.adopt(snapshot)))
     }
 
     /// The incoming snapshot has been verified or rejected. Only now is its last part acknowledged: the leader would
     /// otherwise continue with entries, have them rejected, and send the snapshot again.
     mutating func snapshotExamined(_ snapshot: Snapshot, at now: Moment) {
-        if snapshots.receiver.snapshot == snapshot { snapshots.receiver.reset() }
+        if snapshots.receiver.snapshot == snapshot {
+            // If the snapshot is sound, this replica is about to be replaced.
+            snapshots.receiver.distrustBasis()
+            snapshots.receiver.reset()
+        }
         acknowledge(snapshot, byteCount: snapshot.byteCount, at: now)
     }
 
@@ -250,7 +279,7 @@ extension Replica {
     private var askedSource: MemberID? { containment.resolver?.source ?? currentStall?.source }
 
     /// The member that may send this one a snapshot.
-    private var snapshotSource: MemberID? {
+    var snapshotSource: MemberID? {
         core.role == .leader ? askedSource : core.leader
     }
 

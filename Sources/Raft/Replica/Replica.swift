@@ -296,6 +296,7 @@ extension Replica {
         case .versionQuestion(let question): receive(question, from: frame.peer, at: now)
         case .versionAnswer(let answer): receive(answer, from: frame.peer)
         case .snapshotPart(let part): receive(part, from: frame.peer, at: now)
+        case .difference(let message): receive(message, from: frame.peer, at: now)
         case .snapshotReceipt(let receipt): receive(receipt, from: frame.peer, at: now)
         case .snapshotRequest(let request):
             dismissIfRemoved(frame.peer, at: now)

@@ -40,6 +40,7 @@ package struct LogReader: Sendable {
         /// Keep none that comes before this, if it is what was written.
         case keepOnly(Snapshot)
         case find(FallbackSearch)
+        indirect case difference(DifferenceJob)
     }
 
     /// What makes a snapshot, one after the other.
@@ -92,6 +93,7 @@ package struct LogReader: Sendable {
         /// The job needs a value that is being repaired. Submit it again soon.
         case postponed(SnapshotJob)
         case scrubbed(ScrubReport)
+        indirect case difference(DifferenceJob.Done)
         case failed(RaftError)
     }
 
@@ -179,6 +181,7 @@ package struct LogReader: Sendable {
             // The sender retransmits the part.
             if bytes == nil, snapshots.awaitsRepair { return nil }
             return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
+        case .difference(let job): return job.run(on: &snapshots)
         case .close(let index):
             snapshots.close(index)
             return nil

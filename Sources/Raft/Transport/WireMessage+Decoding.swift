@@ -28,7 +28,7 @@ extension WireMessage {
         header.takesHaltReports = flags & 2 == 2
         let message =
             tail.isEmpty
-            ? try decode(kind, group: header.group, from: &reader)
+            ? try decode(kind, flags: flags, group: header.group, from: &reader)
             : try decodeEntries(group: header.group, from: &reader, tail)
         try reader.finish()
         return (header, message)
@@ -48,7 +48,7 @@ extension WireMessage {
     }
 
     private static func decode(
-        _ kind: Kind, group: GroupID, from r: inout ByteReader
+        _ kind: Kind, flags: UInt16, group: GroupID, from r: inout ByteReader
     ) throws(DecodingFailure) -> WireMessage {
         switch kind {
         case .preVoteRequest:
@@ -137,7 +137,7 @@ extension WireMessage {
                     term: try Term(from: &r), number: try r.read(),
                     abilities: try Abilities(from: &r)))
         case .snapshotPart:
-            try decodeSnapshotPart(from: &r)
+            try decodeSnapshotPart(flags: flags, from: &r)
         case .snapshotReceipt:
             .snapshotReceipt(
                 SnapshotReceipt(
@@ -150,17 +150,19 @@ extension WireMessage {
             .stateMark(StateMark(index: try LogIndex(from: &r), hash: try r.read()))
         case .haltReport: .haltReport(try HaltReport(from: &r))
         case .value: .value(try ValueMessage(from: &r))
+        case .difference: .difference(try DifferenceMessage(from: &r))
         case .membership: .membership(try MembershipMessage(from: &r))
         }
     }
 
     private static func decodeSnapshotPart(
-        from reader: inout ByteReader
+        flags: UInt16, from reader: inout ByteReader
     ) throws(DecodingFailure) -> WireMessage {
         let part = SnapshotPart(
             term: try Term(from: &reader), snapshot: try Snapshot(from: &reader),
             offset: try Snapshot.length(from: &reader),
-            bytes: try reader.read(count: reader.remaining))
+            bytes: try reader.read(count: reader.remaining),
+            takesSignatures: flags & SnapshotPart.signaturesFlag != 0)
         guard !part.bytes.isEmpty, part.offset + part.bytes.count <= part.snapshot.byteCount,
             part.snapshot.last.term <= part.term
         else {

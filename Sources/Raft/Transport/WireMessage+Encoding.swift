@@ -33,6 +33,8 @@ extension WireMessage {
         case haltReport = 27
         /// Sent only from ``TieredStateMachine/valueRepairVersion`` on.
         case value = 28
+        /// Sent only in answer to a part that ``SnapshotPart/takesSignatures``, or to a signature.
+        case difference = 29
     }
 
     /// Encodes the message with its header.
@@ -68,7 +70,8 @@ extension WireMessage {
             writer.write(answer.number)
             answer.abilities.write(to: &writer)
         case .snapshotPart(let part):
-            Self.write(.snapshotPart, header, to: &writer)
+            let flags: UInt16 = part.takesSignatures ? SnapshotPart.signaturesFlag : 0
+            Self.write(.snapshotPart, header, flags: flags, to: &writer)
             writer.write(part.term.rawValue)
             part.snapshot.write(to: &writer)
             writer.write(UInt64(part.offset))
@@ -91,6 +94,9 @@ extension WireMessage {
             report.write(to: &writer)
         case .value(let message):
             Self.write(.value, header, to: &writer)
+            message.write(to: &writer)
+        case .difference(let message):
+            Self.write(.difference, header, to: &writer)
             message.write(to: &writer)
         case .membership(let message):
             Self.write(.membership, header, to: &writer)
@@ -126,10 +132,12 @@ extension WireMessage {
     private static var longEntryBytes: Int { 256 << 10 }
     private static var startOfEntries: Int { FrameHeader.length + 44 }
 
-    private static func write(_ kind: Kind, _ header: FrameHeader, to writer: inout ByteWriter) {
+    private static func write(
+        _ kind: Kind, _ header: FrameHeader, flags: UInt16 = 0, to writer: inout ByteWriter
+    ) {
         writer.write(FrameHeader.format)
         writer.write(kind.rawValue)
-        writer.write(UInt16(header.isFull ? 1 : 0) | (header.takesHaltReports ? 2 : 0))
+        writer.write(flags | UInt16(header.isFull ? 1 : 0) | (header.takesHaltReports ? 2 : 0))
         writer.write(header.group.rawValue)
         writer.write(header.clock?.milliseconds ?? FrameHeader.unknownClock)
         writer.write(header.wall.milliseconds)

@@ -17,13 +17,15 @@ package enum WireMessage: Sendable, Equatable {
     case membership(MembershipMessage)
     case haltReport(HaltReport)
     case value(ValueMessage)
+    indirect case difference(DifferenceMessage)
 
     /// The connection it travels on.
     package var channel: Frame.Channel {
         switch self {
-        case .entries, .forward, .snapshotPart, .value: .bulk
+        case .entries, .forward, .snapshotPart, .value, .difference(.delta): .bulk
         case .message, .promise, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
-            .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport:
+            .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport,
+            .difference(.signature):
             .control
         }
     }
@@ -39,7 +41,7 @@ extension WireMessage {
             .receivedEntries(header, entries.map(\.stub), from: sender)
         case .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer,
             .snapshotPart, .snapshotReceipt, .snapshotRequest, .stateMark, .membership, .haltReport,
-            .value:
+            .value, .difference:
             nil
         }
     }
@@ -73,6 +75,10 @@ package struct SnapshotPart: Sendable, Equatable {
     /// Where in the file the bytes stand.
     package var offset: Int
     package var bytes: [UInt8]
+    /// False if the sender runs a release that would close the connection on a ``SignaturePage``. It is a flag of the frame.
+    package var takesSignatures: Bool = false
+
+    static var signaturesFlag: UInt16 { 4 }
 }
 
 /// "I have so many bytes of your snapshot."

@@ -41,6 +41,7 @@ struct Maintenance {
         case .adopt, .keepOnly: oneIn = 4
         case .receive(_, let offset): oneIn = offset == 0 ? 4 : 64
         case .write(.finish): oneIn = 64
+        case .difference: oneIn = 32
         case .write, .read, .close, .lend, .verify, .find: return nil
         }
         guard remainingFaults > 0, random.below(oneIn) == 0 else { return nil }

@@ -45,7 +45,7 @@ final class ForgedMessages: GroupPart {
             case .preVoteReply, .voteGranted, .voteRefused, .readIndexRequest, .forward,
                 .forwardAdmitted, .versionQuestion, .versionAnswer, .heartbeatReply,
                 .readIndexReply, .snapshotPart, .snapshotReceipt, .stateMark, .haltReport,
-                .timeoutNow,
+                .timeoutNow, .difference,
                 .transferRequest:
                 1
             case .appendAccepted, .commitNotice, .heartbeat, .snapshotRequest: 2

@@ -151,6 +151,8 @@ final class DiskThreads: GroupPart {
         case .snapshotRead(let snapshot, let offset, _, _):
             if offset > 0 { mark(.snapshotSentInParts) }
             if offset == 0, snapshot.manifestBytes != nil { mark(.manifestSent) }
+        case .difference(.encoded(let delta, _)):
+            if delta.copiesFromBasis { mark(.snapshotDeltaSent) }
         case .keptOnly(_, let error):
             guard error == nil else { break }
             mark(.keptOneSnapshot)
@@ -163,7 +165,7 @@ final class DiskThreads: GroupPart {
             .snapshotFinished, .snapshotFailed, .stateNotEncoded, .snapshotLent, .snapshotDamaged,
             .snapshotReceived,
             .snapshotNotReceived, .snapshotAdopted, .snapshotCorrupt, .failed, .scrubbed,
-            .postponed:
+            .postponed, .difference:
             break
         }
     }

@@ -76,7 +76,8 @@ extension WireMessage {
         case .message(.preVoteRequest), .message(.commitNotice), .message(.readIndexRequest),
             .message(.readIndexReply), .message(.transferRequest), .message(.timeoutNow), .entries,
             .forward, .forwardAdmitted, .bootstrap, .versionQuestion, .versionAnswer, .snapshotPart,
-            .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value, .membership:
+            .snapshotReceipt, .snapshotRequest, .stateMark, .haltReport, .value, .membership,
+            .difference:
             nil
         }
     }

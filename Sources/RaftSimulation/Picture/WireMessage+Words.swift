@@ -71,6 +71,10 @@ extension WireMessage {
             FrameWords(.append, "request a value of \(address.length) bytes", nil)
         case .value(.reply(_, _, let bytes)):
             FrameWords(.append, "reply with a value of \(bytes.count) bytes", nil)
+        case .difference(.signature(let page)):
+            FrameWords(.append, "signature of \(page.blocks.count) snapshot blocks", page.term)
+        case .difference(.delta(let delta)):
+            FrameWords(.append, "snapshot delta from byte \(delta.offset)", delta.term)
         case .haltReport(let report):
             FrameWords(.heartbeat, "halt report at entry \(report.applied)", report.term)
         case .stateMark(let mark):
@@ -104,6 +108,10 @@ extension LogReader.SnapshotJob {
         case .adopt(let snapshot): "adopt the snapshot after \(snapshot.last.words)"
         case .verify(let snapshot): "verify the snapshot after \(snapshot.last.words)"
         case .find(let search): "find a snapshot without value file \(search.file)"
+        case .difference(.sign(_, let first)): "compute a signature from block \(first)"
+        case .difference(.encode(_, let part, _, let member)):
+            "compute a snapshot delta from byte \(part.lowerBound) for \(member)"
+        case .difference(.apply(let delta, _)): "write a received delta from byte \(delta.offset)"
         case .keepOnly(let snapshot): "keep only the snapshot after \(snapshot.last.words)"
         }
     }

@@ -45,14 +45,8 @@ struct SnapshotChecker {
 
     mutating func submitted(_ job: LogReader.SnapshotJob) {
         switch job {
-        case .receive(let bytes, let offset):
-            if offset != 0, offset != nextOffset {
-                docket.note(
-                    "the parts of a snapshot are written in order",
-                    found: "\(id) writes at offset \(offset)", expected: "0 or \(nextOffset)")
-            }
-            nextOffset = offset + bytes.count
-            acceptedParts += 1
+        case .receive(let bytes, let offset): accepted(bytes.count, at: offset)
+        case .difference(.apply(let delta, _)): accepted(delta.byteCount, at: delta.offset)
         case .adopt(let snapshot):
             guard snapshot.last.index < neededIndex else { break }
             docket.note(
@@ -60,8 +54,18 @@ struct SnapshotChecker {
                 found: "\(id) installs the snapshot at \(snapshot.last.index)",
                 expected: "at least \(neededIndex)")
         case .write(.abandon): abandoned()
-        case .write, .read, .close, .lend, .verify, .keepOnly, .find: break
+        case .write, .read, .close, .lend, .verify, .keepOnly, .find, .difference: break
         }
+    }
+
+    private mutating func accepted(_ byteCount: Int, at offset: Int) {
+        if offset != 0, offset != nextOffset {
+            docket.note(
+                "the parts of a snapshot are written in order",
+                found: "\(id) writes at offset \(offset)", expected: "0 or \(nextOffset)")
+        }
+        nextOffset = offset + byteCount
+        acceptedParts += 1
     }
 
     /// Checks the files after the member has written or received a snapshot.

@@ -44,7 +44,8 @@ final class SnapshotChecks: GroupPart {
         guard case .snapshot(let snapshotJob) = job else { return member.reader?.run(job) }
         switch snapshotJob {
         case .write(.finish), .adopt, .keepOnly, .verify: break
-        case .write, .read, .close, .lend, .receive, .find: return member.reader?.run(job)
+        case .write, .read, .close, .lend, .receive, .find, .difference:
+            return member.reader?.run(job)
         }
         let files = SnapshotFiles(disk: member.disk)
         var earlier = files.indexes

@@ -123,6 +123,7 @@ struct TraceText {
         case .stateMark: return "checksum"
         case .haltReport: return "halt"
         case .value: return "value"
+        case .difference: return "difference"
         case .membership: return "members"
         case .timeoutNow: return "timeout now"
         case .transferRequest: return "transfer?"

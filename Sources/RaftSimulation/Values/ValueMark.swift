@@ -16,6 +16,8 @@ package enum ValueMark: Int, CaseIterable, Sendable {
     case crashedWhileSpilling
     case manifestWritten
     case manifestSent
+    /// A part of a snapshot referred to blocks that its receiver had.
+    case snapshotDeltaSent
     /// A member deleted the snapshot before a manifest, because it kept too many files alive.
     case previousSnapshotDropped
     case startedFromManifest

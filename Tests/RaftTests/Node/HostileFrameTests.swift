@@ -164,6 +164,7 @@ import Testing
         let commands = batch.stamped(stream: stream, first: 1)[0].bytes
         let index = end.index
         let term = Term(1)
+        let snapshot = Snapshot(last: end, byteCount: 100, checksum: 1)
         let messages: [Message] = [
             .preVoteRequest(PreVoteRequest(prospectiveTerm: Term(2), logEnd: end)),
             .preVoteReply(PreVoteReply(term: Term(2), isGranted: true)),
@@ -194,6 +195,16 @@ import Testing
             .stateMark(StateMark(index: index, hash: 7)),
             .value(
                 .request(ValueAddress(file: 1, offset: 2, length: 3, checksum: 4), locator: [5])),
+            .difference(
+                .signature(
+                    SignaturePage(
+                        term: term, snapshot: snapshot, seed: 1, blockBytes: 16, blockCount: 2,
+                        blocks: [BlockSignature(hash: 1, checksum: 2)]))),
+            .difference(
+                .delta(
+                    SnapshotDelta(
+                        term: term, snapshot: snapshot, seed: 1, offset: 0, checksum: 2,
+                        pieces: [.copy(3..<5), .literal([6])]))),
             .haltReport(
                 HaltReport(
                     term: Term(1), stream: StreamID(rawValue: 1), applied: index, commit: index,

@@ -259,7 +259,7 @@ import Testing
 
 extension HearingReplica {
     /// Makes a snapshot the newest, without a file.
-    fileprivate mutating func pretendSnapshot(_ snapshot: Snapshot) {
+    mutating func pretendSnapshot(_ snapshot: Snapshot) {
         replica.snapshots.local = LocalSnapshots(
             newest: snapshot, logBytes: 0, minimumLogBytes: replica.options.snapshotLogBytes)
     }

@@ -25,6 +25,10 @@ struct SnapshotSender: Sendable {
         var timeout = SnapshotSender.minimumTimeout
         /// When the follower last sent a frame of any kind.
         var lastContact: MonotonicTime
+        /// What the follower has already, if it has said so.
+        var signature: BasisSignature?
+        /// The number of retransmissions since the last receipt.
+        var unansweredCount: Int = 0
 
         /// The follower may be silent for longer once it has much of the file: it may be verifying it, at 20 MB/s.
         var contactDeadline: MonotonicTime {
@@ -45,7 +49,7 @@ struct SnapshotSender: Sendable {
 
     private static let minimumTimeout = Interval.milliseconds(100)
     private static let maximumTimeout = Interval.seconds(2)
-    private static let windowParts = 4
+    static let windowParts = 4
 
     init(partBytes: Int) { self.partBytes = partBytes }
 
@@ -72,9 +76,13 @@ struct SnapshotSender: Sendable {
     mutating func start(
         _ snapshot: Snapshot, to follower: MemberID, at now: MonotonicTime
     ) -> [LogReader.Job] {
+        let signature: BasisSignature? =
+            transfers.first { $0.follower == follower && $0.snapshot == snapshot }?.signature
         cancel(follower)
         transfers.append(
-            Transfer(follower: follower, snapshot: snapshot, lastActivity: now, lastContact: now))
+            Transfer(
+                follower: follower, snapshot: snapshot, lastActivity: now, lastContact: now,
+                signature: signature))
         let reads = fillWindow(of: transfers.count - 1)
         // The follower may have rejected this file as corrupt, or only have asked twice. Reading the file tells which,
         // and costs far less than taking a new snapshot.
@@ -104,8 +112,26 @@ struct SnapshotSender: Sendable {
             transfer.sent = byteCount
         }
         transfer.acknowledged = byteCount
+        transfer.signature?.isSealed = true
+        transfer.unansweredCount = 0
         transfers[index] = transfer
         return .continues(fillWindow(of: index))
+    }
+
+    /// Takes a page of a follower's signature, or its request to stop using one. The next receipt ends the signature.
+    mutating func add(_ page: SignaturePage, from follower: MemberID, at now: MonotonicTime) {
+        let index: Int? = transfers.firstIndex {
+            $0.follower == follower && $0.snapshot == page.snapshot
+        }
+        guard let index else { return }
+        let isKnown: Bool = transfers[index].signature?.seed == page.seed
+        guard page.blockCount > 0 else {
+            if isKnown { transfers[index].signature = nil }
+            return
+        }
+        if !isKnown { transfers[index].signature = BasisSignature(like: page) }
+        transfers[index].signature?.add(page)
+        (transfers[index].lastActivity, transfers[index].unansweredCount) = (now, 0)
     }
 
     /// Sends the unacknowledged parts of every transfer that has timed out again.
@@ -116,6 +142,9 @@ struct SnapshotSender: Sendable {
             transfers[index].timeout = min(Self.maximumTimeout, transfers[index].timeout * 2)
             transfers[index].lastActivity = now
             transfers[index].sent = transfers[index].acknowledged
+            transfers[index].unansweredCount += 1
+            // The follower may have restarted without its state, or with a release that knows no deltas.
+            if transfers[index].unansweredCount > 7 { transfers[index].signature = nil }
             reads += fillWindow(of: index)
         }
         return reads
@@ -152,11 +181,15 @@ struct SnapshotSender: Sendable {
             transfer.sent - transfer.acknowledged < Self.windowParts * partBytes
         {
             let count = partSize(of: transfer.snapshot, at: transfer.sent)
-            reads.append(
-                .snapshot(
-                    .read(
-                        transfer.snapshot, from: transfer.sent, count: count, for: transfer.follower
-                    )))
+            let (snapshot, start): (Snapshot, Int) = (transfer.snapshot, transfer.sent)
+            let job: LogReader.SnapshotJob =
+                if let signature = transfer.signature, signature.isSealed {
+                    .difference(
+                        .encode(snapshot, start..<start + count, signature, for: transfer.follower))
+                } else {
+                    .read(snapshot, from: start, count: count, for: transfer.follower)
+                }
+            reads.append(.snapshot(job))
             transfer.sent += count
         }
         transfers[index] = transfer

@@ -36,8 +36,8 @@ final class DamagedValue {
     var failedAttempts: Int = 0
     /// True once loads no longer wait for it. The attempts continue.
     var isLost: Bool = false
-    /// A peer that lacks the value, and has applied more entries than this member.
-    var peerAhead: MemberID?
+    /// The peers that lack the value, and have applied more entries than this member.
+    var peersAhead: [MemberID] = []
     /// True if the state machine loads the value although an earlier search did not find it.
     var isUnlisted: Bool = false
 

@@ -97,7 +97,7 @@ final class RepairService {
             if files.damaged.lostCount <= DamagedValues.capacity {
                 member.report("\(NodeEvent.valueLost)\(name): \(value.error)")
             }
-            if value.peerAhead == nil { examine(value.address.file, &member) }
+            if value.peersAhead.isEmpty { examine(value.address.file, &member) }
         }
         if output.obsoleteCount > 0 { member.replaceSnapshot(resolving: output.obsoleteCount) }
         let lostCount: Int = files.damaged.lostCount
@@ -119,7 +119,7 @@ final class RepairService {
     func blocker(of index: LogIndex, isHalfway: Bool) -> DamagedValue? {
         guard !files.damaged.isEmpty else { return nil }
         func isHopeless(_ value: DamagedValue) -> Bool {
-            value.isLost || value.failedAttempts > 0 && value.peerAhead != nil
+            value.isLost || value.failedAttempts > 0 && !value.peersAhead.isEmpty
         }
         guard isHalfway else {
             return files.damaged.holders.first { $0.requiredBy == index && isHopeless($0) }
@@ -135,12 +135,12 @@ final class RepairService {
     func bypass(_ value: DamagedValue, at index: LogIndex, _ member: inout Member, at now: Moment)
         -> Bool
     {
-        if value.peerAhead == nil {
+        if value.peersAhead.isEmpty {
             examine(value.address.file, &member)
             guard member.damage.neededFiles.contains(value.address.file) else { return false }
         }
         guard !files.isAlone else { return true }
-        member.replica?.requestSnapshot(covering: index, from: value.peerAhead, at: now)
+        member.replica?.requestSnapshot(covering: index, from: value.peersAhead, at: now)
         return false
     }
 }

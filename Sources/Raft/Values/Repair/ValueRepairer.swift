@@ -88,7 +88,7 @@ final class ValueRepairer {
         files.damaged.hasChanged = true
         if accept(bytes, for: value) { return preferredPeer = peer }
         guard case .asking(let peers, _) = value.stage, peers.first == peer else { return }
-        if isAhead { value.peerAhead = peer }
+        if isAhead, !value.peersAhead.contains(peer) { value.peersAhead.append(peer) }
         value.stage = .asking(peers, until: .zero)
     }
 
@@ -193,7 +193,7 @@ final class ValueRepairer {
             asked.isEmpty
             ? context.peers.filter { $0 == preferredPeer }
                 + context.peers.filter { $0 != preferredPeer } : Array(asked.dropFirst())
-        if asked.isEmpty { value.peerAhead = nil }
+        if asked.isEmpty { value.peersAhead = [] }
         guard let peer = rest.first, let locator = value.description?.locator,
             locator.count <= ValueMessage.maximumLocatorBytes
         else { return value.stage = .rebuilding }
@@ -268,7 +268,7 @@ final class ValueRepairer {
     private func write(_ bytes: [UInt8], for value: DamagedValue) {
         if exchange(&value.isLost, with: false) { files.damaged.lostCount -= 1 }
         (value.stage, value.description, value.failedAttempts) = (.writing(bytes), nil, 0)
-        (value.heldEntry, value.requiredBy, value.peerAhead) = (nil, nil, nil)
+        (value.heldEntry, value.requiredBy, value.peersAhead) = (nil, nil, [])
         output.jobs.append(.rewrite(value.address, bytes))
         complete(value, with: bytes)
     }

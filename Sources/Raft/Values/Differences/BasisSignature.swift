@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a sender knows of a receiver's ``SnapshotBasis``. A page that was lost only leaves its blocks unknown.
+package struct BasisSignature: Sendable {
+    let seed: UInt64
+    let blockBytes: Int
+    /// True once parts are compared with it. Later pages are ignored, because they would copy the tables.
+    var isSealed: Bool = false
+    // By block number.
+    private var checksums: [UInt32]
+    private var hashes: [UInt64]
+    /// A hash table from checksums to block numbers plus one. It has only the first block with each checksum.
+    private var slots: [UInt32]
+
+    private static var maximumProbes: Int { 16 }
+
+    /// Creates an empty signature for the basis that a page belongs to.
+    init(like page: SignaturePage) {
+        (seed, blockBytes) = (page.seed, page.blockBytes)
+        checksums = Array(repeating: 0, count: page.blockCount)
+        hashes = Array(repeating: 0, count: page.blockCount)
+        slots = Array(repeating: 0, count: page.blockCount / 2 * 3 + Self.maximumProbes)
+    }
+
+    mutating func add(_ page: SignaturePage) {
+        guard !isSealed, (page.blockBytes, page.blockCount) == (blockBytes, hashes.count) else {
+            return
+        }
+        for (number, block) in zip(page.first..., page.blocks) {
+            (checksums[number], hashes[number]) = (block.checksum, block.hash)
+            guard let slot = slot(for: block.checksum), slots[slot] == 0 else { continue }
+            slots[slot] = UInt32(number + 1)
+        }
+    }
+
+    /// The number of a block with a checksum.
+    /// - Parameter expected: The block that is chosen if it has the checksum, so that equal blocks are copied in order.
+    @inline(__always)
+    func block(with checksum: UInt32, preferring expected: Int) -> Int? {
+        if expected < checksums.count, checksums[expected] == checksum { return expected }
+        guard let slot = slot(for: checksum), slots[slot] != 0 else { return nil }
+        return Int(slots[slot]) - 1
+    }
+
+    /// Whether some bytes, which have the checksum of a block, are that block.
+    func confirms(_ block: Int, in bytes: [UInt8], at start: Int) -> Bool {
+        hashes[block] == BlockSignature.hash(of: bytes, in: start..<start + blockBytes, seed: seed)
+    }
+
+    /// The slot that has a checksum, or else the free one for it.
+    @inline(__always)
+    private func slot(for checksum: UInt32) -> Int? {
+        let first: Int = (Int(checksum) * (slots.count - Self.maximumProbes)) >> 32
+        for slot in first..<first + Self.maximumProbes
+        where slots[slot] == 0 || checksums[Int(slots[slot]) - 1] == checksum {
+            return slot
+        }
+        return nil
+    }
+}

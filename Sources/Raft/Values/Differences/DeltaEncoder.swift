@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Finds the blocks of a receiver's basis in a part of a snapshot, with the algorithm of rsync and a rolling CRC32C.
+struct DeltaEncoder {
+    private let signature: BasisSignature
+    /// For each byte, what it changes in the checksum when it enters the window, and when it leaves.
+    private let entering: [UInt32]
+    private let leaving: [UInt32]
+    /// The checksum of a block of zeros. A CRC without it is linear.
+    private let zeros: UInt32
+
+    /// Data with many equal checksums could otherwise cost one hash for each byte.
+    private static var maximumFalseMatches: Int { 4 }
+
+    init(_ signature: BasisSignature) {
+        let count: Int = signature.blockBytes
+        let zero: UInt32 = CRC32C.checksum([0], in: 0..<1)
+        let entering: [UInt32] = (0...UInt8.max).map { CRC32C.checksum([$0], in: 0..<1) ^ zero }
+        self.signature = signature
+        self.entering = entering
+        leaving = entering.map { CRC32C.checksum($0, followedBy: 0, count: count) }
+        zeros = CRC32C.checksum(.max, followedBy: .max, count: count)
+    }
+
+    /// Describes a part by copies from the basis, and by literals.
+    /// - Parameter bytes: The part with up to a block on each side, so that blocks which cross its ends are found too.
+    func pieces(of part: Range<Int>, in bytes: [UInt8]) -> [SnapshotDelta.Piece] {
+        let size: Int = signature.blockBytes
+        var pieces: [SnapshotDelta.Piece] = []
+        var (covered, position, expected, misses): (Int, Int, Int, Int) = (part.lowerBound, 0, 0, 0)
+        while position < part.upperBound, position + size <= bytes.count {
+            guard let (start, block) = search(bytes, from: position, preferring: expected) else {
+                // Rolling is slow, so ever more is skipped where everything has changed.
+                misses += 1
+                position += size * (1 + misses / 4)
+                continue
+            }
+            (position, expected, misses) = (start + size, block + 1, 0)
+            let found: Range<Int> = (start..<start + size).clamped(to: part)
+            guard !found.isEmpty else { continue }
+            if covered < found.lowerBound {
+                pieces.append(.literal(Array(bytes[covered..<found.lowerBound])))
+            }
+            let source: Int = block * size + found.lowerBound - start
+            if case .copy(let last) = pieces.last, last.upperBound == source {
+                pieces[pieces.count - 1] = .copy(last.lowerBound..<source + found.count)
+            } else {
+                pieces.append(.copy(source..<source + found.count))
+            }
+            covered = found.upperBound
+        }
+        guard covered < part.upperBound else { return pieces }
+        return pieces + [.literal(Array(bytes[covered..<part.upperBound]))]
+    }
+
+    /// Finds the first block of the basis that starts less than a block's length after a position.
+    private func search(_ bytes: [UInt8], from first: Int, preferring expected: Int) -> (
+        start: Int, block: Int
+    )? {
+        let size: Int = signature.blockBytes
+        var state: UInt32 = CRC32C.checksum(bytes, in: first..<first + size) ^ zeros
+        var falseMatches: Int = 0
+        for start in first..<first + size {
+            if let block = signature.block(with: state ^ zeros, preferring: expected) {
+                if signature.confirms(block, in: bytes, at: start) { return (start, block) }
+                falseMatches += 1
+            }
+            guard start + size < bytes.count, falseMatches < Self.maximumFalseMatches else { break }
+            let low: UInt8 = UInt8(truncatingIfNeeded: state) ^ bytes[start + size]
+            state = entering[Int(low)] ^ (state >> 8) ^ leaving[Int(bytes[start])]
+        }
+        return nil
+    }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The work of the reader thread for a snapshot that is sent by difference.
+package enum DifferenceJob: Sendable {
+    /// Compute a ``SignaturePage`` of the receiver's basis.
+    case sign(SnapshotBasis, first: Int)
+    /// Read a part for a member, and compare it with that member's basis.
+    case encode(Snapshot, Range<Int>, BasisSignature, for: MemberID)
+    /// Write a part that has arrived as a delta.
+    case apply(SnapshotDelta, SnapshotBasis)
+
+    package enum Done: Sendable {
+        /// Without blocks if they could not be read.
+        case signed(SnapshotBasis, first: Int, [BlockSignature])
+        /// The delta has no term yet.
+        case encoded(SnapshotDelta, for: MemberID)
+        /// The basis is gone or damaged.
+        case notApplied
+    }
+
+    /// - Returns: nil if a part cannot be read until a value has been repaired. The sender then retransmits it.
+    func run(on snapshots: inout SnapshotStore) -> LogReader.Done? {
+        switch self {
+        case .sign(let basis, let first):
+            return .difference(
+                .signed(basis, first: first, Self.sign(basis, from: first, &snapshots)))
+        case .encode(let snapshot, let part, let signature, let member):
+            let margin: Int = signature.blockBytes
+            let start: Int = max(0, part.lowerBound - margin)
+            let window: Range<Int> = start..<min(snapshot.byteCount, part.upperBound + margin)
+            guard let bytes = snapshots.bytes(window, of: snapshot) else {
+                return snapshots.awaitsRepair
+                    ? nil : .snapshotRead(snapshot, from: part.lowerBound, [], for: member)
+            }
+            let range: Range<Int> = part.lowerBound - start..<part.upperBound - start
+            let delta: SnapshotDelta = SnapshotDelta(
+                term: .zero, snapshot: snapshot, seed: signature.seed, offset: part.lowerBound,
+                checksum: CRC32C.checksum(bytes, in: range),
+                pieces: DeltaEncoder(signature).pieces(of: range, in: bytes))
+            return .difference(.encoded(delta, for: member))
+        case .apply(let delta, let basis):
+            guard let bytes = Self.decode(delta, basis, &snapshots) else {
+                return .difference(.notApplied)
+            }
+            do throws(FileError) { try snapshots.receive(bytes, at: delta.offset) } catch {
+                return .snapshotNotReceived(error)
+            }
+            return .snapshotReceived(delta.offset + bytes.count)
+        }
+    }
+
+    private static func sign(
+        _ basis: SnapshotBasis, from first: Int, _ snapshots: inout SnapshotStore
+    ) -> [BlockSignature] {
+        let (blocks, size): (Range<Int>, Int) = (basis.page(from: first), basis.blockBytes)
+        let bytes: [UInt8] =
+            snapshots.bytes(first * size..<blocks.upperBound * size, of: basis.snapshot) ?? []
+        return stride(from: 0, to: bytes.count, by: size).map {
+            BlockSignature(of: bytes, in: $0..<$0 + size, seed: basis.seed)
+        }
+    }
+
+    private static func decode(
+        _ delta: SnapshotDelta, _ basis: SnapshotBasis, _ snapshots: inout SnapshotStore
+    ) -> [UInt8]? {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(delta.byteCount)
+        for piece in delta.pieces {
+            switch piece {
+            case .literal(let literal): bytes += literal
+            case .copy(let range):
+                guard let copied = snapshots.bytes(range, of: basis.snapshot) else { return nil }
+                bytes += copied
+            }
+        }
+        return CRC32C.checksum(bytes, in: bytes.indices) == delta.checksum ? bytes : nil
+    }
+}
+
+extension SnapshotStore {
+    /// - Returns: nil unless the whole range could be read.
+    fileprivate mutating func bytes(_ range: Range<Int>, of snapshot: Snapshot) -> [UInt8]? {
+        let bytes: [UInt8]? = try? read(snapshot, from: range.lowerBound, count: range.count)
+        return bytes?.count == range.count ? bytes : nil
+    }
+}

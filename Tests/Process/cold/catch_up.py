@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A member with cold values that has missed more than the log holds is sent only what differs."""
+
+# [test]
+# topic = "cold"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# settings = ["io-threads"]
+
+import argparse
+import random
+import urllib.request
+
+import _harness  # noqa: F401
+import tiering
+from cluster import Cluster, Member, expect, free_ports
+from repair_cluster import COLLECTIONS, LIMIT, TIMEOUT
+from script import run, say
+from sharded import add_check_names, pipeline, run_checks, select_checks
+from tiering import Peaks
+
+COUNT, SIZE = 40_000, 2000
+#: Half of the data is in strings, and half in one collection of each type.
+DATA_BYTES = 2 * COUNT * SIZE
+
+
+def received_bytes(member: Member) -> int:
+    url = f"http://{member.http_host}:{member.http_port}/metrics"
+    with urllib.request.urlopen(url, timeout=TIMEOUT) as response:
+        lines = response.read().decode().splitlines()
+    name = "raft_transport_received_bytes_total"
+    return sum(int(line.split()[-1]) for line in lines if line.startswith(name))
+
+
+def write(member: Member, commands: list[list[object]]) -> None:
+    with member.connect(TIMEOUT) as connection:
+        for start in range(0, len(commands), 500):
+            pipeline(connection, commands[start : start + 500])
+
+
+def share_sent(changed_share: float, other_limit: int = LIMIT) -> float:
+    """The part of the data that a member receives after some keys and elements have changed."""
+    noise = random.Random(1)
+    peaks = Peaks(LIMIT)
+    with Cluster() as cluster:
+        absent = cluster.members[2]
+        absent.http_port = free_ports(1)[0]
+        for member in cluster.members:
+            tiering.configure(member, LIMIT if member is absent else other_limit)
+            member.environment["KVD_SNAPSHOT_LOG"] = "4mi"
+        cluster.start()
+        commands = [["SET", n, noise.randbytes(SIZE)] for n in range(COUNT)]
+        for kind, add in COLLECTIONS.items():
+            commands += [add(kind, n, noise.randbytes(SIZE)) for n in range(COUNT // 5)]
+        write(cluster.leader(), commands)
+        cluster.wait_caught_up(TIMEOUT)
+        tiering.take_snapshot(absent)
+        absent.kill()
+
+        changed = noise.sample(range(COUNT), int(changed_share * COUNT))
+        commands = [["SET", n, noise.randbytes(noise.randrange(2 * SIZE))] for n in changed]
+        for kind, add in COLLECTIONS.items():
+            commands += [add(kind, COUNT + n, noise.randbytes(SIZE)) for n in range(20)]
+        write(cluster.leader(), [*commands, ["LPOP", "list", 9], ["ZPOPMIN", "zset", 9]])
+        # One busy key makes the log far longer than what the others keep of it.
+        for _ in range(4):
+            write(cluster.leader(), [["SET", "busy", noise.randbytes(SIZE)]] * 10_000)
+            for member in cluster.alive:
+                tiering.take_snapshot(member)
+
+        cluster.start(TIMEOUT).wait_equal(TIMEOUT)
+        share = received_bytes(absent) / DATA_BYTES
+        for member in cluster.members if other_limit else [absent]:
+            peaks.record(member)
+        peaks.check()
+    say(f"  {changed_share:.0%} of the strings changed, and {share:.1%} of the data was sent")
+    return share
+
+
+def few_changes() -> None:
+    """Scattered changes cost the blocks that they are in."""
+    expect(share_sent(0.01) < 0.08, "too much was sent")
+
+
+def leader_in_memory() -> None:
+    """The leader needs no value files."""
+    expect(share_sent(0.01, other_limit=0) < 0.08, "too much was sent")
+
+
+def all_strings_changed() -> None:
+    """What has changed is sent once."""
+    expect(0.45 < share_sent(1) < 0.7, "the wrong amount was sent")
+
+
+def body(options: argparse.Namespace) -> None:
+    tiering.ignore_inherited_limits()
+    checks = [few_changes, leader_in_memory, all_strings_changed]
+    run_checks(select_checks(checks, options.names))
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=600)
