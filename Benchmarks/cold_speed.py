@@ -118,6 +118,8 @@ class Bench:
     def start_kvd(self, stack: ExitStack, limit: int) -> Member:
         cluster = stack.enter_context(Cluster(1))
         tiering.configure(cluster.members[0], limit)
+        # A requested scrub reads eight times as fast, and so at the default background rate.
+        cluster.members[0].environment["KVD_SCRUB_RATE"] = "1mi"
         return cluster.start().leader()
 
     def fill(self, server: Server) -> Server:
@@ -248,6 +250,19 @@ def device(bench: Bench) -> None:
     uniform_reads(bench, "uniform GET without the page cache", cached=False)
 
 
+def scrub(bench: Bench) -> None:
+    """The CPU time of a scrub at the background rate, which bounds what it takes from commands."""
+    pid, seconds = bench.kvd.pid, 20
+    bench.kvd.settle()
+    before = usage.cpu_seconds(pid), usage.io_counters(pid)["rchar"]
+    with bench.member.connect() as connection:
+        connection.call("KV.SCRUB")
+    time.sleep(seconds)
+    share = (usage.cpu_seconds(pid) - before[0]) / seconds
+    say(f"a scrub reads {(usage.io_counters(pid)['rchar'] - before[1]) / seconds / MIB:.1f} MiB/s")
+    target(share <= 0.05, f"a scrub takes at most 5 % of a core ({share:.1%})")
+
+
 def restart(bench: Bench) -> None:
     """The time until the first read, with the limit and without it. This part ends the server."""
     member, folder = bench.member, bench.kvd.folder
@@ -275,7 +290,7 @@ def restart(bench: Bench) -> None:
     target(ratio <= 0.2, f"a restart takes at most a fifth of loading all data ({ratio:.2f})")
 
 
-PARTS = [hot, zipfian, uniform, overwrites, device, restart]
+PARTS = [hot, zipfian, uniform, overwrites, device, scrub, restart]
 
 
 def body(options: argparse.Namespace) -> None:

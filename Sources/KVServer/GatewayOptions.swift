@@ -111,6 +111,8 @@ package struct ResidentMemory: Sendable {
     package let limit: Int
     /// The part of it that the stores of all groups share.
     package let budget: MemoryBudget
+    /// nil if long replies stay in memory.
+    package var spooler: ReplySpooler?
 
     package init(limit: Int, budget: MemoryBudget) {
         self.limit = limit

@@ -166,8 +166,8 @@ struct BegunCommand {
             progress = .transaction(command, transaction)
             return reply
         case .work(var work):
-            var left = steps
-            let reply = store.isReady(for: work, steps) ? work.proceed(&left, on: &store) : nil
+            var left = isScripting ? steps : store.sliceLength(atMost: steps)
+            let reply = store.isReady(for: work, left) ? work.proceed(&left, on: &store) : nil
             progress = .work(work)
             return reply
         case .underWay: preconditionFailure("a command in the middle of itself")

@@ -114,7 +114,7 @@ import Testing
         let burst = run(&governor, steps: 3, overhead: 240 << 20)
         #expect(burst.resident < Self.limit && burst.trims > 0)
         let settled: Int = run(&governor, steps: 100, overhead: 240 << 20).resident
-        #expect((870 << 20...920 << 20).contains(settled))
+        #expect((920 << 20...950 << 20).contains(settled))
         _ = run(&governor, steps: 1000, overhead: 10 << 20)
         #expect(governor.budget == 850 << 20)
     }

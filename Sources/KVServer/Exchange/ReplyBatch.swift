@@ -59,6 +59,7 @@ enum Reply {
     /// RESP in a buffer of its own, which the front end can adopt without copying.
     case buffer([UInt8])
     indirect case lent(LentBytes)
+    indirect case spooled(SpooledReply)
     /// The output of a log command.
     case output(KVReply)
     indirect case failed(ProposalError)
@@ -73,7 +74,8 @@ enum Reply {
         switch self {
         case .short(.ok): .ok
         case .short(.integer(let value)): .integer(value)
-        case .output(.error), .short, .buffer, .lent, .failed, .refused, .revisions, .redirected:
+        case .output(.error), .short, .buffer, .lent, .spooled, .failed, .refused, .revisions,
+            .redirected:
             nil
         case .output(let output): output
         }

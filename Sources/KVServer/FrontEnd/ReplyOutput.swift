@@ -2,23 +2,44 @@
 
 internal import RESP
 
+/// A reply whose bytes are not copied into a connection's output.
+enum ExternalReply {
+    case lent(LentBytes)
+    case spooled(SpooledReply)
+
+    /// The size of the part that is not copied.
+    fileprivate var count: Int {
+        switch self {
+        case .lent(let value): value.count
+        case .spooled(let reply): reply.middle.byteCount
+        }
+    }
+
+    /// What it counts against the limits on client memory, which thus bound the files too.
+    var spooledBytes: Int {
+        if case .spooled(let reply) = self { reply.middle.byteCount } else { 0 }
+    }
+}
+
 /// Owns the bytes that are ready to be sent on one connection.
 ///
 /// Long values are not copied. They are sent straight from the store, and only the bytes around them are here. So such a
-/// reply takes no memory, however slowly the client reads it.
+/// reply takes no memory, however slowly the client reads it. The same holds for a ``SpooledReply``.
 struct ReplyOutput {
-    /// The output without the lent values.
+    /// The output without the external parts.
     var bytes: [UInt8] = []
     /// The bytes at the start that have been sent.
     private var sentBytes = 0
-    private var loans: [Loan] = []
+    private var externals: [External] = []
     /// The unsent bytes of all lent values.
     private var lentBytes = 0
+    /// The unsent bytes in files.
+    private var spooledBytes: Int = 0
     private var returnedLoans: [UInt64] = []
 
-    /// A value that is sent directly from the store, with its position in the output and the number of bytes sent.
-    private struct Loan {
-        let value: LentBytes
+    /// Bytes that are sent from the store or from a file, with their position in the output and the number sent.
+    private struct External {
+        let reply: ExternalReply
         /// The offset in ``bytes`` at which the value belongs.
         var offset: Int
         var sentBytes = 0
@@ -33,29 +54,36 @@ struct ReplyOutput {
     var count: Int { ownCount + lentBytes }
 
     /// The unsent bytes without lent values.
-    var ownCount: Int { bytes.count - sentBytes }
+    var ownCount: Int { bytes.count - sentBytes + spooledBytes }
 
     /// The memory in use. It is not the capacity, which depends on the allocator and would make simulations differ.
-    var heldBytes: Int { bytes.count }
+    var heldBytes: Int { bytes.count + spooledBytes }
 
-    /// Appends a bulk string whose contents stay in the store.
-    mutating func append(_ value: LentBytes) {
-        let offset = ReplyWriter().bulk(ofCount: value.count, to: &bytes)
-        loans.append(Loan(value: value, offset: offset))
-        lentBytes += value.count
+    mutating func append(_ reply: ExternalReply) {
+        switch reply {
+        case .lent(let value):
+            let offset = ReplyWriter().bulk(ofCount: value.count, to: &bytes)
+            externals.append(External(reply: reply, offset: offset))
+            lentBytes += value.count
+        case .spooled(let spooled):
+            bytes += spooled.head
+            externals.append(External(reply: reply, offset: bytes.count))
+            bytes += spooled.tail
+            spooledBytes += reply.count
+        }
     }
 
     /// Offers the output to `body`, which returns how much it took, or nil if the connection is broken.
-    /// - Returns: The total taken, or nil.
+    /// - Returns: The total taken; nil if the connection is broken, or a spooled reply cannot be read.
     mutating func send(_ body: (UnsafeRawBufferPointer) -> Int?) -> Int? {
         var total = 0
         while !isEmpty, total < Self.bytesPerIteration {
             let most = Self.bytesPerIteration - total
-            let (offered, taken) = unsafe withNext { next in
+            let result: (offered: Int, taken: Int?)? = unsafe withNext { next in
                 let part = unsafe UnsafeRawBufferPointer(rebasing: next.prefix(most))
                 return unsafe (part.count, body(part))
             }
-            guard let taken else { return nil }
+            guard let offered = result?.offered, let taken = result?.taken else { return nil }
             precondition(taken >= 0 && taken <= offered, "\(taken) bytes taken of \(offered)")
             drop(taken)
             total += taken
@@ -66,7 +94,7 @@ struct ReplyOutput {
             bytes.removeAll(keepingCapacity: true)
         } else if sentBytes > bytes.count / 2 {
             bytes.removeSubrange(..<sentBytes)
-            for index in loans.indices { loans[index].offset -= sentBytes }
+            for index in externals.indices { externals[index].offset -= sentBytes }
             sentBytes = 0
         }
         return total
@@ -79,23 +107,33 @@ struct ReplyOutput {
     }
 
     /// Calls `body` with the next contiguous bytes.
-    private func withNext<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result {
-        if let next = loans.first, next.offset == sentBytes {
-            return unsafe body(
-                UnsafeRawBufferPointer(rebasing: next.value.bytes[next.sentBytes...]))
+    private func withNext<Result>(_ body: (UnsafeRawBufferPointer) -> Result) -> Result? {
+        if let next = externals.first, next.offset == sentBytes {
+            switch next.reply {
+            case .lent(let value):
+                return unsafe body(UnsafeRawBufferPointer(rebasing: value.bytes[next.sentBytes...]))
+            case .spooled(let reply):
+                return unsafe reply.middle.bytes(from: next.sentBytes)?.withUnsafeBytes(body)
+            }
         }
-        let end = loans.first?.offset ?? bytes.count
+        let end = externals.first?.offset ?? bytes.count
         return unsafe bytes.withUnsafeBytes {
             unsafe body(UnsafeRawBufferPointer(rebasing: $0[sentBytes..<end]))
         }
     }
 
     private mutating func drop(_ count: Int) {
-        guard let next = loans.first, next.offset == sentBytes else { return sentBytes += count }
-        lentBytes -= count
-        loans[0].sentBytes += count
-        if loans[0].sentBytes == next.value.count {
-            returnedLoans.append(loans.removeFirst().value.id)
+        guard let next = externals.first, next.offset == sentBytes else {
+            return sentBytes += count
+        }
+        externals[0].sentBytes += count
+        let isDone: Bool = externals[0].sentBytes == next.reply.count
+        if isDone { externals.removeFirst() }
+        switch next.reply {
+        case .lent(let value):
+            lentBytes -= count
+            if isDone { returnedLoans.append(value.id) }
+        case .spooled: spooledBytes -= count
         }
     }
 }

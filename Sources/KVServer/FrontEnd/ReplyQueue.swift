@@ -63,7 +63,9 @@ struct ReplyQueue {
     /// The replies that arrived early, back to back.
     private var early: [UInt8] = []
     private var earlyCount = 0
-    private var earlyLoans: [UInt32: LentBytes] = [:]
+    private var earlyExternal: [UInt32: ExternalReply] = [:]
+    /// The bytes of the spooled replies among them.
+    private var earlySpooledBytes: Int = 0
 
     private static let initialSlots = 8
     private static let keptSlots = 64
@@ -78,14 +80,14 @@ struct ReplyQueue {
     var isSettled: Bool { next == first }
 
     /// The bytes that wait to be sent or for earlier replies.
-    var pendingBytes: Int { output.count + early.count }
+    var pendingBytes: Int { output.count + early.count + earlySpooledBytes }
 
     /// The same without lent values.
-    var ownBytes: Int { output.ownCount + early.count }
+    var ownBytes: Int { output.ownCount + early.count + earlySpooledBytes }
 
     /// The memory that the queue has allocated.
     var heldBytes: Int {
-        output.heldBytes + early.count + slots.count * MemoryLayout<Slot>.stride
+        output.heldBytes + early.count + earlySpooledBytes + slots.count * MemoryLayout<Slot>.stride
     }
 
     /// The bytes that can be sent.
@@ -159,9 +161,14 @@ struct ReplyQueue {
         complete(number) { if $0.isEmpty { $0 = buffer } else { $0 += buffer } }
     }
 
-    /// Provides an owed reply that is a lent value.
-    mutating func complete(_ number: UInt32, _ value: LentBytes) {
-        if number == first { output.append(value) } else { earlyLoans[number] = value }
+    /// Provides an owed reply that is sent from the store or from a file.
+    mutating func complete(_ number: UInt32, _ reply: ExternalReply) {
+        if number == first {
+            output.append(reply)
+        } else {
+            earlyExternal[number] = reply
+            earlySpooledBytes += reply.spooledBytes
+        }
         complete(number) { _ in }
     }
 
@@ -224,8 +231,9 @@ struct ReplyQueue {
         while first != next {
             let slot = slots[index(first)]
             guard slot.isReady else { break }
-            if slot.length == 0, let value = earlyLoans.removeValue(forKey: first) {
-                output.append(value)
+            if slot.length == 0, let reply = earlyExternal.removeValue(forKey: first) {
+                earlySpooledBytes -= reply.spooledBytes
+                output.append(reply)
             }
             output.bytes.append(contentsOf: early[slot.offset..<slot.offset + slot.length])
             slots[index(first)].isReady = false

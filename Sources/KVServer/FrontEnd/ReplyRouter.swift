@@ -71,7 +71,10 @@ struct ReplyRouter {
         case .lent(let value) where connection.replies.slot(number).isDiscarded:
             connection.notify(.loanReturned(value.id))
             connection.replies.complete(number) { _ in }
-        case .lent(let value): connection.replies.complete(number, value)
+        case .lent(let value): connection.replies.complete(number, .lent(value))
+        case .spooled where connection.replies.slot(number).isDiscarded:
+            connection.replies.complete(number) { _ in }
+        case .spooled(let spooled): connection.replies.complete(number, .spooled(spooled))
         case .short, .output, .failed, .refused, .revisions, .redirected:
             let slot = connection.replies.slot(number)
             connection.replies.complete(number) {
@@ -89,6 +92,7 @@ struct ReplyRouter {
         switch reply {
         case .short(let reply): unsafe Self.write(reply, payload, to: &out)
         case .buffer(let bytes): out += bytes
+        case .spooled(let spooled): unsafe write(spooled, payload, for: slot, to: &out)
         case .lent: preconditionFailure("a lent value cannot be part of another reply")
         case .output(let output):
             if case .error(let error) = output { countFailure(error.text, slot) }
@@ -113,6 +117,14 @@ struct ReplyRouter {
         case .revisions(let revisions):
             for revision in revisions { writer.integer(Int64(bitPattern: revision), to: &out) }
         }
+    }
+
+    @inline(never)
+    private func write(
+        _ spooled: SpooledReply, _ payload: UnsafeRawBufferPointer, for slot: ReplyQueue.Slot,
+        to out: inout [UInt8]
+    ) {
+        unsafe write(spooled.loaded, payload, nil, for: slot, to: &out)
     }
 
     private func countFailure(_ text: [UInt8], _ slot: ReplyQueue.Slot) {

@@ -18,13 +18,16 @@ final class AnswerWriting {
     private let writer: ReplyWriter
     /// The stack of unfinished aggregates. The innermost is last.
     private var rests: [Rest] = []
-    private(set) var bytes: [UInt8] = []
-    private let pinned: PinnedValues
+    /// What is encoded so far. The owner may remove bytes from the start.
+    var bytes: [UInt8] = []
     /// How many of the next elements of a collection with cold parts are known to be in memory.
     private var loadedCount: Int = 0
 
     /// The approximate number of values that one slice encodes.
     private static let partsAtOnce = 16 << 10
+
+    /// A slice ends after the value with which it reaches this many bytes.
+    private static let bytesAtOnce: Int = 1 << 20
 
     /// True if the answer has too many values to encode in one slice.
     static func isLong(_ answer: KVAnswer) -> Bool { size(of: answer) > partsAtOnce }
@@ -43,10 +46,29 @@ final class AnswerWriting {
 
     init(_ answer: KVAnswer, _ writer: ReplyWriter) {
         self.writer = writer
-        pinned = PinnedValues(answer)
         // Growing step by step would need up to three times the memory of the reply.
         bytes.reserveCapacity(answer.byteCount / 4 * 5)
         begin(answer)
+    }
+
+    /// Continues an array without its header.
+    /// - Parameter bytes: The items before these, or their end.
+    init(items: [KVAnswer], _ writer: ReplyWriter, after bytes: consuming [UInt8]) {
+        (self.writer, self.bytes) = (writer, bytes)
+        rests = [.answers(items, next: 0)]
+    }
+
+    /// What the rest of the answer points into.
+    private var pinned: PinnedValues {
+        PinnedValues(
+            answers: rests.lazy.map { rest in
+                switch rest {
+                case .answers(let answers, let next): .array(Array(answers[next...]))
+                case .replies: .array([])
+                case .elements(let elements, _): .elements(elements)
+                case .streams(let streams, let next): .streams(Array(streams[next...]))
+                }
+            })
     }
 
     /// Has the cold elements of the next slice loaded.
@@ -63,7 +85,8 @@ final class AnswerWriting {
     /// - Returns: True if the answer is completely encoded.
     func proceed() -> Bool {
         var left = Self.partsAtOnce
-        while left > 0, let rest = rests.popLast() {
+        let limit: Int = bytes.count + Self.bytesAtOnce
+        while left > 0, bytes.count < limit, let rest = rests.popLast() {
             left -= 1
             switch rest {
             case .answers(let answers, let next):

@@ -209,6 +209,12 @@ private struct CombinedBits: LongWork {
         self.sources = operation.setsFirstApart ? Array(sources[1...]) + [sources[0]] : sources
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(forStrings: sources[taken...], steps: steps) {
+            1 + 16 * $1 / CommandCall.bytesPerStep
+        }
+    }
+
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         while taken < sources.count {
             guard steps > 0 else { return nil }

@@ -17,6 +17,8 @@ extension CommandSpec {
                 payload.proceed(&steps).map(KVAnswer.reply)
             } isReady: {
                 payload.isReady(for: $1, in: $0)
+            } takePrefix: {
+                .bytes(payload.takeBytes())
             }
         },
         .longWrite(

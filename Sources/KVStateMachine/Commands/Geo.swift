@@ -112,7 +112,7 @@ extension CommandSpec {
             let search = try GeoSearch(&call, .store)
             return StoredPlaces(
                 target,
-                try PlacesFound(search, members, isStored: true, store.semantics, store.sortLimit),
+                try PlacesFound(search, members, isStored: true, store.semantics, in: store),
                 in: store.allocator)
         },
     ]
@@ -154,8 +154,7 @@ extension CommandSpec {
             let members = try store.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, form)
             let semantics = store.semantics(of: call)
-            var found = try PlacesFound(
-                search, members, isStored: false, semantics, store.sortLimit)
+            var found = try PlacesFound(search, members, isStored: false, semantics, in: store)
             var replies: [KVReply] = []
             return .inParts(in: store) { _, steps in
                 guard found.proceed(&steps) else { return nil }
@@ -165,12 +164,26 @@ extension CommandSpec {
                         steps -= 4 + semantics.steps(forBytes: place.name.count)
                     }
                     replies.append(place.reply(to: search))
+                    found.arena?.count(replies[replies.count - 1].valueBytes + 2 * KVReply.overhead)
                 }
                 return .reply(.array(replies))
             } isReady: {
                 found.isReady(for: $1, in: $0)
             }
         }
+    }
+}
+
+extension KVStore {
+    /// Reaches, during a probe, for what `GEOSEARCHSTORE` looks up before its first slice.
+    func probeArea(ofSearch call: CommandCall) {
+        var rest: CommandCall = call
+        rest.position = 0
+        _ = rest.next()
+        guard let members = try? elements(of: rest.key(), .sortedSet),
+            let search = try? GeoSearch(&rest, .store)
+        else { return }
+        _ = try? PlacesFound(search, members, isStored: true, semantics, in: self)
     }
 }
 
@@ -200,6 +213,8 @@ private struct PlacesFound {
     }
 
     let search: GeoSearch
+    /// Has the names of the places, if the store has value files.
+    let arena: ScratchArena?
     private let centre: GeoPoint?
     private let members: Elements
     /// Where there may be more, the last first.
@@ -215,7 +230,7 @@ private struct PlacesFound {
 
     init(
         _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics,
-        _ limit: SortLimit
+        in store: borrowing KVStore
     ) throws(KVError) {
         // The first of some are the nearest, if nothing else was said. What is stored is ordered by its scores anyway.
         isOrdered =
@@ -225,6 +240,7 @@ private struct PlacesFound {
         self.semantics = semantics
         self.search = search
         self.members = members
+        arena = ScratchArena(in: store.allocator)
         switch search.centre {
         case _ where members.isEmpty: centre = nil
         case .place(let place): centre = place
@@ -246,20 +262,24 @@ private struct PlacesFound {
             place($0.lowerBound)..<place($0.upperBound)
         }
         let nearby: Int = left.reduce(0) { $0 + $1.count }
-        try limit.admit(search.takesAny ? min(nearby, search.limit ?? .max) : nearby, of: members)
+        try store.sortLimit.admit(
+            search.takesAny ? min(nearby, search.limit ?? .max) : nearby, of: members)
     }
 
     private var isEnough: Bool { search.takesAny && found.items.count >= search.limit ?? .max }
 
+    var pinned: PinnedValues { arena?.pinned(reading: members) ?? .all }
+
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        isEnough
-            || store.prepareSlice(keeping: .all) {
-                var count: Int = steps / stepsEach + 1
-                for range in left.reversed() where count > 0 && !range.isEmpty {
-                    members.require(range.prefix(count))
-                    count -= range.count
-                }
-            }
+        store.prepareSlice(keeping: pinned) { probeSlice(steps) }
+    }
+
+    func probeSlice(_ steps: Int) {
+        var count: Int = isEnough ? 0 : steps / stepsEach + 1
+        for range in left.reversed() where count > 0 && !range.isEmpty {
+            members.require(range.prefix(count))
+            count -= range.count
+        }
     }
 
     /// - Returns: Whether ``result`` is complete.
@@ -292,8 +312,9 @@ private struct PlacesFound {
             members.visit(range.lowerBound..<end) { member in
                 let place = GeoPoint(score: member.score)
                 if let distance = search.distance(from: centre, to: place) {
-                    found.items.append(
-                        Place(name: member.name, score: member.score, distance: distance))
+                    let name: ByteView = arena?.copy(member.name) ?? member.name
+                    found.items.append(Place(name: name, score: member.score, distance: distance))
+                    arena?.count(3 * MemoryLayout<Place>.stride)
                 }
                 return !isEnough
             }
@@ -319,17 +340,26 @@ private struct StoredPlaces: LongWork {
     }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        found.isReady(for: steps, in: store)
+        store.prepareSlice(keeping: store.pinned(whileBuilding: result, otherwise: found.pinned)) {
+            found.probeSlice(steps)
+            guard !result.isEmpty else { return }
+            result.elements.probeChange()
+            for place in found.result.dropFirst(result.count).prefix(steps) {
+                result.elements.probeMember(place.name) { _ in score(of: place) }
+            }
+        }
+    }
+
+    private func score(of place: PlacesFound.Place) -> Double {
+        found.search.storesDistances ? place.distance / found.search.unit : place.score
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         guard found.proceed(&steps) else { return nil }
-        let search = found.search
         for place in found.result.dropFirst(result.count) {
             guard steps > 0 else { return nil }
             steps -= 1 + store.semantics.steps(forBytes: place.name.count)
-            let score = search.storesDistances ? place.distance / search.unit : place.score
-            result.setScore(of: place.name, from: nil, to: score)
+            result.setScore(of: place.name, from: nil, to: score(of: place))
         }
         unsafe target.withUnsafeBytes { unsafe store.replace(Key(ByteView($0)), with: result) }
         return .integer(Int64(result.count))

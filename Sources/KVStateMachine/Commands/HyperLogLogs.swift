@@ -27,6 +27,8 @@ extension CommandSpec {
                 } catch {
                     return .reply(.error(error))
                 }
+            } isReady: {
+                merged.isReady(for: $1, in: $0)
             }
         },
         .longWrite(
@@ -65,6 +67,12 @@ private struct MergedLogs {
         self.semantics = semantics
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(forStrings: keys[taken...], steps: steps) { key, _ in
+            merged.contains(key) ? 1 : Self.stepsEach
+        }
+    }
+
     /// - Returns: Whether all are in it.
     mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) -> Bool {
         while taken < keys.count {
@@ -89,6 +97,10 @@ private struct StoredLogs: LongWork {
     init(_ target: [UInt8], _ merged: MergedLogs) {
         self.target = target
         self.merged = merged
+    }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        merged.isReady(for: steps, in: store)
     }
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {

@@ -193,8 +193,8 @@ struct TransactionProgress {
         _ call: inout CommandCall, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {
         if var work = work.take() {
-            var left = steps
-            let reply = store.isReady(for: work, steps) ? work.proceed(&left, on: &store) : nil
+            var left = call.command.isScripting ? steps : store.sliceLength(atMost: steps)
+            let reply = store.isReady(for: work, left) ? work.proceed(&left, on: &store) : nil
             if reply == nil { self.work = work }
             return reply
         }
@@ -224,60 +224,6 @@ struct TransactionProgress {
     }
 }
 
-/// How far a transaction has come that only reads.
-private struct TransactionReading {
-    private var items: KeptArguments
-    private var answers: [KVAnswer] = []
-    private var valueBytes = 0
-    /// What is not found yet of the newest answer.
-    private var rest: LongAnswer?
-
-    init(_ items: KeptArguments) { self.items = items }
-
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.pinningAllValues { rest?.isReady(for: steps, in: store) ?? true }
-    }
-
-    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
-        while true {
-            if let rest {
-                guard let found = rest.proceed(&steps, in: store) else { return nil }
-                self.rest = nil
-                add(found)
-            }
-            if items.isEmpty { return .array(answers) }
-            guard steps > 0 else { return nil }
-            let passed = store.lookups.passed
-            var argumentBytes = 0
-            let answer = items.take { call -> KVAnswer? in
-                switch call.item() {
-                case .watched(let key, let database, let revision):
-                    return store.revision(of: key, in: database) == revision ? nil : .reply(.unmet)
-                case .command(var its):
-                    its.isLogged = false
-                    argumentBytes = its.arguments.count
-                    return store.answer(&its)
-                }
-            }
-            steps -= 1 + (store.lookups.passed - passed + argumentBytes) / 64
-            switch answer {
-            case nil: break
-            case .reply(.unmet): return .reply(.unmet)
-            case .later(let more):
-                rest = more
-                if store.isTiered { return nil }
-            case let answer?: add(answer)
-            }
-        }
-    }
-
-    private mutating func add(_ answer: KVAnswer) {
-        valueBytes += answer.valueBytes
-        let isTooLarge = valueBytes > KVStore.maximumReplyBytes
-        answers.append(isTooLarge ? .reply(.error(.replyTooLarge)) : answer)
-    }
-}
-
 extension KVStore {
     /// Carries out a transaction in one go.
     mutating func transact(_ call: inout CommandCall) -> KVReply {
@@ -299,6 +245,8 @@ extension KVStore {
             reading.proceed(&$1, in: $0)
         } isReady: {
             reading.isReady(for: $1, in: $0)
+        } takePrefix: {
+            .items(reading.takeAnswers())
         }
     }
 

@@ -6,10 +6,14 @@ internal import SwiftRaftRDB
 final class PayloadEncoder {
     private var output: RDBOutput = RDBOutput(.redis)
     private var payload: [UInt8] = []
+    private let contentBytes: Int
+    /// The bytes that ``takeBytes()`` has removed from `output` before the value was complete.
+    private var takenCount: Int = 0
     /// nil once the value is in `output`.
     private var collection: (encoder: any CollectionEncoder, elements: Elements)?
 
     init(_ entry: Entry, at now: Int64) throws(KVError) {
+        contentBytes = entry.contentBytes
         guard !entry.isString else {
             output.beginValue(.string, of: nil)
             output.write(string: entry.value)
@@ -17,7 +21,7 @@ final class PayloadEncoder {
             return
         }
         // The encoding is rarely so much shorter than the elements, and trying would hold up writes for long.
-        guard entry.contentBytes <= 4 * KVStore.maximumReplyBytes else { throw .replyTooLarge }
+        guard contentBytes <= 4 * KVStore.maximumReplyBytes else { throw .replyTooLarge }
         let elements: Elements = entry.elements
         let layout: CollectionLayout = CollectionLayout(
             type: entry.type, mainBytes: elements.byteCount,
@@ -29,23 +33,42 @@ final class PayloadEncoder {
         guard let (encoder, elements) = collection, case .element(let next) = encoder.need else {
             return true
         }
-        // Encoders go back to earlier elements within a slice.
-        return store.prepareSlice(keeping: .all) {
-            elements.require(next.index..<next.index + steps, from: .first, steps: 2 * steps)
+        guard contentBytes > store.allocator.cache?.wholeCollectionBytes ?? 0 else {
+            return store.prepareSlice(keeping: .all) { elements.requireAll() }
+        }
+        return store.prepareSlice(keeping: .nothing) {
+            func require(_ part: Elements, from first: Int) -> Bool {
+                let count: Int = part.require(first..<first + steps, from: .first, steps: 2 * steps)
+                return first + count >= part.count
+            }
+            let (part, first): (Elements, Int) = Self.place(of: next, in: elements)
+            guard require(part, from: first) else { return }
+            // Within the slice, the encoder may go on to the fields with a TTL, or begin its second pass.
+            _ = require(elements, from: 0)
+            if let expiring = elements.expiringFields { _ = require(expiring.elements, from: 0) }
         }
     }
+
+    /// Removes the start of the payload, as far as it is known.
+    func takeBytes() -> [UInt8] {
+        guard collection != nil else { return exchange(&payload, with: []) }
+        takenCount += output.count
+        return output.take(atMost: output.count)
+    }
+
+    private var byteCount: Int { takenCount + output.count }
 
     /// - Returns: The reply, once it is complete.
     func proceed(_ steps: inout Int) -> KVReply? {
         while let (encoder, elements) = collection {
-            guard output.count <= KVStore.maximumReplyBytes else { return .error(.replyTooLarge) }
+            guard byteCount <= KVStore.maximumReplyBytes else { return .error(.replyTooLarge) }
             guard steps > 0 else { return nil }
             switch encoder.need {
             case .element(let position): feed(encoder, elements, from: position, &steps)
             case .steps: encoder.proceed(&steps, to: &output)
             case .nothing:
                 // Every field of the hash is due.
-                guard output.count > 0 else { return .null }
+                guard byteCount > 0 else { return .null }
                 output.endPayload()
                 collection = nil
             }
@@ -58,18 +81,26 @@ final class PayloadEncoder {
         _ encoder: any CollectionEncoder, _ elements: Elements, from start: ElementPosition,
         _ steps: inout Int
     ) {
-        let expiring: Elements? =
-            start.offset < elements.byteCount ? nil : elements.expiringFields?.elements
-        let first: Int = start.index - (expiring == nil ? 0 : elements.count)
+        let (part, first): (Elements, Int) = Self.place(of: start, in: elements)
         var next: ElementPosition = start
-        (expiring ?? elements).visit(first..<Int.max) { element in
+        part.visit(first..<Int.max) { element in
             encoder.take(element, to: &output)
             next.move(past: element)
             // The fields of a stream entry are copied one by one.
             let bytesPerStep: Int = elements.type == .stream ? 64 : Semantics.bytesPerStep
             steps -= 1 + element.bytes.count / bytesPerStep
             return steps > 0 && encoder.need == .element(next)
-                && output.count <= KVStore.maximumReplyBytes
+                && byteCount <= KVStore.maximumReplyBytes
         }
+    }
+
+    /// The tree that has an element, and its index there. The fields of a hash that have a TTL come last.
+    private static func place(of position: ElementPosition, in elements: Elements) -> (
+        Elements, Int
+    ) {
+        guard position.offset >= elements.byteCount, let expiring = elements.expiringFields else {
+            return (elements, position.index)
+        }
+        return (expiring.elements, position.index - elements.count)
     }
 }

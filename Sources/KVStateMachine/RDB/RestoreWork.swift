@@ -32,6 +32,25 @@ final class RestoreWork: LongWork {
         }
     }
 
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        // The pending entries of a stream come in no useful order.
+        let pinned: PinnedValues =
+            stream?.hasGroups == true
+            ? .all : store.pinned(whileBuilding: tree, otherwise: .nothing)
+        return store.prepareSlice(keeping: pinned) {
+            guard let tree, tree.hasColdRuns else { return }
+            let elements: Elements = tree.elements
+            elements.probeChange()
+            if elements.type == .hash { elements.probeHash(at: store.now) }
+            guard elements.type != .list, elements.type != .stream else { return }
+            var (trial, left): (RDBPayloadDecoder, Int) = (decoder, steps)
+            while left > 0, let element = try? trial.next() {
+                left -= element.steps + element.byteCount / 1024
+                element.probe(in: elements)
+            }
+        }
+    }
+
     func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         do throws(KVError) {
             while steps > 0 {
@@ -132,6 +151,18 @@ extension RDBElement {
         case .field(let name, let value, _): name.count + value.count
         case .stream(.entry(_, let fields)): fields.reduce(0) { $0 + $1.count }
         case .stream, .unsupported, .progress: 0
+        }
+    }
+
+    /// Reaches for the place of the element in a set, a sorted set or a hash.
+    fileprivate func probe(in elements: Elements) {
+        switch self {
+        case .setMember(let member): _ = member.withView { elements.find($0) != nil }
+        case .scoredMember(let member, let score):
+            member.withView { elements.probeMember($0) { _ in score } }
+        case .field(let name, _, let expiry):
+            name.withView { elements.probeField($0, expiringAt: expiry) }
+        case .string, .listItem, .stream, .unsupported, .progress: break
         }
     }
 

@@ -7,6 +7,7 @@ final class StreamRestorer {
     private let tree: PackedTree
     /// The current group's pending entries whose owner has not come yet. A tree, unlike a dictionary, never pauses to grow.
     private let unowned: PackedTree
+    private(set) var hasGroups: Bool = false
     private var group: UInt64 = 0
     private var consumer: UInt64 = 0
     private var producer: [UInt8] = []
@@ -87,7 +88,7 @@ final class StreamRestorer {
             return tree.elements.group(name)?.number
         }
         guard let number else { throw .badPayload }
-        group = number
+        (group, hasGroups) = (number, true)
     }
 
     private func addConsumer(_ name: [UInt8], seen: Int64, active: Int64) throws(KVError) {

@@ -5,13 +5,22 @@ package final class LongAnswer {
     typealias Part = (borrowing KVStore, inout Int) -> KVAnswer?
     typealias Preparation = (borrowing KVStore, _ steps: Int) -> Bool
 
+    /// The start of an answer that is a list or a string.
+    package enum Prefix {
+        case items([KVAnswer])
+        case bytes([UInt8])
+    }
+
     private let part: Part
     private let preparation: Preparation?
+    private let prefix: (() -> Prefix)?
     /// Whose keys it is about.
     var database: UInt8 = 0
 
-    fileprivate init(_ part: @escaping Part, _ preparation: Preparation?) {
+    fileprivate init(_ part: @escaping Part, _ preparation: Preparation?, _ prefix: (() -> Prefix)?)
+    {
         self.part = part
+        self.prefix = prefix
         self.preparation = preparation
     }
 
@@ -22,6 +31,12 @@ package final class LongAnswer {
     package func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
         store.withDatabase(database) { preparation?($0, steps) ?? true }
     }
+
+    /// Removes what is known of the answer so far. It is valid until the next slice is prepared.
+    ///
+    /// The answer is then the rest of that list or string, or an error that replaces all of it.
+    /// - Returns: nil if the answer can only be had whole.
+    package func takePrefix() -> Prefix? { prefix?() }
 
     /// Does some more.
     /// - Parameter steps: About how much; then how much of that is left over.
@@ -36,15 +51,19 @@ extension KVAnswer {
     /// - Parameters:
     ///   - firstSteps: Shortens the first slice of a read beside the log.
     ///   - isReady: Prepares each later slice: see ``LongWork/isReady(for:in:)``.
+    ///   - takePrefix: See ``LongAnswer/takePrefix()``.
     static func inParts(
         in store: borrowing KVStore, firstSteps: Int? = nil, _ part: @escaping LongAnswer.Part,
-        isReady: LongAnswer.Preparation? = nil
+        isReady: LongAnswer.Preparation? = nil, takePrefix: (() -> LongAnswer.Prefix)? = nil
     ) -> KVAnswer {
+        if store.isTiered, isReady != nil, store.allocator.cache?.probe.defersFirstSlice == true {
+            return .later(LongAnswer(part, isReady, takePrefix))
+        }
         let stepsAtOnce = min(store.lookups.stepsAtOnce, firstSteps ?? .max)
         var steps = stepsAtOnce
         let answer = part(store, &steps)
         store.lookups.pass(stepsAtOnce - steps)
-        return answer ?? .later(LongAnswer(part, isReady))
+        return answer ?? .later(LongAnswer(part, isReady, takePrefix))
     }
 
     /// The list of what `body` makes of elements one after the other.

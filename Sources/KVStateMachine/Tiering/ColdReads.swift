@@ -31,7 +31,9 @@ extension KVStore {
         let isReady: Bool = cache.isReady(&lease) {
             guard plan.isTrial else { return plan.probe(call, in: self) }
             var trial: CommandCall = call
+            cache.probe.defersFirstSlice = cache.probe.hasLoadedEnough
             let answer: KVAnswer = answer(&trial)
+            cache.probe.defersFirstSlice = false
             ValuePlan.require(answer, of: call, in: self)
             found = answer
         }
@@ -47,8 +49,18 @@ extension KVStore {
             cache.outcomes.hits += 1
         }
         if let found { return found }
-        let result: KVAnswer = answer(&call)
+        let result: KVAnswer = answerAfterProbe(&call)
         return cache.files.hasFailed ? .reply(.error(.valueUnreadable)) : result
+    }
+
+    /// Answers a read beside the log. If the last probe has left values to the slices, not even the first one runs yet.
+    func answerAfterProbe(_ call: inout CommandCall) -> KVAnswer {
+        guard let cache = allocator.cache, cache.probe.isPartial, !cache.probe.isActive else {
+            return answer(&call)
+        }
+        cache.probe.defersFirstSlice = true
+        defer { cache.probe.defersFirstSlice = false }
+        return answer(&call)
     }
 
     /// Whether the last answer has elements that have to be loaded slice by slice.

@@ -28,13 +28,13 @@ extension Elements {
 
     /// Tells a probe that the elements at some places, and the one after them, will be needed.
     ///
-    /// Of too many, only the ends are loaded. The command is then refused, or reads the rest as it goes.
+    /// Before a command begins, only the ends of too many are loaded. It is then refused, or reads the rest as it goes.
     func require(_ places: Range<Int>) {
         // Earlier slices of the command may have shortened the collection.
         guard root != nil, places.lowerBound <= count else { return }
         let padded: Range<Int> = places.lowerBound..<min(places.upperBound, count) + 1
         var bytes: Int = 0
-        if byteCount > Self.maximumRequiredBytes {
+        if byteCount > Self.maximumRequiredBytes, root?.allocator.cache?.probe.isForSlice != true {
             visitRuns(padded) { node, _ in
                 bytes += node.extent.bytes
                 return bytes <= Self.maximumRequiredBytes

@@ -20,8 +20,21 @@ package enum PinnedValues {
             case .reply: .nothing
             case .elements(let answer): PinnedValues([answer.elements])
             case .streams(let streams): PinnedValues(streams.lazy.map(\.entries.elements))
-            case .value, .array, .later: .all
+            case .array(let answers): PinnedValues(answers: answers)
+            case .value, .later: .all
             }
+    }
+
+    package init(answers: some Sequence<KVAnswer>) {
+        var pages: Set<UInt> = []
+        for answer in answers {
+            guard case .pages(let more) = PinnedValues(answer) else {
+                self = .all
+                return
+            }
+            pages.formUnion(more)
+        }
+        self = .pages(pages)
     }
 }
 
@@ -33,6 +46,10 @@ struct SliceGate {
     fileprivate var spilledBytes: Int = 0
     /// True while the work is part of other work that points into values.
     fileprivate var isAllPinned: Bool = false
+    /// The length to which the command's slices have been shortened, because longer ones need too many cold bytes.
+    fileprivate var maximumSteps: Int = .max
+    /// The length of the slice that is about to be prepared, if it may be shortened; otherwise 0.
+    fileprivate var variableSteps: Int = 0
 
     /// Random changes to a collection that is larger than the cache write a whole run each, and files are not compacted
     /// during a command. Beyond this many bytes, the command exceeds the allowance instead of filling the disk.
@@ -40,11 +57,29 @@ struct SliceGate {
 
     mutating func reset() {
         if lease != nil { lease = nil }
-        spilledBytes = 0
+        (spilledBytes, maximumSteps) = (0, .max)
     }
 }
 
 extension KVStore {
+    /// The length of the next slice of work that is not part of a script. Call it before each attempt to prepare the slice.
+    @inline(__always)
+    package func sliceLength(atMost steps: Int) -> Int {
+        guard isTiered, let cache = allocator.cache, cache.gate.mayWait else { return steps }
+        cache.gate.slice.variableSteps = min(steps, cache.gate.slice.maximumSteps)
+        return cache.gate.slice.variableSteps
+    }
+
+    /// What work that builds a collection keeps in memory: all, if that is small or evictions have cost more than they save.
+    ///
+    /// Elements that come in random order would otherwise cost a read and a write of a whole run each.
+    func pinned(whileBuilding result: PackedTree?, otherwise pinned: PinnedValues) -> PinnedValues {
+        guard let cache = allocator.cache, let result else { return pinned }
+        guard result.byteCount > cache.wholeCollectionBytes else { return .all }
+        let affordable: Int = 3 * result.byteCount + cache.files.budget.bytes
+        return cache.gate.slice.spilledBytes > affordable ? .all : pinned
+    }
+
     /// Evicts what earlier slices have used, and has the values of the next slice loaded.
     ///
     /// Call it only between slices: a pause within one would change the steps that a script is charged.
@@ -53,14 +88,32 @@ extension KVStore {
     package func prepareSlice(keeping pinned: PinnedValues, _ probe: () -> Void) -> Bool {
         guard let cache = allocator.cache, cache.gate.mayWait else { return true }
         guard !cache.files.hasFailed else { return false }
+        let steps: Int = exchange(&cache.gate.slice.variableSteps, with: 0)
         var lease: ValueLease? = cache.gate.slice.lease.take()
         if lease == nil, case .pages(let pages) = pinned, !cache.makeRoomForSlice(keeping: pages) {
             return false
         }
+        cache.probe.isPartial = false
         guard cache.coldBytes > 0 else { return true }
         let counters: Lookups.Counters = lookups.counters
-        defer { lookups.counters = counters }
-        if cache.isReady(&lease, isUrgent: true, probe) { return true }
+        cache.probe.isForSlice = true
+        defer { (lookups.counters, cache.probe.isForSlice) = (counters, false) }
+        let hasLoadedEnough: Bool =
+            lease.map { !$0.isWaiting && $0.byteCount >= cache.commandBytes } ?? false
+        if hasLoadedEnough, steps > 1 {
+            if cache.probing(probe) { return true }
+            cache.probe.clear()
+            (cache.gate.slice.lease, cache.gate.slice.maximumSteps) = (lease, steps / 2)
+            return false
+        }
+        if cache.isReady(&lease, isUrgent: true, probe) {
+            if steps == cache.gate.slice.maximumSteps,
+                lease?.byteCount ?? 0 < cache.commandBytes / 4
+            {
+                cache.gate.slice.maximumSteps = 2 * min(steps, 1 << 20)
+            }
+            return true
+        }
         cache.gate.slice.lease = lease
         cache.files.suspendApplying()
         return false
@@ -84,6 +137,25 @@ extension KVStore {
     /// - Parameter probe: Called only for a large collection.
     func prepareSlice(changing key: [UInt8], _ probe: (Elements) -> Void) -> Bool {
         prepareSlice(keeping: .nothing) { probeChange(of: key, probe) }
+    }
+
+    /// The same for work that takes the strings of some keys one after the other, and keeps none.
+    /// - Parameter cost: The steps for a key that exists, from its name and the length of its value.
+    func prepareSlice(
+        forStrings keys: ArraySlice<[UInt8]>, steps: Int, cost: ([UInt8], Int) -> Int
+    ) -> Bool {
+        prepareSlice(keeping: .nothing) {
+            guard let cache = allocator.cache else { return }
+            var (left, aheadBytes): (Int, Int) = (steps, cache.loadBytes)
+            for key in keys.prefix(steps + 1024) {
+                // A slice may need only one string. If it has to wait, the next ones are loaded with it.
+                guard left > 0 || cache.probe.missCount > 0 && aheadBytes > 0 else { return }
+                let entry: Entry? = key.withView { peek(Key($0), at: now) }
+                if entry?.isString == true { entry?.requireAll() }
+                aheadBytes -= entry?.valueLength ?? 0
+                left -= entry.map { cost(key, $0.valueLength) } ?? 1
+            }
+        }
     }
 
     /// Reaches for what every change of a collection uses, and lets `probe` reach for the rest.

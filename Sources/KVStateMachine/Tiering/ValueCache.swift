@@ -66,6 +66,9 @@ internal import Raft
     /// The bytes that evictions have written.
     @safe @exclusivity(unchecked) private(set) var spilledBytes: Int = 0
 
+    /// A collection of up to this size stays in memory while a command goes back and forth in it.
+    var wholeCollectionBytes: Int { max(commandBytes, 128 << 10) }
+
     /// The steps of one slice of a read, if each step may need another run.
     var scatteredSteps: Int { min(1024, max(32, 2 * commandBytes / runBytes)) }
 

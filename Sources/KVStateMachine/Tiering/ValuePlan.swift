@@ -14,8 +14,14 @@ struct ValuePlan {
         case trial
         /// It uses all of every key that it reads.
         case wholeKeys
-        /// The same, and the keys that its patterns name.
+        /// It takes one string after the other, which it can load slice by slice.
+        case strings
+        /// It goes through one key from the start, slice by slice.
+        case scan
+        /// The same, and it uses the keys that its patterns name.
         case sort
+        /// It stores the members of a sorted set that are in an area.
+        case search
         /// It combines sets or sorted sets, which it can load slice by slice.
         case combination
         /// It changes a key but not its value. Watchers are sent short strings.
@@ -52,7 +58,10 @@ struct ValuePlan {
         case "expire", "pexpire", "expireat", "pexpireat", "persist", "rename", "renamenx", "copy",
             "move":
             return .metadata
-        case "dump", "lcs", "pfcount", "bitcount", "bitpos", "digest": return .wholeKeys
+        case "lcs", "bitcount", "bitpos", "digest": return .wholeKeys
+        case "bitop", "pfcount", "pfmerge": return .strings
+        case "dump": return .scan
+        case "geosearchstore": return .search
         case "sinter", "sunion", "sdiff", "sintercard", "sinterstore", "sunionstore", "sdiffstore",
             "zinter", "zunion", "zdiff", "zintercard", "zinterstore", "zunionstore", "zdiffstore":
             return .combination
@@ -71,7 +80,8 @@ struct ValuePlan {
     var isEmpty: Bool {
         switch rule {
         case .nothing, .script: true
-        case .trial, .wholeKeys, .sort, .combination, .metadata, .set, .transaction, .collection:
+        case .trial, .wholeKeys, .strings, .scan, .sort, .search, .combination, .metadata, .set,
+            .transaction, .collection:
             false
         }
     }
@@ -93,14 +103,15 @@ struct ValuePlan {
             Self.tryRead(call, in: store)
         case .wholeKeys:
             Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAll() }
+        case .strings: Self.requireFirstStrings(of: call, in: store)
+        case .scan: Self.visitKeys(of: call, in: store) { $0.requireStart() }
         case .sort:
-            Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAll() }
+            Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireStart() }
             guard store.allocator.cache?.probe.missCount == 0 else { return }
-            store.withDatabase(call.command.database) { store in
-                let counters: KVStore.Lookups.Counters = store.lookups.counters
-                store.probePatterns(ofSort: call)
-                store.lookups.counters = counters
-            }
+            Self.lookUp(for: call, in: store) { $0.probePatterns(ofSort: call) }
+        case .search:
+            Self.visitKeys(of: call, in: store, skippingTargets: true) { $0.requireAllIfFew() }
+            Self.lookUp(for: call, in: store) { $0.probeArea(ofSearch: call) }
         case .metadata: visitUsedKeys(of: call, in: store) { $0.requireAll() }
         case .set:
             guard Self.readsOldValue(call) else { return }
@@ -108,11 +119,13 @@ struct ValuePlan {
         case .script: Self.visitKeys(of: call, in: store) { if !$0.isTree { $0.requireAll() } }
         case .transaction:
             var items: CommandCall = call
-            for _ in 0..<CollectionPlan.maximumLookups where !items.isEmpty {
+            let isSliced: Bool = store.allocator.cache?.probe.hasLoadedEnough ?? false
+            for _ in 0..<CollectionPlan.maximumLookups where !items.isEmpty && !isSliced {
                 guard case .command(var item) = items.item() else { continue }
                 item.isLogged = call.isLogged
                 ValuePlan(of: item.command).probe(item, in: store)
             }
+            if !items.isEmpty { store.allocator.cache?.probe.isPartial = true }
         case .collection(let rule):
             Self.visitKeys(of: call, in: store) { entry in
                 guard entry.type == rule.type else { return }
@@ -133,13 +146,36 @@ struct ValuePlan {
                 guard case .command(let item) = items.item() else { continue }
                 ValuePlan(of: item.command).visitUsedKeys(of: item, in: store, body)
             }
-        case .wholeKeys, .sort, .combination:
+        case .wholeKeys, .strings, .scan, .sort, .search, .combination:
             Self.visitKeys(of: call, in: store, skippingTargets: true, body)
         case .metadata:
             Self.visitKeys(of: call, in: store, skippingTargets: true) { entry in
                 if entry.isString, entry.valueLength <= Change.mostValueBytes { body(entry) }
             }
         case .trial, .script, .collection: Self.visitKeys(of: call, in: store, body)
+        }
+    }
+
+    private static func requireFirstStrings(of call: CommandCall, in store: borrowing KVStore) {
+        guard let cache = store.allocator.cache else { return }
+        // A logged read cannot pause before its first slice, which takes a few HyperLogLogs.
+        var left: Int = max(cache.probe.optionalBytes, 128 << 10)
+        visitKeys(of: call, in: store, skippingTargets: true) { entry in
+            guard entry.isString else { return }
+            if left > 0 { entry.requireAll() } else { cache.probe.isPartial = true }
+            left -= entry.valueLength
+        }
+        cache.probe.optionalBytes = min(cache.probe.optionalBytes, max(0, left))
+    }
+
+    /// Calls `body` with the command's database, and undoes what it has added to the counters.
+    private static func lookUp(
+        for call: CommandCall, in store: borrowing KVStore, _ body: (borrowing KVStore) -> Void
+    ) {
+        store.withDatabase(call.command.database) { store in
+            let counters: KVStore.Lookups.Counters = store.lookups.counters
+            body(store)
+            store.lookups.counters = counters
         }
     }
 
@@ -207,6 +243,15 @@ extension Entry {
     /// Tells a probe that the whole value will be needed.
     func requireAll() {
         if isEvictable { _ = value } else { tree?.elements.requireAll() }
+    }
+
+    /// Tells a probe that the value will be read from its start, and that a large one can be loaded slice by slice.
+    func requireStart() {
+        requireAllIfFew()
+        guard let elements = tree?.elements, let cache = tree?.allocator.cache else { return }
+        guard contentBytes > cache.wholeCollectionBytes else { return requireAll() }
+        // A logged read cannot pause before its first slice.
+        elements.require(0..<1024, from: .first, steps: cache.commandBytes / Semantics.bytesPerStep)
     }
 
     /// See ``Elements/requireIfFew(_:)``.

@@ -20,6 +20,12 @@ struct ValueProbe {
     var optionalBytes: Int = 0
     /// Whether the last probe has left something to the slices of its command.
     var isPartial: Bool = false
+    /// Whether earlier attempts have loaded so much that a plan should leave the rest to the slices, if it can.
+    private(set) var hasLoadedEnough: Bool = false
+    /// True while the next slice of a command is probed. It cannot be refused, so all of it is loaded.
+    var isForSlice: Bool = false
+    /// True while a read beside the log begins whose first slice has not been prepared.
+    var defersFirstSlice: Bool = false
 
     var isFull: Bool { wantedBytes >= maximumBytes }
 
@@ -27,6 +33,7 @@ struct ValueProbe {
     @inline(__always)
     mutating func begin(commandBytes: Int, loadedBytes: Int) {
         (isActive, isPartial, optionalBytes) = (true, false, commandBytes)
+        hasLoadedEnough = loadedBytes >= commandBytes
         maximumBytes = max(commandBytes, min(loadedBytes, 16 << 20))
     }
 

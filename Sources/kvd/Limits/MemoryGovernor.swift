@@ -29,9 +29,9 @@ struct MemoryGovernor {
     /// - Returns: True if malloc's free memory should be returned to the system.
     mutating func step(residentBytes: Int, storeBytes: Int) -> Bool {
         stepsSinceTrim += 1
-        guard residentBytes > percent(92) else {
+        guard residentBytes > percent(95) else {
             // An unused budget says nothing about whether a larger one would fit.
-            if residentBytes < percent(87),
+            if residentBytes < percent(92),
                 storeBytes >= budget - budget / 8 || budget < initialBudget
             {
                 budget = min(percent(85), budget + limit / 1024)
@@ -39,8 +39,8 @@ struct MemoryGovernor {
             return false
         }
         // Evicted values reach the system only after compaction, so a large cut in every step would empty the cache.
-        let isUrgent: Bool = residentBytes > percent(98)
-        let cut: Int = isUrgent ? min(limit / 16, (residentBytes - percent(92)) / 2) : limit / 512
+        let isUrgent: Bool = residentBytes > percent(99)
+        let cut: Int = isUrgent ? min(limit / 16, (residentBytes - percent(93)) / 2) : limit / 512
         budget = max(limit / 8, budget - cut)
         guard stepsSinceTrim >= Self.stepsBetweenTrims / (isUrgent ? 5 : 1) else { return false }
         stepsSinceTrim = 0

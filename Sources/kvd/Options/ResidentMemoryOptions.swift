@@ -49,6 +49,12 @@ struct ResidentMemoryOptions: Equatable {
         gateway.dataset.evictsAtKeyLimit = evictsKeys
     }
 
+    /// Keeps the replies in files that would take a noticeable part of the limit.
+    func spooler(in directory: String) -> ReplySpooler {
+        ReplySpooler(
+            in: POSIXFileSystem(directory: directory), thresholdBytes: max(2 << 20, limit / 32))
+    }
+
     /// Reduces the log buffers of a member.
     /// - Parameter count: The number of members that share the memory.
     func fit(_ options: inout ReplicaOptions, among count: Int) {

@@ -234,6 +234,8 @@ final class Server: @unchecked Sendable {
         gateway.dataset.evictionPolicy = options.evictionPolicy
         options.residentMemory?.fit(&gateway)
         gateway.process.residentMemory = memoryWatch?.memory
+        gateway.process.residentMemory?.spooler = options.residentMemory?.spooler(
+            in: options.dataDirectory)
         gateway.password = options.password.map { PasswordHash(of: $0.literal) }
         gateway.passwordAlias = options.password?.spellings.dropFirst().first.map {
             PasswordHash(of: $0)

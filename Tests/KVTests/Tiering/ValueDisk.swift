@@ -125,8 +125,9 @@ extension StoreBench {
     }
 
     /// Answers a read as the gateway does, and waits for its values between attempts.
-    func read(_ words: [[UInt8]]) throws -> KVReply {
-        let command = try KVCommand(words)
+    func read(_ words: [[UInt8]]) throws -> KVReply { try read(try KVCommand(words)) }
+
+    func read(_ command: KVCommand) throws -> KVReply {
         var lease: ValueLease?
         for _ in 0..<1000 {
             let reply: KVReply? = command.withCall(at: now) { call in
@@ -139,12 +140,33 @@ extension StoreBench {
         throw KVError("the read made no progress")
     }
 
+    private func copyUnlessLarge(_ answer: KVAnswer) -> KVAnswer {
+        if case .elements(let elements) = answer, elements.mayBeCold { return answer }
+        return .reply(KVReply(answer))
+    }
+
     private func finish(_ answer: KVAnswer) -> KVReply {
+        if case .reply(let reply) = answer { return reply }
         if case .later(let rest) = answer {
+            var (items, bytes): ([KVReply], [UInt8]) = ([], [])
             while true {
-                var steps = 32
-                while !rest.isReady(for: steps, in: store), !store.hasFailed { disk?.runJobs() }
-                if let found = rest.proceed(&steps, in: store) { return finish(found) }
+                var steps = store.sliceLength(atMost: 32)
+                guard rest.isReady(for: steps, in: store) || store.hasFailed else {
+                    disk?.runJobs()
+                    continue
+                }
+                switch rest.proceed(&steps, in: store).map(finish) {
+                case .array(let more)?: return .array(items + more)
+                case .bytes(let more)?: return .bytes(bytes + more)
+                case let reply?: return reply
+                case nil: break
+                }
+                switch store.isTiered ? rest.takePrefix() : nil {
+                // Copies come first: waiting for a collection evicts the values that other items point into.
+                case .items(let more): items += more.map(copyUnlessLarge).map(finish)
+                case .bytes(let more): bytes += more
+                case nil: break
+                }
             }
         }
         let builder = ReplyBuilder(.answer(answer), .current)

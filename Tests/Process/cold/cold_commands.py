@@ -8,7 +8,7 @@ A second member has no limit, and must give the same replies and state hash.
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 70
+# seconds = 90
 # settings = ["io-threads"]
 
 import argparse
@@ -18,6 +18,7 @@ from pathlib import Path
 import _harness  # noqa: F401
 import tiering
 import usage
+import wire
 from cluster import Cluster, Member, expect, wait_until
 from script import run, say
 from sharded import expect_equal, expect_error, pipeline
@@ -28,12 +29,19 @@ LIMIT = 96 * MIB
 COUNT = 110_000
 TIMEOUT = 300
 
-#: `NUMBERS` and `IDS` stand for 3,000 scattered fields and stream ids.
+#: The number and the size of long strings, fields and list elements. They fit in one reply.
+LONG_COUNT, LONG_BYTES = 120, 500_000
+LOG_COUNT = 9000
+
+#: `NUMBERS` and `IDS` stand for 3,000 scattered fields and stream ids. `expand` has the other lists.
 READS = """
     HMGET hash NUMBERS, SMISMEMBER set NUMBERS, ZMSCORE zset NUMBERS, HTTL hash FIELDS 3000 NUMBERS,
     HSCAN hash 0 MATCH none COUNT 1000, LPOS list none, LRANGE list 500 4500,
     ZREVRANGE zset 500 4500, XREAD COUNT 4000 STREAMS stream 500, SINTER tiny set, SDIFF sample set,
-    SINTERCARD 2 set set, XPENDING stream busy IDLE 99999999 - + 1
+    SINTERCARD 2 set set, XPENDING stream busy IDLE 99999999 - + 1, LRANGE list 0 49999,
+    MGET STRINGS, HMGET wide WIDE, PFCOUNT LOGS, DUMP half, DUMP wide, LPOS long none,
+    SORT_RO few ALPHA LIMIT 0 9, SORT_RO ids GET string*,
+    GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km ASC COUNT 9, TRANSACTION
 """
 OTHERS = """
     HRANDFIELD hash 3000, SRANDMEMBER set -3000, LREM list 0 none, LINSERT list BEFORE none x,
@@ -42,7 +50,10 @@ OTHERS = """
     HEXPIRE hash 9999 FIELDS 3000 NUMBERS, XREADGROUP GROUP fresh a COUNT 4000 STREAMS stream >,
     XCLAIM stream busy b 0 IDS JUSTID, XAUTOCLAIM stream busy c 0 0 COUNT 30000 JUSTID,
     XACK stream busy IDS, XDELEX stream DELREF ids 3000 IDS, XGROUP DELCONSUMER stream busy c,
-    XTRIM stream MAXLEN 10 DELREF, XGROUP DESTROY stream busy
+    XTRIM stream MAXLEN 10 DELREF, XGROUP DESTROY stream busy, BITOP XOR new STRINGS STRINGS2,
+    PFMERGE new2 LOGS, SORT few ALPHA STORE new, SORT ids DESC GET string* STORE new,
+    LREM long 0 none, GEOSEARCHSTORE new geo FROMLONLAT 1 1 BYRADIUS 900 km COUNT 2000,
+    RESTORE new 0 PAYLOAD REPLACE
 """
 TOO_LONG = "HGETALL hash, LRANGE list 0 -1, SMEMBERS set, XRANGE stream - +, XREAD STREAMS stream 0"
 
@@ -54,7 +65,48 @@ def element(number: int) -> bytes:
 def expand(line: str) -> list[object]:
     numbers = random.Random(line).sample(range(COUNT), 3000)
     lists = {"NUMBERS": numbers, "IDS": [f"{number}-1" for number in numbers]}
+    lists["WIDE"] = list(range(LONG_COUNT))
+    lists["STRINGS"] = [f"string{number}" for number in range(LONG_COUNT)]
+    lists["STRINGS2"] = [f"string{LONG_COUNT + number}" for number in range(LONG_COUNT)]
+    lists["LOGS"] = [f"log{number}" for number in range(LOG_COUNT)]
+    if "PAYLOAD" in line:
+        lists["PAYLOAD"] = [compressed_list(20_000, 10_000)]
     return [part for word in line.split() for part in lists.get(word, [word])]
+
+
+def compressed_list(count: int, size: int) -> bytes:
+    """The payload of a list whose elements are runs of one byte, compressed with LZF."""
+    repeats, rest = divmod(size - 1, 264)
+    packed = b"\x00x" + b"\xe0\xff\x00" * repeats + bytes([0xE0, rest - 9, 0])
+    item = b"\xc3" + rdb_length(len(packed)) + rdb_length(size) + packed
+    body = b"\x01" + rdb_length(count) + item * count + b"\x09\x00"
+    return body + crc64(body).to_bytes(8, "little")
+
+
+def rdb_length(number: int) -> bytes:
+    return b"\x80" + number.to_bytes(4, "big")
+
+
+def crc64(data: bytes) -> int:
+    table = []
+    for crc in range(256):
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x95AC9329AC4BC9B5 if crc & 1 else 0)
+        table.append(crc)
+    crc = 0
+    for byte in data:
+        crc = table[(crc ^ byte) & 0xFF] ^ crc >> 8
+    return crc
+
+
+def ask(connection: wire.Wire, line: str) -> object:
+    """`TRANSACTION` reads a little of all long strings, and then all of some."""
+    if line != "TRANSACTION":
+        connection.send(*expand(line))
+        return connection.receive()
+    reads = [["GETRANGE", key, -9, -1] for key in expand("STRINGS STRINGS2")]
+    reads += [["GET", key] for key in expand("STRINGS")[:60]] + [["LRANGE", "list", 0, 20_000]]
+    return pipeline(connection, [["MULTI"], *reads, ["EXEC"]])[-1]
 
 
 def fill(member: Member) -> None:
@@ -71,6 +123,26 @@ def fill(member: Member) -> None:
             connection.call("XREADGROUP", "GROUP", "busy", "a", "STREAMS", "stream", ">")
         connection.call("SADD", "sample", *map(element, range(0, COUNT, 40)))
         connection.call("SADD", "tiny", element(5), element(7000))
+        fill_other_inputs(connection)
+
+
+def fill_other_inputs(connection: wire.Wire) -> None:
+    for number in range(2 * LONG_COUNT):
+        value = b"%0*d" % (LONG_BYTES, number)
+        commands = [["SET", f"string{number}", value], ["RPUSH", "long", value]]
+        if number < LONG_COUNT:
+            commands += [["HSET", "wide", number, value], ["RPUSH", "ids", number]]
+        pipeline(connection, commands)
+    connection.call("PFADD", "log", *range(20_000))
+    pipeline(connection, [["COPY", "log", f"log{number}"] for number in range(LOG_COUNT)])
+    pipeline(connection, [["PFADD", f"log{n}", f"own{n}"] for n in range(LOG_COUNT)])
+    for start in range(0, 60_000, 500):
+        numbers = range(start, start + 500)
+        connection.call("RPUSH", "half", *map(element, numbers))
+        if start < 18_000:
+            connection.call("RPUSH", "few", *(element(n * 7919 % 18_000) for n in numbers))
+            places = [word for n in numbers for word in (1, n / 10_000, element(n))]
+            connection.call("GEOADD", "geo", *places)
 
 
 def reset_peak(member: Member) -> None:
@@ -86,8 +158,7 @@ def measure(member: Member, line: str, faults: list[str]) -> object:
     reset_peak(member)
     before = statistic(member, "value_blocking_loads")
     with member.connect(TIMEOUT) as connection:
-        connection.send(*expand(line))
-        reply = connection.receive()
+        reply = ask(connection, line)
         # A write that takes seconds is answered before it has ended.
         is_late = str(reply).startswith("INDOUBT")
         expect(is_late or not isinstance(reply, Exception), f"{line}: {reply}")
@@ -99,7 +170,7 @@ def measure(member: Member, line: str, faults: list[str]) -> object:
         wait_until(f"the end of {line}", has_ended, TIMEOUT)
     peak = usage.peak_bytes(member.process.pid)
     blocking = statistic(member, "value_blocking_loads") - before
-    say(f"{line:<54}{peak / MIB:>4.0f} MiB{blocking:>6} blocking")
+    say(f"{line[:53]:<54}{peak / MIB:>4.0f} MiB{blocking:>6} blocking")
     if blocking or peak > PEAK_FACTOR * LIMIT:
         faults.append(line)
     return reply
@@ -114,11 +185,11 @@ def check_long_replies(member: Member) -> None:
         connection.send_bytes(b"SET key value\r\nLRANGE list 0 -1\r\n")
         replies = [str(connection.receive())[:8] for _ in range(2)]
         expect_equal(replies, ["OK", "TOOLARGE"], "the replies to a write and a long read")
-        # This reply exceeds the limit for a moment. No write follows that could free memory.
-        values = connection.call("LRANGE", "list", 0, 49_999)
-        expect(values == list(map(element, range(50_000))), "a reply of 50 MB is wrong")
-        expect_error(connection, ["DUMP", "list"], "TOOLARGE ")
         reset_peak(member)
+        for line in ("DUMP list", "MGET STRINGS STRINGS2"):
+            expect_error(connection, expand(line), "TOOLARGE ")
+        peak = usage.peak_bytes(member.process.pid)
+        expect(peak <= PEAK_FACTOR * LIMIT, f"refused replies took {peak / MIB:.0f} MiB")
 
 
 def body(_: argparse.Namespace) -> None:
@@ -136,7 +207,7 @@ def body(_: argparse.Namespace) -> None:
         with unlimited.connect(TIMEOUT) as connection:
             for line in map(str.strip, READS.split(",")):
                 reply = measure(limited, line, faults)
-                expect(reply == connection.call(*expand(line)), f"the replies to {line} differ")
+                expect(reply == ask(connection, line), f"the replies to {line} differ")
         check_long_replies(limited)
         for line in map(str.strip, OTHERS.split(",")):
             measure(limited, line, faults)

@@ -2,6 +2,7 @@
 
 internal import KVStateMachine
 internal import RESP
+internal import Raft
 
 /// Owns the progress of a read of very many keys or elements. It runs in slices, between which the store does not change.
 final class LongRead {
@@ -11,29 +12,44 @@ final class LongRead {
         case keys(CommandID, [UInt8])
         /// Computing the answer.
         case computing(LongAnswer)
-        /// Encoding an answer that is known.
-        case writing(AnswerWriting)
+        /// Encoding an answer that is known, or the items that are known of one that `next` computes.
+        case writing(AnswerWriting, next: LongAnswer? = nil)
+    }
+
+    /// What precedes the encoded bytes. It is known only at the end.
+    private enum Header {
+        case none
+        case array(count: Int)
+        case string
     }
 
     let ticket: Ticket
+    /// The size of the reply, once it is complete.
+    private(set) var replyBytes: Int = 0
     private var stage: Stage
-    /// The length of a slice.
+    private let writer: ReplyWriter
+    /// The length of the next slice.
     private var steps: Int = LongRead.keysPerSlice
 
-    // For `keys`: the position of the next key, and the result so far, which is a sum or a list.
+    // The reply so far: what the spool has, and then `encoded`. An ``AnswerWriting`` has the latter while it runs.
+    private var header: Header = .none
+    private let spool: ReplySpool?
+    private var encoded: [UInt8] = []
+
+    // For `keys`: the position of the next key, and the result if it is a sum.
     private var position = 0
     private var sum: Int64 = 0
-    private var count: Int?
     private var valueBytes = 0
-    private var elements: [UInt8] = []
 
     static var keysPerSlice: Int { 1024 }
     /// The values of a read with longer arguments are loaded slice by slice.
     static var preloadedArgumentBytes: Int { 256 << 10 }
 
-    init(_ stage: Stage, _ ticket: Ticket) {
+    init(_ stage: Stage, _ ticket: Ticket, _ spooler: ReplySpooler?) {
         self.stage = stage
         self.ticket = ticket
+        writer = ReplyWriter(version: ticket.version)
+        spool = spooler.map(ReplySpool.init)
     }
 
     /// True if its lookups are keyspace hits and misses. Those of other stages were counted when the read began.
@@ -42,52 +58,115 @@ final class LongRead {
     /// Whether the next slice can run without waiting for the disk.
     func isLoaded(in store: borrowing KVStore) -> Bool {
         guard store.isTiered, !store.hasFailed else { return true }
-        steps = min(steps, store.maximumReadSteps)
+        let most: Int = min(Self.keysPerSlice, store.maximumReadSteps)
         switch stage {
         case .keys(let command, let arguments):
+            steps = store.sliceLength(atMost: most)
             return unsafe arguments.withUnsafeBytes {
                 unsafe store.preparePart(command, $0, from: position, steps: steps)
             }
-        case .computing(let rest): return rest.isReady(for: steps, in: store)
-        case .writing(let writing): return writing.isReady(in: store)
+        case .computing(let rest):
+            steps = store.sliceLength(atMost: most)
+            return rest.isReady(for: steps, in: store)
+        case .writing(let writing, _): return writing.isReady(in: store)
         }
     }
 
     /// Does one slice.
     /// - Parameter mayHold: Whether there is memory for a reply of the given size in bytes.
-    /// - Returns: The encoded reply or the error; nil if there is more to do.
+    /// - Returns: The reply or the error; nil if there is more to do.
     func proceed(in store: borrowing KVStore, at time: Int64, mayHold: (Int) -> Bool)
-        -> Result<[UInt8], KVError>?
+        -> Result<Reply, KVError>?
     {
-        let writer = ReplyWriter(version: ticket.version)
         switch stage {
         case .keys(let command, let arguments):
-            if let error = lookUp(command, arguments, writer, in: store, at: time) {
+            if let error = lookUp(command, arguments, in: store, at: time) {
                 return .failure(error)
             }
             guard position == arguments.count else { return nil }
-            var reply: [UInt8] = []
-            if let count {
-                writer.beginArray(count, to: &reply)
-            } else {
-                writer.integer(sum, to: &reply)
-            }
-            return .success(reply + elements)
+            if case .none = header { writer.integer(sum, to: &encoded) }
+            return .success(finish())
         case .computing(let rest):
             var steps: Int = steps
-            guard let answer = rest.proceed(&steps, in: store) else { return nil }
+            guard let answer = rest.proceed(&steps, in: store) else {
+                if store.isTiered { takePrefix(of: rest) }
+                return nil
+            }
             if case .reply(.error(let error)) = answer { return .failure(error) }
             if store.isTooLong(answer) { return .failure(.replyTooLarge) }
-            guard mayHold(answer.byteCount) else { return .failure(.noRoomForAnswer) }
-            stage = .writing(AnswerWriting(answer, writer))
+            guard mayHold(encoded.count + answer.byteCount) || spool?.byteCount ?? 0 > 0 else {
+                return .failure(.noRoomForAnswer)
+            }
+            return complete(with: answer).map(Result.success)
+        case .writing(let writing, let next):
+            let isDone: Bool = writing.proceed()
+            spool?.absorb(&writing.bytes)
+            guard isDone else { return nil }
+            encoded = exchange(&writing.bytes, with: [])
+            guard let next else { return .success(finish()) }
+            stage = .computing(next)
             return nil
-        case .writing(let writing): return writing.proceed() ? .success(writing.bytes) : nil
         }
     }
 
+    /// Encodes what is known of an answer, so that its values can be evicted.
+    private func takePrefix(of rest: LongAnswer) {
+        switch rest.takePrefix() {
+        case .items(let items) where !items.isEmpty: write(items, next: rest)
+        case .bytes(let bytes) where !bytes.isEmpty:
+            header = .string
+            encoded += bytes
+            spool?.absorb(&encoded)
+        case .items, .bytes, nil: break
+        }
+    }
+
+    /// - Returns: The reply, unless it has yet to be encoded.
+    private func complete(with answer: KVAnswer) -> Reply? {
+        if case .array = header, case .array(let items) = answer {
+            write(items, next: nil)
+        } else if case .string = header, case .reply(.bytes(let bytes)) = answer {
+            encoded += bytes
+            return finish()
+        } else {
+            stage = .writing(AnswerWriting(answer, writer))
+        }
+        return nil
+    }
+
+    private func write(_ items: [KVAnswer], next: LongAnswer?) {
+        count(items.count)
+        let writing: AnswerWriting = AnswerWriting(
+            items: items, writer, after: exchange(&encoded, with: []))
+        stage = .writing(writing, next: next)
+    }
+
+    private func count(_ items: Int) {
+        guard case .array(let count) = header else { return header = .array(count: items) }
+        header = .array(count: count + items)
+    }
+
+    private func finish() -> Reply {
+        var head: [UInt8] = []
+        let spooledBytes: Int = spool?.byteCount ?? 0
+        switch header {
+        case .none: break
+        case .array(let count): writer.beginArray(count, to: &head)
+        case .string:
+            let start: Int = writer.bulk(ofCount: spooledBytes + encoded.count, to: &head)
+            encoded += head[start...]
+            head.removeSubrange(start...)
+        }
+        replyBytes = head.count + spooledBytes + encoded.count
+        if let spool, spooledBytes > 0 {
+            return .spooled(SpooledReply(head: head, middle: spool, tail: encoded))
+        }
+        encoded.insert(contentsOf: head, at: 0)
+        return .buffer(exchange(&encoded, with: []))
+    }
+
     private func lookUp(
-        _ command: CommandID, _ arguments: [UInt8], _ writer: ReplyWriter,
-        in store: borrowing KVStore, at time: Int64
+        _ command: CommandID, _ arguments: [UInt8], in store: borrowing KVStore, at time: Int64
     ) -> KVError? {
         let answer = unsafe arguments.withUnsafeBytes { arguments in
             unsafe store.answerPart(
@@ -95,12 +174,14 @@ final class LongRead {
         }
         switch answer {
         case .array(let answers):
-            count = (count ?? 0) + answers.count
+            count(answers.count)
             for answer in answers {
                 if case .value(let value) = answer { valueBytes += value.count }
-                writer.append(answer, to: &elements)
+                guard valueBytes <= KVStore.maximumReplyBytes else { return .replyTooLarge }
+                writer.append(answer, to: &encoded)
+                spool?.absorb(&encoded)
             }
-            return valueBytes > KVStore.maximumReplyBytes ? .replyTooLarge : nil
+            return nil
         case .reply(.integer(let number)):
             sum += number
             return nil

@@ -22,6 +22,7 @@ final class ReadAnswerer {
     private let memory: ClientMemory
     private let assuredBytes: Int
     private let maximumOutputBytes: Int
+    private let spooler: ReplySpooler?
     private var longRead: LongRead?
 
     init(_ member: MemberState, _ memory: ClientMemory) {
@@ -29,6 +30,7 @@ final class ReadAnswerer {
         self.memory = memory
         assuredBytes = member.options.assuredBytes
         maximumOutputBytes = member.options.maximumOutputBytes
+        spooler = member.options.process.residentMemory?.spooler
     }
 
     var hasLongRead: Bool { longRead != nil }
@@ -96,7 +98,7 @@ final class ReadAnswerer {
             let isUnreadable: Bool = store.isTiered && store.takeSliceFailure()
             guard isUnreadable || read.isLoaded(in: store) else { return false }
             let lookups = store.lookups.count
-            var result: Result<[UInt8], KVError>?
+            var result: Result<Reply, KVError>?
             if !isUnreadable, !store.hasFailed {
                 result = read.proceed(in: store, at: member.clusterTime) {
                     memory.mayHold($0, read.ticket.client)
@@ -106,7 +108,7 @@ final class ReadAnswerer {
             if read.countsLookups { member.statistics.addLookups(in: store, since: lookups) }
             switch result {
             case nil: return false
-            case .success(let bytes): read.ticket.answer(bytes)
+            case .success(let reply): read.ticket.send(reply, byteCount: read.replyBytes)
             case .failure(let error): read.ticket.refuse(error.text)
             }
         }
@@ -143,16 +145,16 @@ final class ReadAnswerer {
             return true
         }
         let hasLoadedEnough: Bool = lease != nil && store.hasLoadedEnough(lease)
-        if command.isLong(
-            arguments.count, steps: hasLoadedEnough ? store.maximumReadSteps : LongRead.keysPerSlice
-        ) {
+        // The size of a long read's reply is known only when it has been computed.
+        let expectedBytes: Int =
+            hasLoadedEnough ? spooler?.thresholdBytes ?? assuredBytes : assuredBytes
+        if command.isLong(arguments.count, steps: hasLoadedEnough ? 0 : LongRead.keysPerSlice) {
             // Other reads wait while a long one runs, so it waits for the disk before it begins.
             let isLoaded: Bool =
                 unsafe hasLoadedEnough || arguments.count > LongRead.preloadedArgumentBytes
                 || store.isLoaded(command, arguments, lease: &lease)
             guard isLoaded else { return wait(for: lease, ticket.client) }
-            // The size of its reply is checked when it has been computed.
-            return begin(reserving: assuredBytes, ticket) {
+            return begin(reserving: expectedBytes, ticket) {
                 .keys(command, unsafe Array(arguments))
             }
         }
@@ -180,7 +182,10 @@ final class ReadAnswerer {
             send(.reply(.error(.replyTooLarge)), byteCount: 0, ticket)
             return true
         }
-        if sendIfThereIsRoom(answer, byteCount: byteCount, lacksValues: lacksValues, ticket) {
+        if case .later(let rest) = answer {
+            if begin(reserving: expectedBytes, ticket, { .computing(rest) }) { return true }
+        } else if sendIfThereIsRoom(answer, byteCount: byteCount, lacksValues: lacksValues, ticket)
+        {
             return true
         }
         // The read will be repeated.
@@ -201,10 +206,9 @@ final class ReadAnswerer {
     private func sendIfThereIsRoom(
         _ answer: KVAnswer, byteCount: Int, lacksValues: Bool, _ ticket: Ticket
     ) -> Bool {
-        if case .later(let rest) = answer {
-            return begin(reserving: assuredBytes, ticket) { .computing(rest) }
-        }
-        if lacksValues || AnswerWriting.isLong(answer) {
+        if lacksValues || byteCount >= spooler?.thresholdBytes ?? .max
+            || AnswerWriting.isLong(answer)
+        {
             return begin(reserving: byteCount, ticket) {
                 .writing(AnswerWriting(answer, ReplyWriter(version: ticket.version)))
             }
@@ -230,7 +234,7 @@ final class ReadAnswerer {
         -> Bool
     {
         guard longRead == nil, memory.reserveReply(bytes, for: ticket.client) else { return false }
-        longRead = LongRead(stage(), ticket)
+        longRead = LongRead(stage(), ticket, spooler)
         return true
     }
 

@@ -70,6 +70,10 @@ extension ByteWriter {
         write(id.index)
         write(id.generation)
         write(number)
+        write(reply: reply)
+    }
+
+    private mutating func write(reply: Reply) {
         switch reply {
         case .short(.encoded(let range)):
             write(UInt8(0))
@@ -82,6 +86,7 @@ extension ByteWriter {
         case .refused(let text): write(tag: 6, bytes: text)
         case .revisions(let revisions): write(tag: 7, revisions)
         case .redirected(let bytes): write(tag: 8, bytes: bytes)
+        case .spooled(let spooled): write(reply: spooled.loaded)
         case .lent: preconditionFailure("a lent value on a link")
         }
     }

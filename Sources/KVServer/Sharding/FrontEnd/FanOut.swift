@@ -37,6 +37,7 @@ final class FanOut {
         switch reply {
         case .short(.encoded(let range)): parts.append(unsafe Array(payload[range]))
         case .buffer(let bytes): parts.append(bytes)
+        case .spooled(let spooled): return unsafe add(spooled.loaded, payload, from: group)
         case .short: request.flush?.finish(group, owners)
         case .output(let output) where request.target == .writtenGroups:
             durable = Self.smaller(durable ?? output, output)

@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Elements on their way into order: looked at one by one, sorted, then answered.
+struct SortedElements {
+    private struct Item {
+        let element: ByteView
+        var number = 0.0
+        /// nil comes first.
+        var text: ByteView?
+    }
+
+    let options: SortOptions
+    let semantics: Semantics
+    private let elements: Elements
+    private let weight: SortPattern?
+    private let isSorted: Bool
+    private let isAlphabetic: Bool
+
+    private var sort = MergeSort<Item>()
+    /// Bytes of the patterns and weights so far. One long weight may belong to any number of elements.
+    private var processedBytes = 0
+    private var resultBytes = 0
+    /// What ``SortLimit`` leaves for further weights, in bytes.
+    private var weightAllowance: Int
+    /// What is asked for, for each element one after the other: a value or null.
+    private(set) var results: [KVAnswer] = []
+    /// The number of results, including those that have been taken.
+    private(set) var resultCount: Int = 0
+    /// Has the elements and weights, if the store has value files.
+    private let arena: ScratchArena?
+    private let isLogged: Bool
+    /// With value files, a slice ends after results of this size, and before the first value of a pattern. A script's cannot.
+    private let sliceBytes: Int?
+    private var isOrdered: Bool = false
+
+    /// - Parameter isTrial: True if it only tells a probe what the command will use.
+    init(
+        of key: Key, _ options: SortOptions, for call: CommandCall, in store: borrowing KVStore,
+        isTrial: Bool = false
+    ) throws(KVError) {
+        let type = store.entry(of: key)?.type ?? .list
+        guard type == .list || type == .set || type == .sortedSet else { throw .wrongType }
+        elements = try store.elements(of: key, type)
+        weightAllowance = try store.sortLimit.admit(elements.count, of: elements)
+        self.options = options
+        semantics = store.semantics(of: call)
+        // As Redis: where the order of a set would be lasting, it is that of the bytes.
+        let hasConstantWeight =
+            if case .key = options.weight { false } else { options.weight != nil }
+        let isByBytes =
+            hasConstantWeight && type == .set && (call.turn > 0 || options.target != nil)
+        isSorted = !hasConstantWeight || isByBytes
+        isAlphabetic = options.isAlphabetic || isByBytes
+        weight = isByBytes ? nil : options.weight
+        let arena: ScratchArena? = isTrial ? nil : ScratchArena(in: store.allocator)
+        (self.arena, isLogged) = (arena, call.isLogged)
+        sliceBytes = isTrial || call.turn > 0 ? nil : store.allocator.cache?.commandBytes
+        arena?.count(2 * elements.count * MemoryLayout<Item>.stride)
+        sort.items.reserveCapacity(elements.count)
+        if !isSorted, semantics.isRedis8, let integers = IntegerSet(elements) {
+            store.lookups.pass(4 * integers.members.count)
+            sort.items = integers.members.map { Item(element: arena?.copy($0) ?? $0) }
+        }
+    }
+
+    /// Without an order of its own, a sorted set is read from its end.
+    private var isReadBackwards: Bool {
+        !isSorted && options.isReversed && elements.type == .sortedSet
+    }
+
+    private func nextPlaces(_ count: Int) -> Range<Int> {
+        let (all, done): (Range<Int>, Int) = (0..<elements.count, sort.items.count)
+        return isReadBackwards
+            ? all.dropLast(done).suffix(count) : all.dropFirst(done).prefix(count)
+    }
+
+    mutating func takeResults() -> [KVAnswer] { exchange(&results, with: []) }
+
+    /// - Parameter list: Where the results are stored.
+    func isReady(for steps: Int, in store: borrowing KVStore, storingIn list: PackedTree? = nil)
+        -> Bool
+    {
+        store.prepareSlice(keeping: arena?.pinned(reading: elements) ?? .all) {
+            list?.elements.probeChange()
+            var left: Int = steps
+            func probe(_ pattern: SortPattern, for element: ByteView) -> Bool {
+                _ = pattern.value(for: element, in: store)
+                left -= 1 + Semantics.current.steps(forBytes: 4 * pattern.byteCount(for: element))
+                return left > 0
+            }
+            let next: Range<Int> = nextPlaces(steps)
+            elements.require(next)
+            if let weight, isSorted, elements.isCertain {
+                elements.visit(next) { probe(weight, for: $0.name) }
+            }
+            // Which results are needed is known only when the order is.
+            guard isOrdered else { return }
+            let (places, patterns) = (options.places(of: sort.items.count), options.results)
+            for number in resultCount..<places.count * patterns.count {
+                let element: ByteView = sort.items[places.lowerBound + number / patterns.count]
+                    .element
+                guard probe(patterns[number % patterns.count], for: element) else { return }
+            }
+        }
+    }
+
+    /// - Returns: Whether all is done.
+    /// - Throws: If there is no order.
+    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) -> Bool {
+        try gather(&steps, in: store)
+        guard steps > 0 else { return false }
+        let (isReversed, semantics) = (options.isReversed, semantics)
+        let isInOrder =
+            !isSorted
+            || sort.proceed(&steps) { a, b, steps in
+                let compared =
+                    min(a.text?.count ?? 0, b.text?.count ?? 0)
+                    + min(a.element.count, b.element.count)
+                steps -= semantics.steps(forBytes: compared / 4)
+                return isReversed ? Self.comes(b, before: a) : Self.comes(a, before: b)
+            }
+        guard isInOrder else { return false }
+        let sliceBytes: Int? = steps < 1 << 32 ? sliceBytes : nil
+        if !exchange(&isOrdered, with: true), sliceBytes != nil, options.namesKeys { return false }
+        return try answer(&steps, until: sliceBytes.map { resultBytes + $0 } ?? .max, in: store)
+    }
+
+    private mutating func gather(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) {
+        let all = 0..<elements.count
+        while sort.items.count < all.count {
+            guard steps > 0 else { return }
+            let part: Range<Int> = nextPlaces(steps)
+            var found: [ByteView] = []
+            elements.visit(part, isReversed: isReadBackwards) {
+                found.append($0.name)
+                return true
+            }
+            // Earlier versions did not charge a slice in which a weight is no number.
+            var left = steps
+            for element in found where left > 0 {
+                left -= 1
+                sort.items.append(try item(element, &left, in: store))
+                if !semantics.isLegacy { steps = left }
+            }
+            steps = left
+        }
+    }
+
+    private mutating func item(
+        _ element: ByteView, _ steps: inout Int, in store: borrowing KVStore
+    ) throws(KVError) -> Item {
+        var item = Item(element: arena?.copy(element) ?? element)
+        guard isSorted else { return item }
+        var value: ByteView? = item.element
+        if let weight {
+            value = try look(up: weight, for: element, &steps, in: store)
+            processedBytes += value?.count ?? 0
+            weightAllowance -= value?.count ?? 0
+            guard weightAllowance >= 0 else { throw store.sortLimit.refusal }
+        }
+        if isAlphabetic {
+            item.text = weight == nil ? value : value.map { arena?.copy($0) ?? $0 }
+        } else if let value, value.count > 0 {
+            guard let number = value.double else {
+                throw KVError("ERR One or more scores can't be converted into double")
+            }
+            item.number = number
+        }
+        return item
+    }
+
+    private mutating func look(
+        up pattern: SortPattern, for element: ByteView, _ steps: inout Int,
+        in store: borrowing KVStore
+    ) throws(KVError) -> ByteView? {
+        let bytes = pattern.byteCount(for: element)
+        steps -= semantics.steps(forBytes: 4 * bytes)
+        processedBytes += bytes
+        guard semantics.isLegacy || processedBytes <= KVStore.maximumProcessedBytes else {
+            throw .inputsTooLarge
+        }
+        return pattern.value(for: element, in: store)
+    }
+
+    /// - Parameter limit: The size of all results at which to pause.
+    /// - Returns: Whether all results are there.
+    private mutating func answer(
+        _ steps: inout Int, until limit: Int, in store: borrowing KVStore
+    ) throws(KVError) -> Bool {
+        let (places, patterns) = (options.places(of: sort.items.count), options.results)
+        // Each pattern adds as many results as there are elements, and those without bytes take room, too.
+        guard (patterns.count - 1) * places.count * KVReply.overhead <= KVStore.maximumReplyBytes
+        else { throw .replyTooLarge }
+        while resultCount < places.count * patterns.count {
+            let (row, column) = resultCount.quotientAndRemainder(dividingBy: patterns.count)
+            guard steps > 0 || semantics.isLegacy && column > 0, resultBytes < limit else {
+                return false
+            }
+            steps -= 1
+            let element = sort.items[places.lowerBound + row].element
+            let value = try look(up: patterns[column], for: element, &steps, in: store)
+            resultBytes += value?.count ?? 0
+            results.append(value.map(result) ?? .reply(.null))
+            resultCount += 1
+            guard resultBytes <= KVStore.maximumReplyBytes || column < patterns.count - 1 else {
+                throw .replyTooLarge
+            }
+        }
+        return true
+    }
+
+    /// A result that stays valid for as long as it is needed. With value files, `STORE` takes its results after each slice.
+    private func result(_ value: ByteView) -> KVAnswer {
+        guard let arena else { return .value(value) }
+        // The command is about to fail.
+        guard resultBytes <= KVStore.maximumReplyBytes else { return .reply(.null) }
+        guard options.target == nil else { return .value(value) }
+        if isLogged { arena.count(value.count + 2 * KVReply.overhead) }
+        return .reply(.bytes(value.bytes))
+    }
+
+    private static func comes(_ first: Item, before second: Item) -> Bool {
+        if first.number != second.number { return first.number < second.number }
+        switch (first.text, second.text) {
+        case (nil, .some): return true
+        case (.some, nil): return false
+        case (let one?, let other?) where !(one == other): return one < other
+        case (nil, nil), (.some, .some): return first.element < second.element
+        }
+    }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// How far a transaction has come that only reads.
+struct TransactionReading {
+    private var items: KeptArguments
+    /// Those that have not been taken.
+    private var answers: [KVAnswer] = []
+    private var valueBytes: Int = 0
+    /// What is not found yet of the newest answer.
+    private var rest: LongAnswer?
+    /// With value files, the most items of the next slice. It follows the last slice, so that few are probed in vain.
+    private var window: Int = .max
+
+    /// A slice ends after a larger collection, so that no later answer keeps its parts from being evicted.
+    private static var largeAnswerBytes: Int { 256 << 10 }
+
+    init(_ items: KeptArguments) { self.items = items }
+
+    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+        if let rest {
+            guard !answers.isEmpty else { return rest.isReady(for: steps, in: store) }
+            return store.pinningAllValues { rest.isReady(for: steps, in: store) }
+        }
+        return store.prepareSlice(keeping: PinnedValues(.array(answers))) {
+            var next: KeptArguments = items
+            next.take { call in
+                for _ in 0..<min(steps, window) where !call.isEmpty {
+                    guard case .command(var item) = call.item() else { continue }
+                    item.isLogged = false
+                    ValuePlan(of: item.command).probe(item, in: store)
+                }
+            }
+        }
+    }
+
+    mutating func takeAnswers() -> [KVAnswer] {
+        let taken: [KVAnswer] = exchange(&answers, with: [])
+        // Encoding a collection evicts values, which an unfinished answer may point into. Encoding a copy does not.
+        return rest == nil ? taken : taken.map { .reply(KVReply($0)) }
+    }
+
+    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
+        var count: Int = 0
+        defer { if store.isTiered { window = max(16, 2 * count) } }
+        while true {
+            var hasToPause: Bool = count >= window
+            if let rest {
+                guard let found = rest.proceed(&steps, in: store) else { return nil }
+                self.rest = nil
+                add(found)
+                // The next items have not been probed.
+                hasToPause = store.isTiered
+            } else if store.isTiered, count > 0, case .elements(let last) = answers.last {
+                hasToPause = hasToPause || last.byteCount > Self.largeAnswerBytes
+            }
+            if items.isEmpty { return .array(answers) }
+            guard steps > 0, !hasToPause else { return nil }
+            count += 1
+            switch answerNextItem(&steps, in: store) {
+            case nil: break
+            case .reply(.unmet): return .reply(.unmet)
+            case .later(let more):
+                rest = more
+                if store.isTiered { return nil }
+            case let answer?: add(answer)
+            }
+        }
+    }
+
+    /// - Returns: nil for a watched key that has not changed.
+    private mutating func answerNextItem(_ steps: inout Int, in store: borrowing KVStore)
+        -> KVAnswer?
+    {
+        let passed: Int = store.lookups.passed
+        var argumentBytes: Int = 0
+        let answer: KVAnswer? = items.take { call in
+            switch call.item() {
+            case .watched(let key, let database, let revision):
+                return store.revision(of: key, in: database) == revision ? nil : .reply(.unmet)
+            case .command(var its):
+                its.isLogged = false
+                argumentBytes = its.arguments.count
+                return store.answerAfterProbe(&its)
+            }
+        }
+        steps -= 1 + (store.lookups.passed - passed + argumentBytes) / 64
+        return answer
+    }
+
+    private mutating func add(_ answer: KVAnswer) {
+        valueBytes += answer.valueBytes
+        let isTooLarge: Bool = valueBytes > KVStore.maximumReplyBytes
+        answers.append(isTooLarge ? .reply(.error(.replyTooLarge)) : answer)
+    }
+}
