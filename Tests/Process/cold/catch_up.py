@@ -5,7 +5,7 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 40
+# seconds = 60
 # settings = ["io-threads"]
 
 import argparse
@@ -14,7 +14,7 @@ import urllib.request
 
 import _harness  # noqa: F401
 import tiering
-from cluster import Cluster, Member, expect, free_ports
+from cluster import Cluster, Member, expect, free_ports, wait_until
 from repair_cluster import COLLECTIONS, LIMIT, TIMEOUT
 from script import run, say
 from sharded import add_check_names, pipeline, run_checks, select_checks
@@ -63,12 +63,15 @@ def share_sent(changed_share: float, other_limit: int = LIMIT) -> float:
         for kind, add in COLLECTIONS.items():
             commands += [add(kind, COUNT + n, noise.randbytes(SIZE)) for n in range(20)]
         write(cluster.leader(), [*commands, ["LPOP", "list", 9], ["ZPOPMIN", "zset", 9]])
-        # One busy key makes the log far longer than what the others keep of it.
-        for _ in range(4):
-            write(cluster.leader(), [["SET", "busy", noise.randbytes(SIZE)]] * 10_000)
+        missed = sorted((cluster.leader().data / "wal").glob("*.log"))
+
+        def is_log_gone() -> bool:
+            write(cluster.leader(), [["SET", "busy", noise.randbytes(SIZE)]] * 5000)
             for member in cluster.alive:
                 tiering.take_snapshot(member)
+            return not any(path.exists() for path in missed)
 
+        wait_until("the leader has deleted the entries that were missed", is_log_gone, TIMEOUT)
         cluster.start(TIMEOUT).wait_equal(TIMEOUT)
         share = received_bytes(absent) / DATA_BYTES
         for member in cluster.members if other_limit else [absent]:
