@@ -43,6 +43,19 @@ struct `Long replies under --resident-memory` {
         #expect(try disk.list("").isEmpty)
     }
 
+    @Test func `take no client memory while they wait, in at most 16 files`() {
+        let harness = filled()
+        var held: [Int] = []
+        for _ in 0..<17 {
+            let client = harness.connect()
+            client.take(0)
+            client.ask("MGET \(Self.keys)")
+            harness.run()
+            held.append(harness.heldBytes)
+        }
+        #expect(held[15] < 16 * 20_000 && held[16] - held[15] > 400_000)
+    }
+
     @Test(arguments: 1...3)
     func `stay in memory from where the disk refuses them`(failingWrite: Int) {
         let expected = replies(of: filled(isSpooling: false), to: ["MGET \(Self.keys)"])

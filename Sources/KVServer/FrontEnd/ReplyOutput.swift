@@ -14,11 +14,6 @@ enum ExternalReply {
         case .spooled(let reply): reply.middle.byteCount
         }
     }
-
-    /// What it counts against the limits on client memory, which thus bound the files too.
-    var spooledBytes: Int {
-        if case .spooled(let reply) = self { reply.middle.byteCount } else { 0 }
-    }
 }
 
 /// Owns the bytes that are ready to be sent on one connection.
@@ -34,7 +29,7 @@ struct ReplyOutput {
     /// The unsent bytes of all lent values.
     private var lentBytes = 0
     /// The unsent bytes in files.
-    private var spooledBytes: Int = 0
+    private(set) var spooledBytes: Int = 0
     private var returnedLoans: [UInt64] = []
 
     /// Bytes that are sent from the store or from a file, with their position in the output and the number sent.
@@ -57,7 +52,7 @@ struct ReplyOutput {
     var ownCount: Int { bytes.count - sentBytes + spooledBytes }
 
     /// The memory in use. It is not the capacity, which depends on the allocator and would make simulations differ.
-    var heldBytes: Int { bytes.count + spooledBytes }
+    var heldBytes: Int { bytes.count }
 
     mutating func append(_ reply: ExternalReply) {
         switch reply {

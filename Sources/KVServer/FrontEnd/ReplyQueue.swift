@@ -64,8 +64,6 @@ struct ReplyQueue {
     private var early: [UInt8] = []
     private var earlyCount = 0
     private var earlyExternal: [UInt32: ExternalReply] = [:]
-    /// The bytes of the spooled replies among them.
-    private var earlySpooledBytes: Int = 0
 
     private static let initialSlots = 8
     private static let keptSlots = 64
@@ -80,14 +78,17 @@ struct ReplyQueue {
     var isSettled: Bool { next == first }
 
     /// The bytes that wait to be sent or for earlier replies.
-    var pendingBytes: Int { output.count + early.count + earlySpooledBytes }
+    var pendingBytes: Int { output.count + early.count }
 
-    /// The same without lent values.
-    var ownBytes: Int { output.ownCount + early.count + earlySpooledBytes }
+    /// The same without lent values and files.
+    var ownBytes: Int { output.ownCount - output.spooledBytes + early.count }
+
+    /// The bytes of the replies that wait for earlier ones.
+    var earlyBytes: Int { early.count }
 
     /// The memory that the queue has allocated.
     var heldBytes: Int {
-        output.heldBytes + early.count + earlySpooledBytes + slots.count * MemoryLayout<Slot>.stride
+        output.heldBytes + early.count + slots.count * MemoryLayout<Slot>.stride
     }
 
     /// The bytes that can be sent.
@@ -167,7 +168,6 @@ struct ReplyQueue {
             output.append(reply)
         } else {
             earlyExternal[number] = reply
-            earlySpooledBytes += reply.spooledBytes
         }
         complete(number) { _ in }
     }
@@ -232,7 +232,6 @@ struct ReplyQueue {
             let slot = slots[index(first)]
             guard slot.isReady else { break }
             if slot.length == 0, let reply = earlyExternal.removeValue(forKey: first) {
-                earlySpooledBytes -= reply.spooledBytes
                 output.append(reply)
             }
             output.bytes.append(contentsOf: early[slot.offset..<slot.offset + slot.length])

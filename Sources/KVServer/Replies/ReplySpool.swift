@@ -21,10 +21,11 @@ package final class ReplySpooler: Sendable {
         self.thresholdBytes = thresholdBytes
     }
 
+    fileprivate var hasRoom: Bool { fileSystem.space()?.freeBytes ?? .max >= Self.minimumFreeBytes }
+
     /// - Returns: nil if the reply has to stay in memory.
     fileprivate func open() -> FileHandle? {
-        guard fileSystem.space()?.freeBytes ?? .max >= Self.minimumFreeBytes else { return nil }
-        return openCount.withLock { count in
+        openCount.withLock { count in
             guard count < Self.maximumFiles, let file = try? fileSystem.replace(Self.path) else {
                 return nil
             }
@@ -64,6 +65,7 @@ final class ReplySpool: @unchecked Sendable {
         guard !hasFailed, bytes.count > Self.chunkBytes,
             byteCount + bytes.count >= spooler.thresholdBytes
         else { return }
+        guard spooler.hasRoom else { return hasFailed = true }
         file = file ?? spooler.open()
         guard let file else { return hasFailed = true }
         var moved: Int = 0

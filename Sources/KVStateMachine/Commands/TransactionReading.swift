@@ -11,8 +11,8 @@ struct TransactionReading {
     /// With value files, the most items of the next slice. It follows the last slice, so that few are probed in vain.
     private var window: Int = .max
 
-    /// A slice ends after a larger collection, so that no later answer keeps its parts from being evicted.
-    private static var largeAnswerBytes: Int { 256 << 10 }
+    /// With value files, a slice ends after answers of this size. Later ones would keep a large collection from being evicted.
+    private static var sliceBytes: Int { 256 << 10 }
 
     init(_ items: KeptArguments) { self.items = items }
 
@@ -41,17 +41,16 @@ struct TransactionReading {
 
     mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
         var count: Int = 0
+        let pauseBytes: Int = valueBytes + Self.sliceBytes
         defer { if store.isTiered { window = max(16, 2 * count) } }
         while true {
-            var hasToPause: Bool = count >= window
+            var hasToPause: Bool = count >= window || store.isTiered && valueBytes > pauseBytes
             if let rest {
                 guard let found = rest.proceed(&steps, in: store) else { return nil }
                 self.rest = nil
                 add(found)
                 // The next items have not been probed.
                 hasToPause = store.isTiered
-            } else if store.isTiered, count > 0, case .elements(let last) = answers.last {
-                hasToPause = hasToPause || last.byteCount > Self.largeAnswerBytes
             }
             if items.isEmpty { return .array(answers) }
             guard steps > 0, !hasToPause else { return nil }

@@ -57,7 +57,7 @@ struct SliceGate {
 
     mutating func reset() {
         if lease != nil { lease = nil }
-        (spilledBytes, maximumSteps) = (0, .max)
+        (spilledBytes, maximumSteps, variableSteps) = (0, .max, 0)
     }
 }
 
@@ -120,13 +120,10 @@ extension KVStore {
     }
 
     /// Whether the next slice of a read needs a value that could not be loaded. The read must then end.
-    package func takeSliceFailure() -> Bool {
-        guard let cache = allocator.cache, cache.gate.slice.lease?.hasFailed == true else {
-            return false
-        }
-        cache.gate.slice.reset()
-        return true
-    }
+    package var hasSliceFailed: Bool { allocator.cache?.gate.slice.lease?.hasFailed == true }
+
+    /// Releases what was held for the slices of a read, whether it has finished or not.
+    package func endSlices() { allocator.cache?.gate.slice.reset() }
 
     /// The same as ``prepareSlice(keeping:_:)`` for work that holds the elements of one collection.
     func prepareSlice(reading elements: Elements, _ probe: () -> Void) -> Bool {

@@ -8,6 +8,8 @@ struct Stall: Sendable {
     let nextRequest: MonotonicTime
     /// How much of a snapshot had been received at the request.
     let receivedBytes: Int
+    /// Until when the source is kept although it sends nothing, because it has sent something.
+    let keptUntil: MonotonicTime
 }
 
 // What repairs and the scrub need from a replica. The methods are mutating so that it is not copied.
@@ -78,11 +80,18 @@ extension Replica {
     {
         if let stall = currentStall, now.monotonic < stall.nextRequest { return }
         let isLeader: Bool = core.role == .leader
-        let source: MemberID? = isLeader ? nextSource(among: ahead, at: now) : core.leader
+        let receiver: SnapshotReceiver = snapshots.receiver
+        let isReceiving: Bool =
+            receiver.writtenBytes > currentStall?.receivedBytes ?? .max || receiver.hasAllParts
+            || receiver.signatureReceiver != nil
+        let keptUntil: MonotonicTime =
+            isReceiving ? now.monotonic + .seconds(5) : currentStall?.keptUntil ?? .zero
+        let kept: MemberID? = now.monotonic < keptUntil ? currentStall?.source : nil
+        let source: MemberID? = isLeader ? kept ?? nextSource(among: ahead, at: now) : core.leader
         let pause: Interval = options.core.electionTimeoutMaximum * (source == nil ? 8 : 1)
         snapshots.stall = Stall(
             index: index, source: source, nextRequest: now.monotonic + pause,
-            receivedBytes: snapshots.receiver.writtenBytes)
+            receivedBytes: receiver.writtenBytes, keptUntil: keptUntil)
         if let source, !snapshots.receiver.hasAllParts {
             let request: SnapshotRequest = SnapshotRequest(term: core.term, needed: index)
             send(.snapshotRequest(request), to: source, at: now)
@@ -94,15 +103,8 @@ extension Replica {
         wantLeader(source, for: nil, at: now)
     }
 
-    /// The follower that a stalled leader asks next. One that answers no heartbeat, or sends nothing, is passed over.
+    /// The follower that a stalled leader asks next. One that answers no heartbeats is passed over.
     private func nextSource(among ahead: [MemberID], at now: Moment) -> MemberID? {
-        let receiver: SnapshotReceiver = snapshots.receiver
-        if let stall = currentStall, let source = stall.source,
-            receiver.writtenBytes > stall.receivedBytes || receiver.hasAllParts
-                || receiver.signatureReceiver == source
-        {
-            return source
-        }
         let timeout: Interval = options.core.electionTimeoutMaximum
         let reachable: [MemberID] = ahead.filter { peer in
             core.leadership?.progress.contains {

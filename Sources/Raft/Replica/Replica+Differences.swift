@@ -22,8 +22,14 @@ extension Replica {
             send(.difference(.delta(delta)), to: peer, at: now)
         case .notApplied:
             snapshots.receiver.distrustBasis()
-            snapshots.receiver.pause(at: now.monotonic)
+            snapshotNotReceived(at: now)
         }
+    }
+
+    /// Lets go of the value files that only the basis of the incoming snapshot keeps.
+    mutating func closeBasis() {
+        guard let basis = snapshots.receiver.basis else { return }
+        output.readerJobs.append(.snapshot(.close(basis.snapshot.last.index)))
     }
 
     /// Begins to describe this member's newest snapshot to the sender of the incoming one, if that is worthwhile.

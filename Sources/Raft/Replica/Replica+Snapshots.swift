@@ -247,9 +247,7 @@ extension Replica {
         guard let snapshot = snapshots.receiver.wrote(through: byteCount) else { return }
         guard byteCount == snapshot.byteCount else { return acknowledgeWrittenParts(at: now) }
         snapshots.receiver.endSigning()
-        if let basis = snapshots.receiver.basis {
-            output.readerJobs.append(.snapshot(.close(basis.snapshot.last.index)))
-        }
+        closeBasis()
         output.readerJobs.append(.snapshot(.adopt(snapshot)))
     }
 
@@ -266,6 +264,7 @@ extension Replica {
 
     /// A part of the incoming snapshot could not be written.
     mutating func snapshotNotReceived(at now: Moment) {
+        closeBasis()
         snapshots.receiver.pause(at: now.monotonic)
     }
 

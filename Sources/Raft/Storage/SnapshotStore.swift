@@ -319,12 +319,16 @@ extension SnapshotStore {
     }
 
     /// Reads a part of a snapshot for another member.
-    mutating func read(_ snapshot: Snapshot, from offset: Int, count: Int) throws -> [UInt8] {
+    /// - Parameter verifiesAll: See ``Manifest/read(_:of:verifiesAll:)``.
+    mutating func read(_ snapshot: Snapshot, from offset: Int, count: Int, verifiesAll: Bool = true)
+        throws -> [UInt8]
+    {
         manifests.awaitsRepair = false
         // A manifest may have replaced the file of the same snapshot.
         if values.options != nil || snapshot.manifestBytes != nil,
             let bytes = try manifests.read(
-                snapshot.last.index, from: offset, count: count, in: fileSystem, values)
+                snapshot.last.index, from: offset, count: count, verifiesAll: verifiesAll,
+                in: fileSystem, values)
         {
             return bytes
         }

@@ -5,7 +5,7 @@
 # topic = "cold"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 80
 # settings = ["io-threads"]
 
 import argparse
@@ -14,11 +14,12 @@ import urllib.request
 
 import _harness  # noqa: F401
 import tiering
+import usage
 from cluster import Cluster, Member, expect, free_ports, wait_until
 from repair_cluster import COLLECTIONS, LIMIT, TIMEOUT
 from script import run, say
 from sharded import add_check_names, pipeline, run_checks, select_checks
-from tiering import Peaks
+from tiering import MIB, Peaks
 
 COUNT, SIZE = 40_000, 2000
 #: Half of the data is in strings, and half in one collection of each type.
@@ -37,6 +38,20 @@ def write(member: Member, commands: list[list[object]]) -> None:
     with member.connect(TIMEOUT) as connection:
         for start in range(0, len(commands), 500):
             pipeline(connection, commands[start : start + 500])
+
+
+def return_after_compaction(cluster: Cluster) -> None:
+    """Starts the member that is down once the leader has deleted the entries that it has missed."""
+    missed = list((cluster.leader().data / "wal").glob("*.log"))
+
+    def is_log_gone() -> bool:
+        write(cluster.leader(), [["SET", "busy", bytes(SIZE)]] * 5000)
+        for member in cluster.alive:
+            tiering.take_snapshot(member)
+        return not any(path.exists() for path in missed)
+
+    wait_until("the leader has deleted the entries that were missed", is_log_gone, TIMEOUT)
+    cluster.start(TIMEOUT).wait_equal(TIMEOUT)
 
 
 def share_sent(changed_share: float, other_limit: int = LIMIT) -> float:
@@ -63,16 +78,7 @@ def share_sent(changed_share: float, other_limit: int = LIMIT) -> float:
         for kind, add in COLLECTIONS.items():
             commands += [add(kind, COUNT + n, noise.randbytes(SIZE)) for n in range(20)]
         write(cluster.leader(), [*commands, ["LPOP", "list", 9], ["ZPOPMIN", "zset", 9]])
-        missed = sorted((cluster.leader().data / "wal").glob("*.log"))
-
-        def is_log_gone() -> bool:
-            write(cluster.leader(), [["SET", "busy", noise.randbytes(SIZE)]] * 5000)
-            for member in cluster.alive:
-                tiering.take_snapshot(member)
-            return not any(path.exists() for path in missed)
-
-        wait_until("the leader has deleted the entries that were missed", is_log_gone, TIMEOUT)
-        cluster.start(TIMEOUT).wait_equal(TIMEOUT)
+        return_after_compaction(cluster)
         share = received_bytes(absent) / DATA_BYTES
         for member in cluster.members if other_limit else [absent]:
             peaks.record(member)
@@ -96,9 +102,34 @@ def all_strings_changed() -> None:
     expect(0.45 < share_sent(1) < 0.7, "the wrong amount was sent")
 
 
+def sparse_bitmaps() -> None:
+    """Copying many equal blocks from large values does not read those values again and again."""
+    noise, size, keys = random.Random(1), 8 * MIB, range(4)
+
+    def set_bits() -> None:
+        bits = [["SETBIT", key, noise.randrange(8 * size), 1] for key in keys for _ in range(60)]
+        write(cluster.leader(), bits)
+
+    with Cluster() as cluster:
+        absent = cluster.members[2]
+        tiering.configure(absent, 4 * LIMIT)
+        for member in cluster.members:
+            member.environment["KVD_SNAPSHOT_LOG"] = "4mi"
+        write(cluster.start().leader(), [["SETBIT", key, 8 * size - 1, 1] for key in keys])
+        set_bits()
+        cluster.wait_caught_up(TIMEOUT)
+        tiering.take_snapshot(absent)
+        absent.kill()
+        set_bits()
+        return_after_compaction(cluster)
+        ratio = usage.io_counters(absent.process.pid)["rchar"] / (len(keys) * size)
+    say(f"  the member read the data {ratio:.1f} times")
+    expect(ratio < 15, "the member read too much")
+
+
 def body(options: argparse.Namespace) -> None:
     tiering.ignore_inherited_limits()
-    checks = [few_changes, leader_in_memory, all_strings_changed]
+    checks = [few_changes, leader_in_memory, all_strings_changed, sparse_bitmaps]
     run_checks(select_checks(checks, options.names))
 
 

@@ -105,7 +105,11 @@ def ask(connection: wire.Wire, line: str) -> object:
         connection.send(*expand(line))
         return connection.receive()
     reads = [["GETRANGE", key, -9, -1] for key in expand("STRINGS STRINGS2")]
-    reads += [["GET", key] for key in expand("STRINGS")[:60]] + [["LRANGE", "list", 0, 20_000]]
+    reads += [["GET", key] for key in expand("STRINGS")[:20]] + [["LRANGE", "list", 0, 20_000]]
+    reads += [
+        ["XREAD", "COUNT", 30_000, "STREAMS", "stream", 0],
+        ["SORT_RO", "ids", "GET", "none*"],
+    ]
     return pipeline(connection, [["MULTI"], *reads, ["EXEC"]])[-1]
 
 

@@ -111,6 +111,14 @@ struct `A snapshot that is sent by difference` {
         #expect(file == zeros + zeros && literalBytes == 0)
     }
 
+    @Test func `copies from only a few places for each part`() throws {
+        let old = noise(400_000, seed: 1)
+        let new = (0..<3000).flatMap { old[($0 * 2731 % 3000 * 128)...].prefix(128) }
+        let pair = try DiskPair(old: old, new: new)
+        let (literalBytes, file) = try pair.send(with: pair.signature())
+        #expect(file == new && literalBytes > new.count / 4)
+    }
+
     @Test func `includes the blocks of a lost page of the signature`() throws {
         let pair = try DiskPair(old: old, new: old)
         let (literalBytes, file) = try pair.send(with: pair.signature(losing: 128))

@@ -94,7 +94,9 @@ final class LongRead {
             }
             if case .reply(.error(let error)) = answer { return .failure(error) }
             if store.isTooLong(answer) { return .failure(.replyTooLarge) }
-            guard mayHold(encoded.count + answer.byteCount) || spool?.byteCount ?? 0 > 0 else {
+            // A link may lead to another node, for which the whole reply is loaded.
+            let linkedBytes: Int = ticket.client.outbox.isLink ? spool?.byteCount ?? 0 : 0
+            guard mayHold(linkedBytes + encoded.count + answer.byteCount) else {
                 return .failure(.noRoomForAnswer)
             }
             return complete(with: answer).map(Result.success)

@@ -95,7 +95,7 @@ final class ReadAnswerer {
     func continueLongRead(from store: borrowing KVStore) -> Bool {
         guard let read = longRead else { return true }
         if read.ticket.client.isOpen {
-            let isUnreadable: Bool = store.isTiered && store.takeSliceFailure()
+            let isUnreadable: Bool = store.isTiered && store.hasSliceFailed
             guard isUnreadable || read.isLoaded(in: store) else { return false }
             let lookups = store.lookups.count
             var result: Result<Reply, KVError>?
@@ -113,6 +113,7 @@ final class ReadAnswerer {
             }
         }
         longRead = nil
+        store.endSlices()
         finish(read.ticket)
         return true
     }

@@ -234,7 +234,7 @@ final class ConnectionRouter {
     func reportBacklog() {
         let unsent: Int = connection.replies.output.ownCount
         // Replies that wait for an earlier one count too, except in the group that owes that one.
-        var early: Int = connection.replies.ownBytes - unsent
+        var early: Int = connection.replies.earlyBytes
         if early < Self.maximumBytes || !redirected.isEmpty { early = 0 }
         for (index, (link, known)) in attachments.enumerated() {
             let isAwaited: Bool = early > 0 && inFlight.first??.link === link

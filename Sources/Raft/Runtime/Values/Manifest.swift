@@ -148,8 +148,11 @@ final class Manifest: Sendable {
     }
 
     /// Reads and verifies a range that lies within a view.
+    /// - Parameter verifiesAll: False if the caller has a checksum. A small part of a value is then read by itself.
     /// - Throws: `.logDamaged` or `.inputOutput`.
-    func read(_ range: Range<Int>, of view: View) throws(RaftError) -> [UInt8] {
+    func read(_ range: Range<Int>, of view: View, verifiesAll: Bool = true) throws(RaftError)
+        -> [UInt8]
+    {
         try withCursor { cursor throws(RaftError) in
             cursor.damaged = nil
             var bytes: [UInt8] = []
@@ -162,7 +165,7 @@ final class Manifest: Sendable {
                 let end: Int = min(range.upperBound, start(of: block + 1, in: view))
                 switch view {
                 case .local: bytes += cursor.bytes[next - base..<end - base]
-                case .content: try appendContent(next..<end, &cursor, to: &bytes)
+                case .content: try appendContent(next..<end, verifiesAll, &cursor, to: &bytes)
                 }
             }
             return bytes
@@ -170,7 +173,7 @@ final class Manifest: Sendable {
     }
 
     private func appendContent(
-        _ range: Range<Int>, _ cursor: inout Cursor, to bytes: inout [UInt8]
+        _ range: Range<Int>, _ verifiesAll: Bool, _ cursor: inout Cursor, to bytes: inout [UInt8]
     ) throws(RaftError) {
         if cursor.pieces.isEmpty { try findPieces(&cursor) }
         let pieces: [(start: Int, piece: ManifestMark.Piece)] = cursor.pieces
@@ -180,6 +183,14 @@ final class Manifest: Sendable {
             switch piece {
             case .literal(let literal): source = cursor.bytes[literal]
             case .value(let address, _):
+                let part: Range<Int> = (range.lowerBound - start..<range.upperBound - start)
+                    .clamped(to: 0..<Int(address.length))
+                if !verifiesAll, 2 * part.count < address.length,
+                    let some = try? values.readUnverified(address, part), some.count == part.count
+                {
+                    bytes += some
+                    continue
+                }
                 if cursor.value?.address != address {
                     do throws(RaftError) {
                         cursor.value = (address, try values.read(address))

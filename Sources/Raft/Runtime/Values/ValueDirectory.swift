@@ -157,11 +157,15 @@ package final class ValueDirectory: Sendable {
         return address.matches(bytes) ? bytes : address.correctingOneBit(of: bytes)
     }
 
-    private func readUnverified(_ address: ValueAddress) throws(RaftError) -> [UInt8] {
+    /// Reads a value, or some of its bytes, as they are on disk. The file may end before them.
+    func readUnverified(_ address: ValueAddress, _ part: Range<Int>? = nil) throws(RaftError)
+        -> [UInt8]
+    {
+        let part: Range<Int> = part ?? 0..<Int(address.length)
         var bytes: [UInt8] = []
         _ = try withHandle(address.file) { handle throws(FileError) in
             try fileSystem.read(
-                handle, at: Int(address.offset), count: Int(address.length), into: &bytes)
+                handle, at: Int(address.offset) + part.lowerBound, count: part.count, into: &bytes)
         }
         return bytes
     }

@@ -12,6 +12,10 @@ struct DeltaEncoder {
     /// Data with many equal checksums could otherwise cost one hash for each byte.
     private static var maximumFalseMatches: Int { 4 }
 
+    /// A part copies from at most this many regions of the basis, each of `regionBlocks`. Scattered copies are slower than literals.
+    private static var maximumRegions: Int { 4 }
+    private static var regionBlocks: Int { 256 }
+
     init(_ signature: BasisSignature) {
         let count: Int = signature.blockBytes
         let zero: UInt32 = CRC32C.checksum([0], in: 0..<1)
@@ -28,16 +32,23 @@ struct DeltaEncoder {
         let size: Int = signature.blockBytes
         var pieces: [SnapshotDelta.Piece] = []
         var (covered, position, expected, misses): (Int, Int, Int, Int) = (part.lowerBound, 0, 0, 0)
+        var regions: [Int] = []
         while position < part.upperBound, position + size <= bytes.count {
             guard let (start, block) = search(bytes, from: position, preferring: expected) else {
                 // Rolling is slow, so ever more is skipped where everything has changed.
                 misses += 1
-                position += size * (1 + misses / 4)
+                (position, expected) = (
+                    position + size * (1 + misses / 4), expected + 1 + misses / 4
+                )
                 continue
             }
             (position, expected, misses) = (start + size, block + 1, 0)
             let found: Range<Int> = (start..<start + size).clamped(to: part)
             guard !found.isEmpty else { continue }
+            if !regions.contains(block / Self.regionBlocks) {
+                guard regions.count < Self.maximumRegions else { continue }
+                regions.append(block / Self.regionBlocks)
+            }
             if covered < found.lowerBound {
                 pieces.append(.literal(Array(bytes[covered..<found.lowerBound])))
             }

@@ -54,7 +54,7 @@ package enum DifferenceJob: Sendable {
     ) -> [BlockSignature] {
         let (blocks, size): (Range<Int>, Int) = (basis.page(from: first), basis.blockBytes)
         let bytes: [UInt8] =
-            snapshots.bytes(first * size..<blocks.upperBound * size, of: basis.snapshot) ?? []
+            snapshots.bytes(first * size..<blocks.upperBound * size, of: basis) ?? []
         return stride(from: 0, to: bytes.count, by: size).map {
             BlockSignature(of: bytes, in: $0..<$0 + size, seed: basis.seed)
         }
@@ -64,14 +64,20 @@ package enum DifferenceJob: Sendable {
         _ delta: SnapshotDelta, _ basis: SnapshotBasis, _ snapshots: inout SnapshotStore
     ) -> [UInt8]? {
         var bytes: [UInt8] = []
+        var copies: [(source: Range<Int>, start: Int)] = []
         bytes.reserveCapacity(delta.byteCount)
         for piece in delta.pieces {
             switch piece {
             case .literal(let literal): bytes += literal
             case .copy(let range):
-                guard let copied = snapshots.bytes(range, of: basis.snapshot) else { return nil }
-                bytes += copied
+                copies.append((range, bytes.count))
+                bytes += repeatElement(0, count: range.count)
             }
+        }
+        // Each jump in a manifest costs one of its blocks.
+        for (source, start) in copies.sorted(by: { $0.source.lowerBound < $1.source.lowerBound }) {
+            guard let copied = snapshots.bytes(source, of: basis) else { return nil }
+            bytes.replaceSubrange(start..<start + source.count, with: copied)
         }
         return CRC32C.checksum(bytes, in: bytes.indices) == delta.checksum ? bytes : nil
     }
@@ -81,6 +87,13 @@ extension SnapshotStore {
     /// - Returns: nil unless the whole range could be read.
     fileprivate mutating func bytes(_ range: Range<Int>, of snapshot: Snapshot) -> [UInt8]? {
         let bytes: [UInt8]? = try? read(snapshot, from: range.lowerBound, count: range.count)
+        return bytes?.count == range.count ? bytes : nil
+    }
+
+    /// The same for a basis, which may be read wrongly: damaged blocks match nothing, and a part has a checksum.
+    fileprivate mutating func bytes(_ range: Range<Int>, of basis: SnapshotBasis) -> [UInt8]? {
+        let bytes: [UInt8]? = try? read(
+            basis.snapshot, from: range.lowerBound, count: range.count, verifiesAll: false)
         return bytes?.count == range.count ? bytes : nil
     }
 }

@@ -28,7 +28,7 @@ struct OpenManifests: Sendable {
     /// - Throws: `.logDamaged` or `.inputOutput`.
     mutating func read(
         _ index: LogIndex, from offset: Int, count: Int, isForClient: Bool = false,
-        in fileSystem: any FileSystem, _ values: ValueDirectory
+        verifiesAll: Bool = true, in fileSystem: any FileSystem, _ values: ValueDirectory
     ) throws(RaftError) -> [UInt8]? {
         let manifest: Manifest
         var hasClient: Bool = isForClient
@@ -44,7 +44,7 @@ struct OpenManifests: Sendable {
         let range: Range<Int> =
             0..<size ~= offset && count > 0 ? offset..<offset + min(count, size - offset) : 0..<0
         let bytes: Result<[UInt8], RaftError> = Result { () throws(RaftError) in
-            try manifest.read(range, of: .content)
+            try manifest.read(range, of: .content, verifiesAll: verifiesAll)
         }
         if case .failure(let error) = bytes {
             guard let address = manifest.damagedValue, values.damage.isEnabled,
