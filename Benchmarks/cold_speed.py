@@ -2,8 +2,8 @@
 """Measures one kvd member whose data is ten times its --resident-memory, beside Kvrocks.
 
 Kvrocks syncs its writes, and has the same memory for its block cache and write buffers. The two
-servers of a comparison take turns, and a ratio is the median over the pairs of turns. The page
-cache is not limited, so only the part `device` makes reads go to the disk.
+servers of a comparison take turns, and a ratio is the median over the pairs of turns. The files
+are read into the page cache before each turn, so only the part `device` makes reads go to the disk.
 """
 
 # [test]
@@ -77,6 +77,14 @@ class Turns:
             f"{rate:>9,.0f} op/s, {self.io['read_bytes'] / self.operations:>7,.0f} bytes/op from "
             f"the device, generator at {load:.0%} of a core"
         )
+
+
+def fill_page_cache(folder: Path) -> None:
+    """Reads a directory's files. A machine may have dropped those that were written first."""
+    for path in folder.rglob("*"):
+        with suppress(FileNotFoundError, IsADirectoryError), path.open("rb", 0) as file:
+            while file.read(MIB):
+                pass
 
 
 @contextmanager
@@ -165,6 +173,8 @@ class Bench:
         connections, seconds = self.options.connections, self.options.seconds
         for pair in range(self.options.pairs):
             for server in list(turns)[:: -1 if pair % 2 else 1]:
+                if cached:
+                    fill_page_cache(server.folder)
                 before = usage.io_counters(server.pid)
                 with nullcontext() if cached else without_page_cache(server.folder):
                     result = replay(server.port, sources[server], connections, seconds)
@@ -270,11 +280,7 @@ def restart(bench: Bench) -> None:
     def seconds_to_start(limit: int) -> float:
         member.kill()
         tiering.configure(member, limit)
-        # Both starts find the files in the page cache.
-        for path in filter(Path.is_file, folder.rglob("*")):
-            with path.open("rb", 0) as file:
-                while file.read(MIB):
-                    pass
+        fill_page_cache(folder)
         start = time.monotonic()
         member.start()
         member.wait_ready(600)
@@ -290,7 +296,7 @@ def restart(bench: Bench) -> None:
     target(ratio <= 0.2, f"a restart takes at most a fifth of loading all data ({ratio:.2f})")
 
 
-PARTS = [hot, zipfian, uniform, overwrites, device, scrub, restart]
+PARTS = [hot, zipfian, uniform, scrub, overwrites, device, restart]
 
 
 def body(options: argparse.Namespace) -> None:

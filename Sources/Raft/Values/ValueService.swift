@@ -255,7 +255,7 @@ final class ValueService {
     /// Whether much disk space waits for the snapshot in progress, or for the next one.
     var awaitsSnapshot: Bool {
         releasedBytes + files.ledger.emptyFileBytes
-            > max(files.ledger.liveBytes / 8, files.options.fileBytes.upperBound)
+            > max(files.ledger.liveBytes / 4, files.options.fileBytes.upperBound)
     }
 
     /// Seals the last file that the manifest can name.
