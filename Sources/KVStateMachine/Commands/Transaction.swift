@@ -246,7 +246,7 @@ extension KVStore {
         } isReady: {
             reading.isReady(for: $1, in: $0)
         } takePrefix: {
-            .items(reading.takeAnswers())
+            reading.takePrefix()
         }
     }
 

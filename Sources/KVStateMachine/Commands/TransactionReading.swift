@@ -8,6 +8,8 @@ struct TransactionReading {
     private var valueBytes: Int = 0
     /// What is not found yet of the newest answer.
     private var rest: LongAnswer?
+    /// The newest item, if it is answered a few values at a time.
+    private var values: TransactionValues?
     /// With value files, the most items of the next slice. It follows the last slice, so that few are probed in vain.
     private var window: Int = .max
 
@@ -21,25 +23,34 @@ struct TransactionReading {
             guard !answers.isEmpty else { return rest.isReady(for: steps, in: store) }
             return store.pinningAllValues { rest.isReady(for: steps, in: store) }
         }
-        return store.prepareSlice(keeping: PinnedValues(.array(answers))) {
+        return store.prepareSlice(keeping: PinnedValues(answers: answers + (values?.answers ?? [])))
+        {
+            if let values { return values.probe(steps, in: store) }
             var next: KeptArguments = items
             next.take { call in
                 for _ in 0..<min(steps, window) where !call.isEmpty {
                     guard case .command(var item) = call.item() else { continue }
                     item.isLogged = false
+                    // The slice ends there.
+                    guard TransactionValues(item, in: store) == nil else { return }
                     ValuePlan(of: item.command).probe(item, in: store)
                 }
             }
         }
     }
 
-    mutating func takeAnswers() -> [KVAnswer] {
+    mutating func takePrefix() -> LongAnswer.Prefix {
+        if answers.isEmpty, let nested = values?.takePrefix() { return nested }
         let taken: [KVAnswer] = exchange(&answers, with: [])
         // Encoding a collection evicts values, which an unfinished answer may point into. Encoding a copy does not.
-        return rest == nil ? taken : taken.map { .reply(KVReply($0)) }
+        return .items(rest == nil ? taken : taken.map { .reply(KVReply($0)) })
     }
 
     mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
+        if values != nil {
+            continueValues(&steps, in: store)
+            return nil
+        }
         var count: Int = 0
         let pauseBytes: Int = valueBytes + Self.sliceBytes
         defer { if store.isTiered { window = max(16, 2 * count) } }
@@ -56,7 +67,7 @@ struct TransactionReading {
             guard steps > 0, !hasToPause else { return nil }
             count += 1
             switch answerNextItem(&steps, in: store) {
-            case nil: break
+            case nil: if values != nil { return nil }
             case .reply(.unmet): return .reply(.unmet)
             case .later(let more):
                 rest = more
@@ -66,12 +77,22 @@ struct TransactionReading {
         }
     }
 
-    /// - Returns: nil for a watched key that has not changed.
+    /// The slice after the last values only ends the item, so that those can be taken first.
+    private mutating func continueValues(_ steps: inout Int, in store: borrowing KVStore) {
+        guard let done = values, done.isDone else {
+            return values?.proceed(&steps, in: store) ?? ()
+        }
+        if !done.isTaken { answers.append(.array(done.answers)) }
+        values = nil
+    }
+
+    /// - Returns: nil for a watched key that has not changed, or if the item has become ``values``.
     private mutating func answerNextItem(_ steps: inout Int, in store: borrowing KVStore)
         -> KVAnswer?
     {
         let passed: Int = store.lookups.passed
         var argumentBytes: Int = 0
+        var long: TransactionValues?
         let answer: KVAnswer? = items.take { call in
             switch call.item() {
             case .watched(let key, let database, let revision):
@@ -79,11 +100,16 @@ struct TransactionReading {
             case .command(var its):
                 its.isLogged = false
                 argumentBytes = its.arguments.count
-                return store.answerAfterProbe(&its)
+                long = TransactionValues(its, in: store)
+                return long == nil ? store.answerAfterProbe(&its) : nil
             }
         }
         steps -= 1 + (store.lookups.passed - passed + argumentBytes) / 64
-        return answer
+        guard let long else { return answer }
+        valueBytes += long.valueBytes
+        guard valueBytes <= KVStore.maximumReplyBytes else { return .reply(.error(.replyTooLarge)) }
+        values = long
+        return nil
     }
 
     private mutating func add(_ answer: KVAnswer) {

@@ -21,7 +21,7 @@
     static var largestSlabBlock: Int { 32 << 10 }
     private static var classCount: Int { classIndex(of: largestSlabBlock) + 1 }
     /// How many bytes of freed large blocks malloc may keep for reuse.
-    private static var idleLargeBytesLimit: Int { 32 << 20 }
+    private var idleLargeBytesLimit: Int { min(32 << 20, cache?.commandBytes ?? .max) }
     /// The cost of returning one slab to the system, in steps.
     private static var stepsPerDiscard: Int { 64 }
 
@@ -147,7 +147,7 @@
     @inline(never)
     @unsafe private func freeLarge(_ block: UnsafeMutableRawPointer, _ bytes: Int) {
         largeBytes -= bytes
-        if idleLargeBytes + bytes > Self.idleLargeBytesLimit {
+        if idleLargeBytes + bytes > idleLargeBytesLimit {
             unsafe SystemPages.discard(block, bytes)
         } else {
             idleLargeBytes += bytes

@@ -8,6 +8,8 @@ package final class LongAnswer {
     /// The start of an answer that is a list or a string.
     package enum Prefix {
         case items([KVAnswer])
+        /// Some elements of an item that is a list. The first of them come with the length of that list.
+        case nested(count: Int?, [KVAnswer])
         case bytes([UInt8])
     }
 

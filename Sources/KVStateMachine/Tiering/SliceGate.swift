@@ -178,7 +178,11 @@ extension ValueCache {
         gate.lease = nil
         report()
         let before: Int = spilledBytes
-        defer { gate.slice.spilledBytes += spilledBytes - before }
+        defer {
+            gate.slice.spilledBytes += spilledBytes - before
+            // The next values may be too long for the slabs that have become empty.
+            allocator.discardSurplusSlabs(1024)
+        }
         return makeRoom(keeping: pages)
     }
 }

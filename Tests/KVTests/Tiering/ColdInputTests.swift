@@ -78,8 +78,13 @@ struct ColdInputTests {
     {
         let reads = (0..<Self.count).map { $0 % 50 == 0 ? "DUMP ids" : "GETRANGE s\($0) 0 9" }
         let transaction = try `Transactions as commands of the store`.transaction(
-            [], reads + ["LRANGE list 0 -1", "GET s1"])
+            [], reads + ["LRANGE list 0 -1", "GET s1", "MGET ids none \(Self.keys("s"))", "GET s2"])
         try check(" list") { try $0.read(transaction) }
+        let (plain, tiered) = (StoreBench(), StoreBench(on: ValueDisk()))
+        let whole = try [plain, tiered].map {
+            try filled($0, for: " list").store.answer(transaction)
+        }
+        #expect(whole[0] == whole[1])
     }
 
     private static func expanded(_ line: String) -> String {

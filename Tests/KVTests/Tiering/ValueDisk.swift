@@ -164,6 +164,10 @@ extension StoreBench {
                 switch store.isTiered ? rest.takePrefix() : nil {
                 // Copies come first: waiting for a collection evicts the values that other items point into.
                 case .items(let more): items += more.map(copyUnlessLarge).map(finish)
+                case .nested(let count, let more):
+                    if count != nil { items.append(.array([])) }
+                    guard case .array(let first) = items.popLast() else { return .null }
+                    items.append(.array(first + more.map(KVReply.init)))
                 case .bytes(let more): bytes += more
                 case nil: break
                 }

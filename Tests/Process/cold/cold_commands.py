@@ -41,7 +41,8 @@ READS = """
     SINTERCARD 2 set set, XPENDING stream busy IDLE 99999999 - + 1, LRANGE list 0 49999,
     MGET STRINGS, HMGET wide WIDE, PFCOUNT LOGS, DUMP half, DUMP wide, LPOS long none,
     SORT_RO few ALPHA LIMIT 0 9, SORT_RO ids GET string*,
-    GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km ASC COUNT 9, TRANSACTION
+    GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km ASC COUNT 9, TRANSACTION,
+    MULTI MGET STRINGS, MULTI GET none; MGET none STRINGS; MGET STRINGS2; GET string1
 """
 OTHERS = """
     HRANDFIELD hash 3000, SRANDMEMBER set -3000, LREM list 0 none, LINSERT list BEFORE none x,
@@ -100,7 +101,10 @@ def crc64(data: bytes) -> int:
 
 
 def ask(connection: wire.Wire, line: str) -> object:
-    """`TRANSACTION` reads a little of all long strings, and then all of some."""
+    """`MULTI` takes commands. `TRANSACTION` reads a little of all long strings, and then all of some."""
+    if line.startswith("MULTI "):
+        commands = [expand(command) for command in line.removeprefix("MULTI ").split(";")]
+        return pipeline(connection, [["MULTI"], *commands, ["EXEC"]])[-1]
     if line != "TRANSACTION":
         connection.send(*expand(line))
         return connection.receive()
@@ -211,7 +215,7 @@ def body(_: argparse.Namespace) -> None:
         with unlimited.connect(TIMEOUT) as connection:
             for line in map(str.strip, READS.split(",")):
                 reply = measure(limited, line, faults)
-                expect(reply == ask(connection, line), f"the replies to {line} differ")
+                expect(repr(reply) == repr(ask(connection, line)), f"the replies to {line} differ")
         check_long_replies(limited)
         for line in map(str.strip, OTHERS.split(",")):
             measure(limited, line, faults)

@@ -114,7 +114,15 @@ final class LongRead {
     /// Encodes what is known of an answer, so that its values can be evicted.
     private func takePrefix(of rest: LongAnswer) {
         switch rest.takePrefix() {
-        case .items(let items) where !items.isEmpty: write(items, next: rest)
+        case .items(let items) where !items.isEmpty:
+            count(items.count)
+            write(items, next: rest)
+        case .nested(let length, let items):
+            if let length {
+                count(1)
+                writer.beginArray(length, to: &encoded)
+            }
+            write(items, next: rest)
         case .bytes(let bytes) where !bytes.isEmpty:
             header = .string
             encoded += bytes
@@ -126,6 +134,7 @@ final class LongRead {
     /// - Returns: The reply, unless it has yet to be encoded.
     private func complete(with answer: KVAnswer) -> Reply? {
         if case .array = header, case .array(let items) = answer {
+            count(items.count)
             write(items, next: nil)
         } else if case .string = header, case .reply(.bytes(let bytes)) = answer {
             encoded += bytes
@@ -137,7 +146,6 @@ final class LongRead {
     }
 
     private func write(_ items: [KVAnswer], next: LongAnswer?) {
-        count(items.count)
         let writing: AnswerWriting = AnswerWriting(
             items: items, writer, after: exchange(&encoded, with: []))
         stage = .writing(writing, next: next)

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// An `MGET` with a long reply in a transaction that only reads. It is answered a few values at a time.
+struct TransactionValues {
+    /// What the whole answer counts against the limit on replies.
+    let valueBytes: Int
+    /// Those that have not been taken.
+    private(set) var answers: [KVAnswer] = []
+    /// True once ``takePrefix()`` has been called.
+    private(set) var isTaken: Bool = false
+    private let count: Int
+    private var keys: KeptArguments
+    private var position: Int = 0
+    private let end: Int
+
+    private static var sliceBytes: Int { 1 << 20 }
+
+    /// - Returns: nil if the command is another, or is answered at once.
+    init?(_ call: CommandCall, in store: borrowing KVStore) {
+        guard let cache = store.allocator.cache, call.command.spec.keys.areIndependent,
+            ValuePlan(of: call.command).isTrial
+        else { return nil }
+        var (rest, count, bytes): (CommandCall, Int, Int) = (call, 0, 0)
+        store.withDatabase(call.command.database) { store in
+            while !rest.isEmpty {
+                let entry: Entry? = store.peek(rest.key(), at: store.now)
+                count += 1
+                if let entry, entry.isString { bytes += entry.valueLength }
+            }
+        }
+        guard bytes > cache.loadBytes else { return nil }
+        (self.count, valueBytes) = (count, bytes + count * KVReply.overhead)
+        (keys, end) = (KeptArguments(call), call.arguments.count)
+    }
+
+    var isDone: Bool { position == end }
+
+    /// Reaches for the values of the next slice.
+    func probe(_ steps: Int, in store: borrowing KVStore) {
+        var (trial, left): (TransactionValues, Int) = (self, steps)
+        trial.answers = []
+        trial.proceed(&left, in: store)
+    }
+
+    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) {
+        var (next, bytes): (Int, Int) = (position, 0)
+        let limit: Int = min(Self.sliceBytes, store.allocator.cache?.loadBytes ?? .max)
+        while next < end, steps > 0, bytes < limit {
+            let part: KVAnswer = keys.take { call in
+                call.isLogged = false
+                return call.withPart(from: &next, steps: 1, .current) { store.answer(&$0) }
+            }
+            if case .array(let values) = part { answers += values }
+            (steps, bytes) = (steps - 1, bytes + part.valueBytes)
+        }
+        position = next
+    }
+
+    mutating func takePrefix() -> LongAnswer.Prefix {
+        .nested(count: exchange(&isTaken, with: true) ? nil : count, exchange(&answers, with: []))
+    }
+}
