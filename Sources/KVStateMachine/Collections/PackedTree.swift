@@ -63,7 +63,10 @@ final class PackedTree {
     var isSmall: Bool { root.extent.bytes <= TreeNode.lonePageBytes && !hasExpiringFields }
 
     /// Whether somebody else has most of it too.
-    var isShared: Bool { !isKnownUniquelyReferenced(&root) || root.hasSharedBranches }
+    var isShared: Bool {
+        if count == 0, let secondary { return secondary.isShared }
+        return !isKnownUniquelyReferenced(&root) || root.hasSharedBranches
+    }
 
     /// The elements as they are now, to be read.
     var elements: Elements { Elements(root, secondary: secondary?.root) }
@@ -271,6 +274,9 @@ extension PackedTree {
     }
 
     private func prepareRoot() {
+        if count == 0, type == .hash, let cache = allocator.cache {
+            return root = cache.emptyHashPage()
+        }
         if root.isPage, count > 0 {
             root = TreeNode(type, above: [TreeNode.Branch(root)], in: allocator)
         }

@@ -271,14 +271,12 @@ private struct PlacesFound {
     var pinned: PinnedValues { arena?.pinned(reading: members) ?? .all }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(keeping: pinned) { probeSlice(steps) }
-    }
-
-    func probeSlice(_ steps: Int) {
-        var count: Int = isEnough ? 0 : steps / stepsEach + 1
-        for range in left.reversed() where count > 0 && !range.isEmpty {
-            members.require(range.prefix(count))
-            count -= range.count
+        store.prepareSlice(keeping: pinned) {
+            var count: Int = isEnough ? 0 : steps / stepsEach + 1
+            for range in left.reversed() where count > 0 && !range.isEmpty {
+                members.require(range.prefix(count))
+                count -= range.count
+            }
         }
     }
 
@@ -340,9 +338,10 @@ private struct StoredPlaces: LongWork {
     }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(keeping: store.pinned(whileBuilding: result, otherwise: found.pinned)) {
-            found.probeSlice(steps)
-            guard !result.isEmpty else { return }
+        guard !result.isEmpty else { return found.isReady(for: steps, in: store) }
+        return store.prepareSlice(
+            keeping: store.pinned(whileBuilding: result, otherwise: found.pinned)
+        ) {
             result.elements.probeChange()
             for place in found.result.dropFirst(result.count).prefix(steps) {
                 result.elements.probeMember(place.name) { _ in score(of: place) }

@@ -173,7 +173,9 @@ enum ManifestEntry {
     private static func restoreRuns(
         _ type: KVType, bytes: UInt64, from reader: inout ByteReader, _ cache: ValueCache
     ) throws(DecodingFailure) -> TreeNode {
-        guard bytes > 0 else { return TreeNode(type, in: cache.allocator) }
+        guard bytes > 0 else {
+            return type == .hash ? cache.emptyHashPage() : TreeNode(type, in: cache.allocator)
+        }
         var runs: [TreeNode] = []
         var sum: UInt64 = 0
         while sum < bytes {

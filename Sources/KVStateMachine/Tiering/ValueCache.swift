@@ -46,6 +46,8 @@ internal import Raft
     var damagedCollections: Set<[UInt8]> = []
     /// See ``FirstKey``.
     var shortensFirstKeys: Bool
+    /// See ``emptyHashPage()``. A strong reference would keep the allocator alive.
+    private weak var emptyHash: TreeNode?
     /// All runs, cold or not.
     private var runs: [Unmanaged<StoredRun>] = unsafe []
     /// The items that are in memory.
@@ -128,6 +130,14 @@ internal import Raft
         guard run.position < runCount else { return }
         unsafe last.takeUnretainedValue().position = run.position
         unsafe runs[Int(run.position)] = last
+    }
+
+    /// The root that all hashes share whose fields all have a TTL. Its only owner may have changed the last one in place.
+    func emptyHashPage() -> TreeNode {
+        if let emptyHash, emptyHash.extent.count == 0, emptyHash.isPage { return emptyHash }
+        let page: TreeNode = TreeNode(.hash, in: allocator)
+        emptyHash = page
+        return page
     }
 
     var runCount: Int { unsafe runs.count }

@@ -52,6 +52,7 @@ struct ColdInputTests {
         "DUMP hash", "SORT list ALPHA", "SORT list ALPHA DESC STORE new", "SORT ids BY s* ALPHA",
         "SORT ids DESC GET s* STORE new", "SORT_RO ids GET # GET s*", "LREM list 0 none",
         "GEOSEARCH geo FROMLONLAT 1 1 BYRADIUS 900 km ASC",
+        "GEOSEARCHSTORE new geo FROMLONLAT 1 1 BYRADIUS 900 km COUNT 3",
     ])
     func `in the log`(line: String) throws {
         let line = Self.expanded(line)

@@ -41,6 +41,25 @@ struct PlacementTests {
         }
     }
 
+    @Test func `hashes whose fields all expire share an empty page, but not its changes`() throws {
+        let bench = StoreBench(on: ValueDisk())
+        for key in ["a", "b", "c"] {
+            try bench.run("HSETEX \(key) EX 99 FIELDS 1 timed \(key)")
+            if key != "c" { try bench.run("HSET \(key) lasting \(key)") }
+        }
+        try bench.run("HSETEX d EX 99 FIELDS 1 timed d")
+        let roots = ["c", "d"].map { key in
+            key.bytes.withView {
+                bench.store.peek(Key($0), at: 0)?.tree.map { ObjectIdentifier($0.root) }
+            }
+        }
+        #expect(roots[0] != nil && roots[0] == roots[1])
+        try bench.run("HSET c lasting c")
+        let values = try ["a", "b", "c", "d"].map { try bench.ask("HGET \($0) lasting") }
+        #expect(values == [.text("a"), .text("b"), .text("c"), .null])
+        bench.store._checkInvariants()
+    }
+
     @Test(arguments: [(0, 1), (0, 2), (6000, 3), (40_000, 4)] as [(Int, UInt64)])
     func `random commands, snapshots, restarts and compactions leave the same state`(
         cacheBytes: Int, seed: UInt64
