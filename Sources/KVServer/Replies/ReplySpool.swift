@@ -26,9 +26,10 @@ package final class ReplySpooler: Sendable {
     /// - Returns: nil if the reply has to stay in memory.
     fileprivate func open() -> FileHandle? {
         openCount.withLock { count in
-            guard count < Self.maximumFiles, let file = try? fileSystem.replace(Self.path) else {
-                return nil
-            }
+            guard count < Self.maximumFiles else { return nil }
+            // A crash may have left the name behind.
+            try? fileSystem.remove(Self.path)
+            guard let file = try? fileSystem.open(Self.path, .create) else { return nil }
             try? fileSystem.remove(Self.path)
             count += 1
             return file
