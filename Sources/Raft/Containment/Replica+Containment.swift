@@ -38,9 +38,11 @@ extension Replica {
     @inline(never)
     mutating func updateGate(at now: Moment) {
         defer { gating = containment.summary }
-        containment.gate.update(applied: applied, settled: core.settledIndex)
+        containment.gate.update(applied: applyQueue.applied, settled: core.settledIndex)
         let gate: ApplyGate = containment.gate
-        if let decision = gate.violation(applied: applied), decision.index <= core.commitIndex {
+        if let decision = gate.violation(applied: applyQueue.applied),
+            decision.index <= core.commitIndex
+        {
             containment.violation = decision.command
         }
         if let halt, halt.position != gate.blocker?.position {
@@ -52,7 +54,7 @@ extension Replica {
             containment.resolver = nil
         }
         guard let suspect = gate.blocker, let entry = gate.heldEntry,
-            entry.index == suspect.position.index, entry.index == applied.next,
+            entry.index == suspect.position.index, entry.index == applyQueue.applied.next,
             scanHeldLog(from: suspect.position), containment.resolver == nil
         else { return }
         let bytes: ByteReader? = CommandRecord.command(at: suspect.position.offset, in: entry)
@@ -71,13 +73,13 @@ extension Replica {
             containment.scan = HeldLogScan(culprit: culprit, next: culprit.index)
         }
         guard let scan = containment.scan, !scan.isReading else { return false }
-        guard scan.next >= window.first else {
+        guard scan.next >= log.window.first else {
             containment.scan?.isReading = true
-            readLog(from: scan.next, through: window.first.previous, for: .halt)
+            readLog(from: scan.next, through: log.window.first.previous, for: .halt)
             return false
         }
-        if scan.next <= window.last {
-            reportHeld(Array(window.entries(scan.next..<window.last.next)))
+        if scan.next <= log.window.last {
+            reportHeld(Array(log.window.entries(scan.next..<log.window.last.next)))
         }
         return true
     }
@@ -199,9 +201,9 @@ extension Replica {
     mutating func appendSkip(_ command: CommandPosition, at now: Moment) {
         let entry: LogEntry = LogEntry(
             skipping: command, group: group, term: core.term, index: core.log.lastIndex.next,
-            time: stamp(at: now))
+            time: timekeeper.stamp(at: now))
         appendToWindow(entry)
-        awaitedEntry = entry.index
+        announcer.expedite(entry.index)
         step(.append([entry.stub]), at: now)
     }
 
@@ -209,7 +211,7 @@ extension Replica {
         // A later run must not follow a leader older than any that has this member's evidence.
         guard core.durability.isTermDurable, mayShareState else { return }
         var report: HaltReport = HaltReport(
-            term: core.term, stream: stream, applied: applied, commit: core.commitIndex,
+            term: core.term, stream: stream, applied: applyQueue.applied, commit: core.commitIndex,
             lastIndex: core.log.lastIndex,
             evidence: containment.resolver?.evidence(isInstalling: snapshots.receiver.hasAllParts))
         if let known = containment.survey[peer]?.report { report.acknowledged = known.stream }
@@ -218,5 +220,5 @@ extension Replica {
     }
 
     /// False if the state has executed a command that the log says to skip.
-    var mayShareState: Bool { containment.gate.violation(applied: applied) == nil }
+    var mayShareState: Bool { containment.gate.violation(applied: applyQueue.applied) == nil }
 }

@@ -11,7 +11,7 @@ extension Member {
         case .performed(let done):
             if let silence = disk.answered(through: done.through, at: now.monotonic) {
                 actions.append(.tell(.diskAnswers(after: silence)))
-                replica?.isDiskSilent = false
+                replica?.disks.isStalled = false
             }
             // Not earlier: whatever is written next would wait for the mark, on a slow disk for long.
             if disk.silence(at: now.monotonic) == nil { unmarkedSince = now.monotonic }
@@ -192,7 +192,7 @@ extension Member {
         if let silence = disk.forget(at: now.monotonic) {
             actions.append(.tell(.diskAnswers(after: silence)))
         }
-        replica?.isDiskFull = room.isFull
+        replica?.disks.isFull = room.isFull
         damage.begin(logEnd: recovered.lastIndex)
         scrub.resume(at: now.monotonic)
         phase = .serving

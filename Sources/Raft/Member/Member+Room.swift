@@ -38,7 +38,7 @@ extension Member {
         let wasFull = room.isFull
         change(&room)
         guard room.isFull != wasFull else { return }
-        replica?.isDiskFull = room.isFull
+        replica?.disks.isFull = room.isFull
         actions.append(.tell(room.isFull ? .diskFull : .diskHasRoom))
     }
 

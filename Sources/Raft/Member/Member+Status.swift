@@ -24,8 +24,9 @@ extension Member {
             voters: core?.configuration.voters ?? [], learners: core?.configuration.learners ?? [],
             diskSilence: diskSilence(at: now), isDiskFull: isDiskFull,
             clusterTime: replica?.clusterTime(at: now) ?? .zero,
-            wallClockOffset: replica?.wallClockOffset(at: now), clockAlarm: replica?.clockAlarm,
-            machineVersion: replica?.versions.machine, machineVersions: abilities.machine,
+            wallClockOffset: replica?.timekeeper.wallClockOffset(at: now),
+            clockAlarm: replica?.timekeeper.alarm,
+            machineVersion: replica?.versions.active.machine, machineVersions: abilities.machine,
             configuration: core?.configuration,
             configuredAt: core?.configurations.newest.index ?? .zero,
             followers: core?.leadership?.progress.map { FollowerStatus($0, at: now.monotonic) }

@@ -137,7 +137,7 @@ extension Member {
             if takesPart { maintainFiles(at: now) }
             if let silence = disk.takeSilence(at: now.monotonic) {
                 actions.append(.tell(.diskSilent(silence)))
-                replica?.isDiskSilent = true
+                replica?.disks.isStalled = true
             }
             if let since = unmarkedSince, now.monotonic >= since + configuration.markDelay {
                 unmarkedSince = nil

@@ -17,8 +17,8 @@ public struct MembershipOutcome: Sendable, Hashable {
         index = entry.index
         self.configuration = configuration
         let origin = Origin(
-            last: entry, time: replica.lastStamp, configuration: configuration,
-            configuredAt: entry.index, versions: replica.versions)
+            last: entry, time: replica.timekeeper.lastStamp, configuration: configuration,
+            configuredAt: entry.index, versions: replica.versions.active)
         let added = changes.count { if case .add = $0 { true } else { false } }
         var invitations: [Invitation] = []
         for distance in (0..<added).reversed() {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which forwarded commands a leader has taken, by the member that sent them.
+/// Admits the commands that other members forward to a leader, and queues them until they are appended.
 ///
-/// Lives as long as one term's leadership: within it every message of a stream is taken at most once,
+/// It is reset with each leadership. Within one, every message of a stream is taken at most once,
 /// in order and without a gap.
 struct Admissions: Sendable {
     /// What one member has sent.
-    struct Entry: Sendable {
+    private struct Entry: Sendable {
         let member: MemberID
         var stream: StreamID
         var position: UInt64
@@ -14,11 +14,51 @@ struct Admissions: Sendable {
         var awaited: LogIndex?
     }
 
+    /// The commands of one admitted message.
+    struct Forwarded: Sendable {
+        let member: MemberID
+        let count: Int
+        let bytes: [UInt8]
+    }
+
     /// In order of member ids.
-    private(set) var entries: [Entry] = []
+    private var entries: [Entry] = []
+    private var queue: Queue<Forwarded> = Queue()
+    private let isCommand: CommandCheck
+
+    init(isCommand: @escaping CommandCheck) { self.isCommand = isCommand }
+
+    /// Forgets everything when a leadership begins or ends.
+    mutating func reset() {
+        entries = []
+        queue.removeAll()
+    }
+
+    /// Queues a message's commands, if it is the next of its stream.
+    /// - Returns: Whether commands were replaced by rejections, because this program cannot decode them.
+    mutating func receive(_ forward: Forward, from peer: MemberID) throws(DecodingFailure) -> Bool {
+        // A command in the log that cannot be applied would stop every member, at every start.
+        let isDecodable: Bool = try forward.check(isCommand)
+        guard admit(forward, from: peer) else { return false }
+        var bytes: [UInt8] = forward.bytes
+        if !isDecodable {
+            bytes = RejectedRecord.replacing(in: bytes) { !$0.isWhole(isCommand) }.bytes
+        }
+        queue.append(Forwarded(member: peer, count: Int(forward.count), bytes: bytes))
+        return !isDecodable
+    }
+
+    /// Removes the oldest queued commands, to be appended.
+    mutating func takeNext() -> Forwarded? { queue.popFirst() }
+
+    /// The message that tells a member how much of its stream was admitted; nil if it has sent nothing.
+    func receipt(for peer: MemberID, in term: Term) -> ForwardAdmitted? {
+        guard let entry = entries.first(where: { $0.member == peer }) else { return nil }
+        return ForwardAdmitted(term: term, stream: entry.stream, position: entry.position)
+    }
 
     /// Whether a message is the next of its stream; if so, it counts as taken.
-    mutating func admit(_ forward: Forward, from member: MemberID) -> Bool {
+    private mutating func admit(_ forward: Forward, from member: MemberID) -> Bool {
         guard forward.stream.member == member else { return false }
         let index = position(of: member)
         if entries[index].stream < forward.stream {
@@ -55,5 +95,25 @@ struct Admissions: Sendable {
             Entry(member: member, stream: StreamID(rawValue: 0), position: 0, awaited: nil))
         entries.sort { $0.member < $1.member }
         return entries.firstIndex { $0.member == member } ?? 0
+    }
+}
+
+extension Forward {
+    /// Checks that the bytes are as many commands of the stream as the count says.
+    /// - Returns: Whether this program can decode all of them. The sender may run a newer one.
+    fileprivate func check(_ isCommand: CommandCheck) throws(DecodingFailure) -> Bool {
+        var isDecodable: Bool = true
+        var reader = ByteReader(bytes)
+        for _ in 0..<count {
+            let offset = reader.position
+            let record = try CommandRecord(from: &reader)
+            let isWhole: Bool = record.isWhole(isCommand)
+            isDecodable = isDecodable && isWhole
+            guard record.stream == stream, record.sequence < 1 << 62,
+                isWhole || record.command != nil
+            else { throw DecodingFailure("a valid command from the sender's stream", at: offset) }
+        }
+        try reader.finish()
+        return isDecodable
     }
 }

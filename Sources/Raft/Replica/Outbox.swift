@@ -50,10 +50,19 @@ struct Outbox: Sendable {
     private var deadlines = DeadlineQueue()
     /// First sequences of chunks whose callers have given them up since the last turn.
     private var withdrawn: [UInt64] = []
+    /// The sequence of the next command in this incarnation's stream.
+    private(set) var nextSequence: UInt64 = 1
 
     var isEmpty: Bool { waiting.isEmpty }
     var hasQueued: Bool { sentCount < waiting.count }
     var hasSent: Bool { sentCount > 0 }
+
+    /// Assigns the next sequences to `count` commands.
+    mutating func takeSequences(_ count: Int) -> Range<UInt64> {
+        let first: UInt64 = nextSequence
+        nextSequence += UInt64(count)
+        return first..<nextSequence
+    }
 
     /// Accepts a chunk.
     /// - Parameter deadline: When its caller gives it up, if that is earlier than all are given up.
@@ -222,7 +231,9 @@ struct Outbox: Sendable {
     mutating func close() -> (rejected: [Range<UInt64>], unknown: [Range<UInt64>]) {
         let sent = waiting.elements.prefix(sentCount)
         let queued = waiting.elements.dropFirst(sentCount)
-        defer { self = Outbox() }
+        let next: UInt64 = nextSequence
+        self = Outbox()
+        nextSequence = next
         return (
             queued.map(\.chunk.sequences),
             sent.filter { !$0.isAbandoned }.map(\.chunk.sequences)

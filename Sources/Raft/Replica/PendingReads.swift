@@ -114,7 +114,7 @@ struct PendingReads: Sendable {
     /// Takes the reads that may be answered.
     /// - Parameters:
     ///   - applied: The last entry applied.
-    ///   - settled: See ``Replica/settledTime``.
+    ///   - settled: See ``ApplyQueue/settledTime``.
     mutating func take(appliedThrough applied: LogIndex, settled: ClusterTime) -> [UInt64] {
         var fresh = lastFresh ?? .zero
         defer { if fresh > .zero { lastFresh = fresh } }

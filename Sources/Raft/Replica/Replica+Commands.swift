@@ -16,17 +16,16 @@ extension Replica {
         guard outbox.byteCount + batch.byteCount <= options.outboxBytes || outbox.isEmpty else {
             return .failure(RejectedProposal(reason: .overloaded))
         }
-        let first = nextSequence
-        var chunks: [OutboxChunk] = batch.stamped(stream: stream, first: first)
-        if versions.machine < abilities.machine.upperBound || containment.filter.hasBan {
+        var chunks: [OutboxChunk] = batch.stamped(stream: stream, first: outbox.nextSequence)
+        if versions.hasNewerMachine || containment.filter.hasBan {
             let (rejected, reason): (Int, ContainmentEvent.Kind?) = containment.filter.apply(
-                to: &chunks, active: versions.machine, containment.inspector, at: now.monotonic)
+                to: &chunks, active: versions.active.machine, containment.inspector,
+                at: now.monotonic)
             if let reason { reportRejection(reason, at: now) }
             if rejected == count { return .failure(RejectedProposal(reason: .malformed)) }
         }
-        nextSequence += UInt64(count)
         for chunk in chunks { outbox.accept(chunk, at: now.monotonic, deadline: deadline) }
-        return .success(first..<nextSequence)
+        return .success(outbox.takeSequences(count))
     }
 
     /// Gives up a command of a batch of one, at the end of the turn: it is rejected as cancelled if it
@@ -65,7 +64,7 @@ extension Replica {
 
     /// Whether a leader's backlog, not applied yet or not on its own disk yet, leaves room for more.
     private var hasRoom: Bool {
-        let done = min(applied, core.durability.durableIndex)
+        let done = min(applyQueue.applied, core.durability.durableIndex)
         // What is not even in memory any more is a backlog of unknown size, and a large one.
         return done.next >= core.sizes.first
             && core.sizes.byteCount(after: done) < options.unappliedBytes
@@ -77,7 +76,7 @@ extension Replica {
             var count = 0
             var byteCount = 0
             var origins: [MemberID] = []
-            while byteCount < options.entryBytes, let next = forwarded.popFirst() {
+            while byteCount < options.entryBytes, let next = admissions.takeNext() {
                 parts.append(next.bytes[...])
                 count += next.count
                 byteCount += next.bytes.count
@@ -102,7 +101,7 @@ extension Replica {
     ) {
         let entry = LogEntry(
             kind: kind, group: group, term: core.term, index: core.log.lastIndex.next,
-            time: stamp(at: now), commandCount: UInt32(count), commands: commands)
+            time: timekeeper.stamp(at: now), commandCount: UInt32(count), commands: commands)
         appendToWindow(entry)
         step(.append([entry.stub]), at: now)
     }
@@ -139,15 +138,9 @@ extension Replica {
     ) throws(DecodingFailure) {
         guard core.role == .leader, forward.term == core.term, hasRoom, !gating.isHalted
         else { return }
-        // What is in the log and cannot be applied would stop every member, at every start.
-        let isDecodable: Bool = try forward.check(isCommand)
-        guard admissions.admit(forward, from: peer) else { return }
-        var bytes: [UInt8] = forward.bytes
-        if !isDecodable {
-            bytes = RejectedRecord.replacing(in: bytes) { !$0.isWhole(isCommand) }.bytes
+        if try admissions.receive(forward, from: peer) {
             reportRejection(.undecodable(from: peer), at: now)
         }
-        forwarded.append(Forwarded(member: peer, count: Int(forward.count), bytes: bytes))
     }
 
     mutating func receive(_ admitted: ForwardAdmitted, from peer: MemberID, at now: Moment) {
@@ -159,9 +152,7 @@ extension Replica {
     }
 
     mutating func sayAdmitted(to peer: MemberID, at now: Moment) {
-        guard let entry = admissions.entries.first(where: { $0.member == peer }) else { return }
-        let admitted = ForwardAdmitted(
-            term: core.term, stream: entry.stream, position: entry.position)
+        guard let admitted = admissions.receipt(for: peer, in: core.term) else { return }
         send(.forwardAdmitted(admitted), to: peer, at: now)
     }
 
@@ -208,25 +199,5 @@ extension Replica {
         // One nanosecond more, so that "longer than" holds when the deadline comes.
         let resend = sent + options.core.electionTimeoutMaximum
         return min(expiry, resend + Interval(nanoseconds: 1))
-    }
-}
-
-extension Forward {
-    /// Checks that the bytes are as many commands of the stream as the count says.
-    /// - Returns: Whether this program can decode all of them. The sender may run a newer one.
-    fileprivate func check(_ isCommand: CommandCheck) throws(DecodingFailure) -> Bool {
-        var isDecodable: Bool = true
-        var reader = ByteReader(bytes)
-        for _ in 0..<count {
-            let offset = reader.position
-            let record = try CommandRecord(from: &reader)
-            let isWhole: Bool = record.isWhole(isCommand)
-            isDecodable = isDecodable && isWhole
-            guard record.stream == stream, record.sequence < 1 << 62,
-                isWhole || record.command != nil
-            else { throw DecodingFailure("a valid command from the sender's stream", at: offset) }
-        }
-        try reader.finish()
-        return isDecodable
     }
 }

@@ -41,7 +41,7 @@ extension Replica {
     /// - Returns: Whether it has.
     @inline(never)
     mutating func wantSnapshot(covering index: LogIndex) -> Bool {
-        guard applied >= min(index, core.log.lastIndex), applied > .zero,
+        guard applyQueue.applied >= min(index, core.log.lastIndex), applyQueue.applied > .zero,
             !snapshots.local.isInProgress
         else { return false }
         wantSnapshot()
@@ -54,7 +54,7 @@ extension Replica {
     ) -> ScrubJob? {
         let files: Scrub.Files = Scrub.Files(
             entries: core.log.base.index.next..<max(core.log.base.index, core.settledIndex).next,
-            map: map, isSnapshotCurrent: snapshotIndex >= applied,
+            map: log.map, isSnapshotCurrent: snapshotIndex >= applyQueue.applied,
             isTakingSnapshot: isTakingSnapshot || isReplacingSnapshot)
         let step: Scrub.Step? = scrub.next(files, isHeld: isHeld, at: now)
         switch step {
@@ -67,11 +67,13 @@ extension Replica {
 
     @inline(never)
     mutating func fallbackSearch(without file: UInt32) -> FallbackSearch {
-        FallbackSearch(file: file, base: core.log.base.index, end: core.settledIndex, map: map)
+        FallbackSearch(file: file, base: core.log.base.index, end: core.settledIndex, map: log.map)
     }
 
     /// The stall, until the member has applied its entry.
-    var currentStall: Stall? { snapshots.stall.flatMap { $0.index > applied ? $0 : nil } }
+    var currentStall: Stall? {
+        snapshots.stall.flatMap { $0.index > applyQueue.applied ? $0 : nil }
+    }
 
     /// Asks for a snapshot in place of an entry that cannot be applied. The member keeps voting and replicating.
     /// - Parameter ahead: The members that are known to have applied the entry.

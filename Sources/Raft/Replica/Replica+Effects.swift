@@ -53,21 +53,23 @@ extension Replica {
         case .persist(let request): persist(request, bringing: attachment.entries)
         case .startTerm(let term, let index):
             // A new leadership: what earlier ones admitted says nothing about this one.
-            admissions = Admissions()
-            forwarded.removeAll()
-            beginClock(at: now)
-            survey = VersionSurvey()
-            awaitedEntry = index
+            admissions.reset()
+            timekeeper.lead(core, options, at: now, events: &output.clockEvents)
+            versions.resetSurvey()
+            announcer.expedite(index)
             appendToWindow(
                 LogEntry(
-                    startOf: term, group: group, index: index, time: stamp(at: now),
+                    startOf: term, group: group, index: index, time: timekeeper.stamp(at: now),
                     secret: secret))
         case .commit(let index):
-            if index > core.durability.durableIndex { commitsWithoutDisk += 1 }
+            if index > core.durability.durableIndex { disks.committedWithoutSync() }
             for peer in admissions.committed(through: index) {
                 step(.announceCommit(to: peer), at: now)
             }
-            announceAwaited(through: index, at: now)
+            let isLast: Bool = core.role == .leader && index == core.log.lastIndex
+            if announcer.committed(through: index, isLast: isLast, at: now.monotonic) {
+                announceCommit(at: now)
+            }
         case .readable(let id, let index):
             if horizon?.confirmed(id, at: index) == true {
                 output.containment.append(.horizon(index))
@@ -77,14 +79,20 @@ extension Replica {
         case .readsLost: reads.lost()
         case .roleChanged(let state):
             if state.role != .leader {
-                admissions = Admissions()
-                forwarded.removeAll()
-                survey = VersionSurvey()
+                admissions.reset()
+                versions.resetSurvey()
                 snapshots.sender.stepDown()
                 membership.coordinator.stepDown()
-                clock.stopLeading(at: now.monotonic)
+                timekeeper.stepDown(at: now.monotonic)
             }
             output.roleChanges.append(state)
+        }
+    }
+
+    /// Sends the commit index to all followers.
+    mutating func announceCommit(at now: Moment) {
+        for peer in core.leadership?.progress.map(\.member) ?? [] {
+            step(.announceCommit(to: peer), at: now)
         }
     }
 
@@ -100,23 +108,23 @@ extension Replica {
             return
         }
         let range = header.previous.index.next..<last.next
-        let isInMemory = range.lowerBound >= window.first || range.isEmpty
+        let isInMemory = range.lowerBound >= log.window.first || range.isEmpty
         let (head, tail) = WireMessage.encodedEntries(
-            header, isInMemory ? window.entries(range) : fetched[...], frame)
+            header, isInMemory ? log.window.entries(range) : fetched[...], frame)
         lastAppend = EncodedAppend(
             append: header, last: last, header: frame, head: head, tail: tail)
         output.frames.append(Frame(peer: peer, channel: .bulk, head: head, tail: tail))
     }
 
     mutating func appendToWindow(_ entry: LogEntry) {
-        window.append(entry)
+        log.append(entry)
         if entry.kind == .tick {
             containment.gate.decisions.note(entry)
             gating = containment.summary
         }
-        announcementDeadline = nil
+        announcer.entryAppended()
         snapshots.local.noteAppended(byteCount: entry.bytes.count)
-        lastStamp = max(lastStamp, entry.time)
+        timekeeper.appended(entry)
     }
 }
 
@@ -124,58 +132,25 @@ extension Replica {
 extension Replica {
     private mutating func persist(_ request: PersistRequest, bringing entries: [LogEntry]) {
         if let index = request.truncateFrom {
-            // One job truncates first and appends then: a second truncation needs a job of its own.
-            // The core may have committed some of what replaces its entries already.
-            if openJob?.entries.isEmpty == false { closeJob(committedBefore: index) }
-            window.truncate(from: index)
+            if let job = log.truncate(from: index, commit: core.commitIndex) {
+                output.logJobs.append(job)
+            }
             containment.gate.decisions.truncate(from: index)
             if let next = containment.scan?.next { containment.scan?.next = min(next, index) }
         }
-        if !request.appended.isEmpty, window.last < request.appended.lowerBound {
+        if !request.appended.isEmpty, log.window.last < request.appended.lowerBound {
             // A follower's entries come with the message; a leader's are in the window already.
             for entry in entries where request.appended.contains(entry.index) {
                 appendToWindow(entry)
             }
         }
-        var job =
-            openJob
-            ?? JobBuilder(
-                token: request.token, hardState: request.hardState, truncateFrom: nil,
-                entries: [])
-        job.token = request.token
-        job.hardState = request.hardState
-        if let index = request.truncateFrom {
-            job.truncateFrom = min(index, job.truncateFrom ?? index)
-        }
-        job.entries.append(contentsOf: window.entries(request.appended))
-        openJob = job
-    }
-
-    /// Hands the open job out, unless the disk is far behind: then it goes on gathering, so that what
-    /// waits for a stalled disk is a few jobs however long the stall.
-    mutating func closeJobIfLaneHasRoom() {
-        if jobsUnderWay.count < options.logJobsUnderWay { closeJob() }
-    }
-
-    /// - Parameter truncation: From here on the job's entries are void already; nil if none are.
-    private mutating func closeJob(committedBefore truncation: LogIndex? = nil) {
-        guard let job = openJob else { return }
-        let last = truncation?.previous ?? core.log.lastIndex
-        openJob = nil
-        jobsUnderWay.append(job.token)
-        output.logJobs.append(
-            LogJob(
-                sequence: job.token, hardState: job.hardState, truncateFrom: job.truncateFrom,
-                entries: job.entries, commit: min(core.commitIndex, last)))
+        log.write(request)
     }
 
     /// Log jobs became durable.
     package mutating func logJobsDone(_ done: LogJobsDone, at now: Moment) {
-        while let oldest = jobsUnderWay.first, oldest <= done.through {
-            jobsUnderWay.removeFirst(1)
-        }
-        for placement in done.placements { map.note(placement) }
-        commitsWithoutDisk = 0
+        log.finish(done)
+        disks.synced()
         step(.persisted(through: done.through), at: now)
         evict(at: now)
     }
@@ -183,7 +158,7 @@ extension Replica {
     /// Keeps memory bounded: durable entries beyond the window's size are given up, oldest first.
     private mutating func evict(at now: Moment) {
         let evictable = min(core.durability.durableIndex, core.commitIndex)
-        guard let last = window.evict(through: evictable, keeping: options.windowBytes) else {
+        guard let last = log.evict(through: evictable, keeping: options.windowBytes) else {
             return
         }
         step(.evicted(through: last), at: now)
@@ -191,14 +166,14 @@ extension Replica {
 
     private mutating func fetch(from index: LogIndex, for peer: MemberID) {
         readLog(
-            from: index, through: min(window.first.previous, core.log.lastIndex),
+            from: index, through: min(log.window.first.previous, core.log.lastIndex),
             for: .follower(peer))
     }
 
     mutating func readLog(
         from index: LogIndex, through last: LogIndex, for purpose: ReplicaLogRead.Purpose
     ) {
-        let job = map.readJob(
+        let job = log.map.readJob(
             from: index, through: last, maximumBytes: options.core.appendBytes)
         guard let job else {
             preconditionFailure("entry \(index) is neither in memory nor on disk")
@@ -219,9 +194,7 @@ extension Replica {
             }.map(\.element))
         switch read.purpose {
         case .apply:
-            isReadingBack = false
-            guard read.job.from == dispatched.next + readBack.count else { return }
-            readBack.append(contentsOf: current.filter { $0.index <= core.commitIndex })
+            applyQueue.finishRead(from: read.job.from, current, commit: core.commitIndex)
         case .halt: reportHeld(current)
         case .follower(let peer):
             let last = current.last?.index ?? read.job.from.previous
@@ -238,48 +211,31 @@ extension Replica {
     /// Hands out the next committed entries to be applied, in order.
     /// - Parameter maximumBytes: Roughly how much; one entry at least, if one is at hand.
     package mutating func takeCommitted(maximumBytes: Int) -> [LogEntry] {
-        var taken: [LogEntry] = []
-        var byteCount = 0
-        while byteCount < maximumBytes, dispatched < applyLimit {
-            let entry: LogEntry
-            if let read = readBack.first {
-                entry = read
-            } else if let present = window.entry(at: dispatched.next) {
-                entry = present
-            } else {
-                if !isReadingBack {
-                    isReadingBack = true
-                    let last = min(core.commitIndex, window.first.previous)
-                    readLog(from: dispatched.next, through: last, for: .apply)
-                }
-                break
-            }
-            guard entry.index != gating.limit else {
-                containment.gate.heldEntry = entry
-                gating = containment.summary
-                break
-            }
-            _ = readBack.popFirst()
-            dispatched = entry.index
-            byteCount += entry.bytes.count
-            taken.append(entry)
+        let (entries, obstacle): ([LogEntry], ApplyQueue.Obstacle?) = applyQueue.take(
+            from: log.window, commit: core.commitIndex, gate: gating.limit,
+            maximumBytes: maximumBytes)
+        switch obstacle {
+        case .evicted(let index):
+            readLog(
+                from: index, through: min(core.commitIndex, log.window.first.previous), for: .apply)
+        case .held(let entry):
+            containment.gate.heldEntry = entry
+            gating = containment.summary
+        case nil: break
         }
-        return taken
+        return entries
     }
-
-    @inline(__always)
-    private var applyLimit: LogIndex { min(core.commitIndex, gating.limit) }
 
     /// Whether ``takeCommitted(maximumBytes:)`` would bring the state machine on: by what is at hand, or by asking
     /// for what has to be read back.
     @inline(__always)
     package var hasCommitted: Bool {
-        dispatched < applyLimit && (!readBack.isEmpty || !isReadingBack)
+        applyQueue.hasEntries(through: min(core.commitIndex, gating.limit))
     }
 
     /// Whether committed entries are on their way through the state machine: what became of a command may be known soon.
     @inline(__always)
-    var isApplying: Bool { applied < dispatched || hasCommitted }
+    var isApplying: Bool { applyQueue.hasDispatched || hasCommitted }
 
     /// An entry was applied.
     /// - Parameters:
@@ -290,15 +246,11 @@ extension Replica {
     package mutating func applied(
         _ entry: LogEntry, own: UInt64?, deadline: ClusterTime?, at now: Moment
     ) -> MachineVersion {
-        precondition(entry.index == applied.next, "applied \(entry.index) after \(applied)")
-        applied = entry.index
-        holdsReads = false
-        appliedTime = entry.time
-        machineDeadline = deadline
-        if entry.kind == .versions { noteVersions(entry) }
+        applyQueue.finish(entry, machineDeadline: deadline)
+        if entry.kind == .versions { versions.applied(entry) }
         if entry.kind == .configuration { noteRemoval(through: entry.index) }
         if let own { outbox.applied(through: own) }
         outbox.applied(term: entry.term)
-        return versions.machine
+        return versions.active.machine
     }
 }

@@ -82,7 +82,7 @@ extension Replica {
     /// Whether what makes the data grow is refused, see ``refusesGrowth(at:)``.
     @inline(never)
     package mutating func glanceAtRoom(at now: Moment) -> Bool {
-        guard isDiskFull || !fullMembers.isEmpty else { return false }
+        guard disks.isAnyFull else { return false }
         return refusesGrowth(at: now)
     }
 
@@ -99,7 +99,7 @@ extension Replica {
     /// Whether it has whole segments that hold nothing after an entry.
     @inline(never)
     package mutating func glanceAtSegments(before index: LogIndex) -> Bool {
-        map.firstNeeded(after: index) != nil
+        log.map.firstNeeded(after: index) != nil
     }
 
     /// Whether nothing that a client waits for is under way, see ``isQuiet``.
@@ -127,12 +127,12 @@ extension Replica {
     package mutating func glance() -> Glance {
         Glance(
             hardState: core.hardState, role: core.role, leader: core.leader,
-            handOverEnd: core.leadership?.transfer?.deadline, log: core.log, window: window,
+            handOverEnd: core.leadership?.transfer?.deadline, log: core.log, window: log.window,
             configuredAt: core.configurations.newest.index,
             commitIndex: core.commitIndex,
             durableIndex: core.durability.durableIndex,
-            isTermDurable: core.durability.isTermDurable, applied: applied,
-            progress: core.leadership?.progress ?? [], versionRise: versionRise,
-            hasReadsAwaitingTime: hasReadsAwaitingTime, knowsClusterTime: knowsClusterTime)
+            isTermDurable: core.durability.isTermDurable, applied: applyQueue.applied,
+            progress: core.leadership?.progress ?? [], versionRise: versions.survey.rise,
+            hasReadsAwaitingTime: hasReadsAwaitingTime, knowsClusterTime: timekeeper.isKnown)
     }
 }

@@ -18,7 +18,7 @@ extension Replica {
         _ token: UInt64, _ consistency: ReadConsistency = .linearizable,
         deadline: MonotonicTime? = nil, at now: Moment
     ) -> ReadAdmission {
-        if !holdsReads {
+        if !applyQueue.holdsReads {
             switch consistency {
             case .linearizable:
                 if reads.isEmpty, isCurrentByLease(at: now) {
@@ -39,8 +39,8 @@ extension Replica {
     /// Whether the state machine has all that a read of this moment has to see, and nobody needs to be asked.
     private func isCurrentByLease(at now: Moment) -> Bool {
         guard options.core.usesLeases, core.leaseEnd(at: now.monotonic) != nil else { return false }
-        let hasAllCommitted = core.hasCommittedInTerm && applied == core.commitIndex
-        return hasAllCommitted && clusterTime(at: now) <= settledTime
+        let hasAllCommitted = core.hasCommittedInTerm && applyQueue.applied == core.commitIndex
+        return hasAllCommitted && clusterTime(at: now) <= applyQueue.settledTime
     }
 
     /// How long ago the state here was the newest for certain; nil if that was never asked in this life.
@@ -51,10 +51,10 @@ extension Replica {
     /// Has all reads wait: a part of an entry is applied, or somebody reads the state machine in parts.
     ///
     /// Until an entry is reported as applied, or ``releaseHeldReads()`` is called.
-    package mutating func holdReads() { holdsReads = true }
+    package mutating func holdReads() { applyQueue.holdsReads = true }
 
     /// Nobody is at the state machine any more.
-    package mutating func releaseHeldReads() { holdsReads = false }
+    package mutating func releaseHeldReads() { applyQueue.holdsReads = false }
 
     /// Gives up a read that waits: nothing comes back.
     package mutating func withdrawRead(_ token: UInt64) { reads.withdraw(token) }
@@ -88,13 +88,14 @@ extension Replica {
     }
 
     /// Whether a read waits for nothing but that its leader's clock is caught up with.
-    package var hasReadsAwaitingTime: Bool { reads.awaitTime(appliedThrough: applied) }
+    package var hasReadsAwaitingTime: Bool { reads.awaitTime(appliedThrough: applyQueue.applied) }
 
     /// Hands out the reads that may be answered from the state machine as it is at the end of a turn. Not
     /// before: what is applied meanwhile may have been due already by the clock of a read's leader.
     mutating func releaseReads() {
-        guard !reads.isEmpty, !holdsReads else { return }
-        output.readable += reads.take(appliedThrough: applied, settled: settledTime)
+        guard !reads.isEmpty, !applyQueue.holdsReads else { return }
+        output.readable += reads.take(
+            appliedThrough: applyQueue.applied, settled: applyQueue.settledTime)
     }
 
     mutating func expireReads(at now: Moment) {

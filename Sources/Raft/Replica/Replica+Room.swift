@@ -5,49 +5,28 @@ extension Replica {
     /// Whether commands that make the data grow are not to be proposed: the leader's disk is full, or those of so many
     /// others that they may be all that is left of a majority.
     package func refusesGrowth(at now: Moment) -> Bool {
-        guard let leadership = core.leadership else {
-            return core.leader.map { fullMembers.contains($0) } ?? false
-        }
-        guard !isDiskFull, !fullMembers.isEmpty else { return isDiskFull }
-        return !core.configuration.quorumSatisfies { voter in
-            voter == member || hasRoom(voter, in: leadership, at: now)
-        }
-    }
-
-    /// Whether a follower that was heard of late has room on its disk.
-    private func hasRoom(_ voter: MemberID, in leadership: Leadership, at now: Moment) -> Bool {
-        guard !fullMembers.contains(voter), let place = leadership.position(of: voter) else {
-            return false
-        }
-        let silence = now.monotonic - leadership.progress[place].lastContact
-        return silence < options.core.electionTimeoutMaximum
+        disks.isAnyFull && disks.refusesGrowth(core, at: now.monotonic)
     }
 
     /// Hands leadership over to a member with room, if this one has none and a majority has.
     mutating func leaveToOneWithRoom(at now: Moment) {
-        guard isDiskFull, let leadership = core.leadership,
-            !transfers.contains(where: { $0.token == nil })
+        guard disks.isFull, core.leadership != nil, !transfers.contains(where: { $0.token == nil }),
+            let successor = disks.successor(core, at: now.monotonic)
         else { return }
-        let roomy = core.configuration.voters.filter { hasRoom($0, in: leadership, at: now) }
-        guard core.configuration.quorumSatisfies({ roomy.contains($0) }) else { return }
-        let successor = leadership.progress.filter { roomy.contains($0.member) }
-            .max { $0.match < $1.match }
-        if let successor { wantLeader(successor.member, for: nil, at: now) }
+        wantLeader(successor, for: nil, at: now)
     }
 
     /// What others are told: a leader speaks for the group, everybody else of its own disk.
     func isFull(at now: Moment) -> Bool {
-        core.role == .leader ? refusesGrowth(at: now) : isDiskFull
+        core.role == .leader ? refusesGrowth(at: now) : disks.isFull
     }
 
     /// Notes what a frame says of its sender.
     mutating func hear(_ header: FrameHeader, from peer: MemberID) {
-        guard header.isFull != fullMembers.contains(peer) else { return }
-        if header.isFull { return fullMembers.append(peer) }
-        fullMembers.removeAll { $0 == peer }
+        guard disks.heard(from: peer, isFull: header.isFull) else { return }
         // What has made room there may make some here, but only now: a majority with room lets the data grow again, and
         // beside the log that this brings no snapshot may ever fit.
-        if isDiskFull, applied > snapshots.local.pendingIndex { wantSnapshot() }
+        if disks.isFull, applyQueue.applied > snapshots.local.pendingIndex { wantSnapshot() }
     }
 }
 
@@ -63,7 +42,7 @@ extension Replica {
     /// tried, or that is long ago; and the one before the newest thrown away, with the log that it needs.
     /// - Returns: Whether there may be more room soon, see ``keptOnly(_:at:)``.
     mutating func makeRoom(at now: Moment) -> Bool {
-        snapshots.local.requestToReclaimSpace(applied: applied, at: now.monotonic)
+        snapshots.local.requestToReclaimSpace(applied: applyQueue.applied, at: now.monotonic)
         guard let newest = snapshots.local.candidateToKeepAlone else { return false }
         output.readerJobs.append(.snapshot(.keepOnly(newest)))
         return true

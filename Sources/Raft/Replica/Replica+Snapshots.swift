@@ -17,9 +17,9 @@ extension Replica {
     @inline(never)
     package mutating func glanceAtSnapshot() -> SnapshotNeed {
         if let step = snapshots.local.nextStep { return step }
-        guard !holdsReads else { return .nothing }
+        guard !applyQueue.holdsReads else { return .nothing }
         if snapshots.local.isRequested { return .begin }
-        guard applied > snapshotIndex else { return .nothing }
+        guard applyQueue.applied > snapshotIndex else { return .nothing }
         let isDue = snapshots.local.isDue(isSending: snapshots.sender.isSending, rank: rank)
         return isDue ? .begin : .nothing
     }
@@ -52,15 +52,16 @@ extension Replica {
 
     /// Begins a snapshot of the state machine as it is.
     private mutating func beginSnapshot(with part: CapturedPart) {
-        guard case .term(let term) = core.log.term(at: applied) else {
-            preconditionFailure("entry \(applied) was applied and is not in the log")
+        guard case .term(let term) = core.log.term(at: applyQueue.applied) else {
+            preconditionFailure("entry \(applyQueue.applied) was applied and is not in the log")
         }
-        let last = LogEnd(term: term, index: applied)
-        snapshots.local.begin(through: last, laterLogBytes: core.sizes.byteCount(after: applied))
-        let step = core.configurations.step(at: applied)
+        let last = LogEnd(term: term, index: applyQueue.applied)
+        snapshots.local.begin(
+            through: last, laterLogBytes: core.sizes.byteCount(after: applyQueue.applied))
+        let step = core.configurations.step(at: applyQueue.applied)
         let origin = Origin(
-            last: last, time: appliedTime, configuration: step.configuration,
-            configuredAt: step.index, versions: versions)
+            last: last, time: applyQueue.appliedTime, configuration: step.configuration,
+            configuredAt: step.index, versions: versions.active)
         let begin: LogReader.SnapshotStep =
             part.marks == nil ? .begin(origin, preamble: part.preamble) : .beginManifest(origin)
         output.readerJobs.append(.snapshot(.write(begin)))
@@ -107,12 +108,11 @@ extension Replica {
     /// Deletes the log segments that nobody needs, after all reads that were requested before.
     /// - Parameter index: Entries up to this are not needed.
     mutating func compactLog(through index: LogIndex, at now: Moment) {
-        guard let cut = map.firstNeeded(after: index),
+        guard let cut = log.map.firstNeeded(after: index),
             case .term(let term) = core.log.term(at: cut.last)
         else { return }
         step(.compacted(LogEnd(term: term, index: cut.last)), at: now)
-        map.remove(before: cut.segment)
-        output.readerJobs.append(.removeSegments(before: cut.segment))
+        output.readerJobs.append(log.removeSegments(before: cut.segment))
     }
 }
 
@@ -149,7 +149,7 @@ extension Replica {
             append(.tick, at: now)
             count += 1
         }
-        if applied >= request.needed, !snapshots.local.isInProgress { wantSnapshot() }
+        if applyQueue.applied >= request.needed, !snapshots.local.isInProgress { wantSnapshot() }
     }
 
     /// A leader sends snapshots to any member, and a follower to its halted leader.
@@ -271,7 +271,7 @@ extension Replica {
     /// Whether a snapshot takes the member further than its own log.
     func lacks(_ snapshot: Snapshot) -> Bool {
         let isStuck: Bool = containment.resolver != nil || currentStall != nil
-        return snapshot.last.index > (isStuck ? applied : core.commitIndex)
+        return snapshot.last.index > (isStuck ? applyQueue.applied : core.commitIndex)
     }
 
     /// The member that this one has asked for a snapshot in place of committed entries.

@@ -29,17 +29,6 @@ extension Replica {
         wantLeader(nil, for: nil, at: now)
     }
 
-    /// Hands leadership over if this member's disk is silent while those of a majority go on: it would hold commands up
-    /// as soon as too much waits for it.
-    ///
-    /// If all disks are slow, others commit something now and then before this one has done its part, but not often:
-    /// then another leader would be no better.
-    mutating func leaveSilentDisk(at now: Moment) {
-        guard commitsWithoutDisk >= 8 else { return }
-        commitsWithoutDisk = 0
-        handOver(at: now)
-    }
-
     /// Has another member lead; what comes of it is told in ``ReplicaOutput/transfers``.
     /// - Parameters:
     ///   - successor: Who is to lead; nil for whoever can soonest.

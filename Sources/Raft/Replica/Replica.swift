@@ -21,84 +21,29 @@ package struct Replica: Sendable {
     package let stream: StreamID
 
     package internal(set) var core: RaftCore
-    package internal(set) var window: LogWindow
-    var map: LogMap
+    package internal(set) var log: ReplicaLog
     var output = ReplicaOutput()
     /// The newest append message of the turn: the other followers mostly get the same.
     var lastAppend: EncodedAppend?
     var effects = Effects()
 
-    // On its way to disk.
-    var openJob: JobBuilder?
-    /// The tokens of the jobs handed out and not done.
-    var jobsUnderWay = Queue<UInt64>()
-    var snapshots: SnapshotState
-    /// Whether this member's disk has owed an answer for long, see ``leaveSilentDisk(at:)``.
-    package internal(set) var isDiskSilent = false
-    /// How often others have committed something since this member's disk last did its part.
-    var commitsWithoutDisk = 0
-    /// Whether this member's disk is full: who leads should rather be somebody else.
-    package internal(set) var isDiskFull = false
-    /// Whose disks are full, by their own word; of a leader's word see ``refusesGrowth(at:)``.
-    package internal(set) var fullMembers: [MemberID] = []
-
-    var marks: StateMarks
-    /// How far it has to come to have caught up, once that is known.
-    private var goal: LogIndex?
-
-    // Applying.
-    /// Entries handed out to be applied end here.
-    package internal(set) var dispatched: LogIndex = .zero
-    /// Entries reported as applied end here.
-    package internal(set) var applied: LogIndex = .zero
-    /// Whether what is to be read from the state machine waits, see ``holdReads()``.
-    var holdsReads = false
-    var readBack = Queue<LogEntry>()
-    var isReadingBack = false
-
-    // Commands.
+    // Commands and reads.
     var outbox = Outbox()
-    var nextSequence: UInt64 = 1
-    var admissions = Admissions()
-    /// Asked before commands that others forward get into the log.
-    let isCommand: CommandCheck
-    var forwarded = Queue<Forwarded>()
-    /// No entry is ever stamped with less.
-    package internal(set) var lastStamp: ClusterTime
-    /// When the state machine wants to be woken, as of ``applied``.
-    var machineDeadline: ClusterTime?
-    var lastTick = MonotonicTime.zero
-    /// All followers are told at once when this entry is committed, as somebody may wait for it there.
-    var awaitedEntry: LogIndex?
-    /// When they are told that the last entry is committed, unless another one has brought the news by then.
-    var announcementDeadline: MonotonicTime?
-
-    // Time.
-    var clock = ClusterClock()
-    /// Where this member's clock began when it last became leader.
-    package internal(set) var clockBeginning: ClusterClock.Beginning?
-    /// What is wrong with its clocks.
-    package internal(set) var clockAlarm: ClockAlarm?
-    var nextClockCheck = MonotonicTime.zero
-    /// The time of the entry at ``applied``.
-    var appliedTime = ClusterTime.zero
-
-    // Versions.
-    /// What this program can run.
-    package let abilities: Abilities
-    /// What is in force after ``applied``.
-    package internal(set) var versions: Versions
-    var survey = VersionSurvey()
-
-    // Reads.
+    var admissions: Admissions
+    var announcer: CommitAnnouncer = CommitAnnouncer()
+    var applyQueue: ApplyQueue
     var reads: PendingReads
 
-    // Leadership transfer.
+    // The group.
+    package internal(set) var timekeeper: Timekeeper
+    var versions: VersionTracker
+    var membership: MembershipState
     var transfers: [TransferCall] = []
 
-    // Members.
-    var membership: MembershipState
-
+    // Stored state.
+    var snapshots: SnapshotState
+    var disks: MemberDisks = MemberDisks()
+    var marks: StateMarks
     /// What other members have sent about values, until the member takes the news.
     var valueMessages: [(peer: MemberID, message: ValueMessage)] = []
 
@@ -108,13 +53,6 @@ package struct Replica: Sendable {
     /// nil if the member's driver records no crashes.
     var horizon: HorizonTracker?
 
-    /// Commands another member forwarded, admitted but not yet appended.
-    struct Forwarded: Sendable {
-        let member: MemberID
-        let count: Int
-        let bytes: [UInt8]
-    }
-
     /// An append message, and what it was made of.
     struct EncodedAppend: Sendable {
         let append: AppendHeader
@@ -122,14 +60,6 @@ package struct Replica: Sendable {
         let header: FrameHeader
         let head: [UInt8]
         let tail: [UInt8]
-    }
-
-    /// A log job that is still being put together.
-    struct JobBuilder {
-        var token: UInt64
-        var hardState: HardState
-        var truncateFrom: LogIndex?
-        var entries: [LogEntry]
     }
 
     /// A member as recovered from its storage.
@@ -154,23 +84,16 @@ package struct Replica: Sendable {
                 minimumLogBytes: options.snapshotLogBytes),
             sender: SnapshotSender(partBytes: options.snapshotPartBytes))
         membership = MembershipState(calls: MembershipCalls(incarnation: recovered.boot))
-        machineDeadline = recovered.state?.restored.deadline
-        self.isCommand = isCommand
+        admissions = Admissions(isCommand: isCommand)
         self.options = options
-        self.abilities = abilities
-        dispatched = origin.last.index
-        applied = origin.last.index
-        appliedTime = origin.time
-        versions = origin.versions
+        applyQueue = ApplyQueue(recovered)
+        versions = VersionTracker(abilities: abilities, active: origin.versions)
         marks = StateMarks(
             of: identity.member, every: options.stateCheckInterval, after: origin.time)
         stream = StreamID(member: identity.member, boot: recovered.boot)
-        map = recovered.map
         reads = PendingReads(boot: recovered.boot)
-        lastStamp = recovered.time
-        window = LogWindow(
-            first: LogIndex(recovered.lastIndex.rawValue - UInt64(recovered.tail.count)).next)
-        for entry in recovered.tail { window.append(entry) }
+        timekeeper = Timekeeper(lastStamp: recovered.time)
+        log = ReplicaLog(recovered)
         core = RaftCore(
             id: identity.member, configurations: recovered.configurations, options: options.core,
             hardState: recovered.hardState,
@@ -198,14 +121,12 @@ package struct Replica: Sendable {
     /// Whether it knows a leader and has applied all that was committed when it learned so.
     mutating func catchesUp() -> Bool {
         guard followsLeader else { return false }
-        let goal = goal ?? max(core.commitIndex, core.leaderCommit)
-        self.goal = goal
-        return applied >= goal
+        return applyQueue.catchesUp(with: max(core.commitIndex, core.leaderCommit))
     }
 
     /// Whether it knows a leader and has applied something of its term.
     var followsLeader: Bool {
-        core.leader != nil && core.log.term(at: applied) == .term(core.term)
+        core.leader != nil && core.log.term(at: applyQueue.applied) == .term(core.term)
     }
 
     /// Takes what is to be done.
@@ -221,9 +142,11 @@ package struct Replica: Sendable {
         if now.monotonic >= core.deadline { step(.deadlinePassed, at: now) }
         manageMembers(at: now)
         contain(at: now)
-        if isDiskSilent { leaveSilentDisk(at: now) }
+        if disks.takeTransferRequest() { handOver(at: now) }
         settleTransfers(at: now)
-        checkClocks(at: now)
+        if now.monotonic >= timekeeper.nextCheck {
+            timekeeper.checkClocks(core, options, at: now, events: &output.clockEvents)
+        }
         appendTickIfDue(at: now)
         raiseVersionIfAllCan(at: now)
         giveUpCommands(at: now)
@@ -233,15 +156,18 @@ package struct Replica: Sendable {
         releaseReads()
         expireReads(at: now)
         if snapshots.sender.isSending { sendSnapshotsAgain(at: now) }
-        if let due = announcementDeadline, now.monotonic >= due { announceCommit(at: now) }
-        closeJobIfLaneHasRoom()
+        if announcer.takeDue(at: now.monotonic) { announceCommit(at: now) }
+        let commit: LogIndex = min(core.commitIndex, core.log.lastIndex)
+        if let job = log.closeJob(commit: commit, limit: options.logJobsUnderWay) {
+            output.logJobs.append(job)
+        }
     }
 
     /// When ``endTurn(at:)`` has to be called at the latest.
     package func deadline(at now: Moment) -> MonotonicTime {
         var deadline = core.deadline
         if let other = commandDeadline(at: now) { deadline = min(deadline, other) }
-        if let other = announcementDeadline { deadline = min(deadline, other) }
+        if let other = announcer.deadline { deadline = min(deadline, other) }
         if let other = readDeadline { deadline = min(deadline, other) }
         if let other = tickDeadline(at: now) { deadline = min(deadline, other) }
         if let other = versionDeadline { deadline = min(deadline, other) }
@@ -265,11 +191,10 @@ extension Replica {
         if let event, let expected = core.objection(to: event) {
             throw DecodingFailure(expected, at: FrameHeader.length)
         }
-        try check(header, message, at: now)
-        let isFirstContact = clock.heard(
+        try timekeeper.check(header, message, hasLeader: core.leader != nil, at: now)
+        timekeeper.heard(
             header, from: frame.peer, at: now.monotonic,
             keeping: options.core.electionTimeoutMaximum)
-        if isFirstContact, clock.awaitsMajority { nextClockCheck = now.monotonic }
         hear(header, from: frame.peer)
         // There may be room for one answer only. Where a leader is known the other one would be a refusal.
         let isDismissedFirst = core.leader != nil
@@ -306,7 +231,7 @@ extension Replica {
         }
         if snapshots.sender.tracksContact { resumeSnapshot(to: frame.peer, at: now) }
         if frame.peer == core.leader, let time = header.clock {
-            clock.follow(time, at: now.monotonic)
+            timekeeper.follow(time, at: now.monotonic)
         }
     }
 
@@ -314,7 +239,7 @@ extension Replica {
     package mutating func connected(
         _ peer: MemberID, _ channel: Frame.Channel, at now: Moment
     ) {
-        survey.askAnew(peer)
+        versions.connectionChanged(peer)
         guard channel == .bulk else { return }
         step(.connected(peer), at: now)
         if peer == core.leader { sendAgain(after: 0, at: now) }
@@ -322,7 +247,7 @@ extension Replica {
 
     /// A member's connection to this one broke.
     package mutating func disconnected(_ peer: MemberID, at now: Moment) {
-        survey.askAnew(peer)
+        versions.connectionChanged(peer)
         step(.disconnected(peer), at: now)
     }
 

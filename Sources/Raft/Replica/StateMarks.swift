@@ -182,7 +182,7 @@ extension Replica {
         case .hash(let hash): note(StateMark(index: entry.index, hash: hash), at: now)
         case .frozen(let hash):
             // Until this program's newest version is active, other members may run a program with other types.
-            guard abilities.machine.upperBound <= versions.machine else { return }
+            guard !versions.hasNewerMachine else { return }
             marks.comparesEncodings = true
             output.readerJobs.append(.digest(entry.index, hash))
         }

@@ -111,7 +111,7 @@ final class GroupChecks: GroupPart {
     func checkClockStart(of member: SimulatedMember, in term: Term, _ moment: Moment) {
         guard let clock = member.replica?.glanceAtClock(at: moment) else { return }
         var isSet = false
-        switch member.replica?.clockBeginning {
+        switch member.replica?.timekeeper.beginning {
         case .wallClocks?, .log?:
             isSet = true
             mark(.timeSetByWallClocks)

@@ -66,7 +66,8 @@ extension SimulationRecorder {
         // Piece by piece: taking the replica out of its optional would copy all of it.
         guard member.isServing, let last = member.replica?.core.log.lastIndex,
             let durable = member.replica?.core.durability.durableIndex,
-            let commit = member.replica?.core.commitIndex, let applied = member.replica?.applied
+            let commit = member.replica?.core.commitIndex,
+            let applied = member.replica?.glance().applied
         else {
             lastProgress[member.position] = nil
             return

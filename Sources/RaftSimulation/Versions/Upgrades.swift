@@ -105,7 +105,7 @@ final class Upgrades: GroupPart {
     func checkVersionRise(_ rise: LogIndex?, by leader: SimulatedMember) {
         guard rise != leader.judgedRise else { return }
         leader.judgedRise = rise
-        guard let rise, let entry = leader.replica?.window.entry(at: rise),
+        guard let rise, let entry = leader.replica?.log.window.entry(at: rise),
             let version = try? entry.versions().machine
         else { return }
         // A crystal may be slow by a twentieth.

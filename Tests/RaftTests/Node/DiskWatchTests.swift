@@ -39,7 +39,7 @@ import Testing
     private func isHandingOver(after commits: Int) throws -> Bool {
         var leader = try HearingReplica.started(isLeader: true)
         leader.isDiskStuck = true
-        leader.replica.isDiskSilent = true
+        leader.replica.disks.isStalled = true
         for number in 1...8 {
             var batch = ProposalBatch()
             batch.append(Int64(1))

@@ -103,7 +103,7 @@ struct HearingReplica: ~Copyable {
             let snapshot = Snapshot(last: recovered.origin.last, byteCount: 100, checksum: 1)
             recovered.state = (snapshot, state)
         }
-        replica = Self.replica(recovered, replica.options, replica.abilities, at: now)
+        replica = Self.replica(recovered, replica.options, replica.versions.abilities, at: now)
     }
 
     /// Does the next jobs that the disk was given.

@@ -133,7 +133,7 @@ import Testing
             term: Term(1), stream: stream, position: 1, count: UInt32(batch.count),
             bytes: batch.stamped(stream: stream, first: 1)[0].bytes)
         try leader.hear(.forward(forward))
-        let entry = leader.replica.window.entry(at: LogIndex(2))
+        let entry = leader.replica.log.window.entry(at: LogIndex(2))
         return try CommandRecord.all(in: #require(entry)).map { $0.command != nil }
     }
 

@@ -19,7 +19,7 @@ import Testing
         let last = member.now.wall
         let state = Restored(deadline: ClusterTime(milliseconds: last.milliseconds + 1))
         try member.restart(restoring: state)
-        let settled = member.replica.settledTime
+        let settled = member.replica.applyQueue.settledTime
         #expect(settled == last)
     }
 

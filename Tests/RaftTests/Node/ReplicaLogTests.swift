@@ -25,7 +25,7 @@ import Testing
         follower.isDiskStuck = true
         for _ in 0..<2 { try hearCommand(&follower) }
         follower.write(1)
-        let window = follower.replica.window
+        let window = follower.replica.log.window
         #expect(window.first == LogIndex(3) && window.last == LogIndex(3))
     }
 

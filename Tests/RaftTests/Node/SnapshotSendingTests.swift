@@ -36,7 +36,7 @@ import Testing
     {
         var member = try HearingReplica.started(isLeader: false)
         apply(&member)
-        member.replica.isDiskFull = isFull
+        member.replica.disks.isFull = isFull
         var isTried: [Bool] = []
         for isOtherFull in [false, true, false] {
             var header = member.header
@@ -50,7 +50,7 @@ import Testing
     @Test func `are not tried again for that if one of all that is applied is under way`() throws {
         var member = try HearingReplica.started(isLeader: false)
         apply(&member)
-        member.replica.isDiskFull = true
+        member.replica.disks.isFull = true
         member.replica.addToSnapshot(whole)
         for isOtherFull in [true, false] {
             var header = member.header

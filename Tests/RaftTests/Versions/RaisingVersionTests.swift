@@ -39,14 +39,14 @@ import Testing
             for peer in HearingReplica.ids[1...] {
                 leader.replica.connected(peer, .control, at: leader.now)
                 let answer = VersionAnswer(
-                    term: Term(1), number: leader.replica.survey.number,
+                    term: Term(1), number: leader.replica.versions.survey.number,
                     abilities: Abilities(machine: 1...newest))
                 try leader.hear(.versionAnswer(answer), from: peer)
             }
             let last = leader.replica.core.log.lastIndex
             try leader.hear(.promise(.appendAccepted(AppendAccepted(term: Term(1), match: last))))
             apply(&leader)
-            let version = leader.replica.versions.machine
+            let version = leader.replica.versions.active.machine
             #expect(version == newest)
         }
     }

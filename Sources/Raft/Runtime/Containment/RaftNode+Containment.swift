@@ -26,7 +26,7 @@ extension RaftNode where Machine: ~Copyable {
     /// Access this property only on the event loop.
     public var machineVersion: MachineVersion? {
         precondition(eventLoop.isCurrent, "machineVersion was read outside the node's event loop")
-        return lane.member.replica?.versions.machine
+        return lane.member.replica?.versions.active.machine
     }
 
     /// Waits like ``ready()``, but not for an operator, who needs a running program to end a halt.

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Decides when a leader sends its commit index to all followers.
+///
+/// Followers normally learn of a commit with the next entry. If none comes, their watchers must not wait for a heartbeat.
+struct CommitAnnouncer: Sendable {
+    private var urgentEntry: LogIndex?
+    /// When to announce that the last entry is committed; nil if the followers know, or will with a newer entry.
+    private(set) var deadline: MonotonicTime?
+
+    /// A client that writes sequentially is back sooner, and so costs no extra message.
+    private static var delay: Interval { .milliseconds(2) }
+
+    /// Announces an entry's commit without delay. Reads wait for a tick, and commands for the first entry of a term.
+    mutating func expedite(_ index: LogIndex) { urgentEntry = index }
+
+    /// Cancels the delayed announcement, because a new entry carries the commit index.
+    mutating func entryAppended() { deadline = nil }
+
+    /// Returns whether to announce a new commit index now.
+    /// - Parameter isLast: Whether this member leads, and has no later entry.
+    mutating func committed(through index: LogIndex, isLast: Bool, at now: MonotonicTime) -> Bool {
+        guard let urgent = urgentEntry, urgent <= index else {
+            if isLast { deadline = now + Self.delay }
+            return false
+        }
+        (urgentEntry, deadline) = (nil, nil)
+        return true
+    }
+
+    /// Returns true once when the delayed announcement is due.
+    mutating func takeDue(at now: MonotonicTime) -> Bool {
+        guard let due = deadline, now >= due else { return false }
+        deadline = nil
+        return true
+    }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks which members' disks are full and whether this member's disk is stalled, and decides what follows from that.
+struct MemberDisks: Sendable {
+    /// True while this member's disk has not responded for a long time.
+    var isStalled: Bool = false
+    /// True while this member's disk is full.
+    var isFull: Bool = false
+    /// How often the commit index has passed this member's durable index since its last sync.
+    private var commitsWithoutSync: Int = 0
+    /// The peers whose last frame said that they are full. A leader says so for the whole group.
+    private var fullMembers: [MemberID] = []
+
+    var isAnyFull: Bool { isFull || !fullMembers.isEmpty }
+
+    mutating func committedWithoutSync() { commitsWithoutSync += 1 }
+
+    mutating func synced() { commitsWithoutSync = 0 }
+
+    /// Whether to transfer leadership because this disk is stalled while those of a majority work.
+    ///
+    /// If all disks are slow, the others rarely commit first, and another leader would be no better.
+    mutating func takeTransferRequest() -> Bool {
+        guard isStalled, commitsWithoutSync >= 8 else { return false }
+        commitsWithoutSync = 0
+        return true
+    }
+
+    /// Records what a frame says about its sender's disk.
+    /// - Returns: Whether the sender was full and has free space again.
+    mutating func heard(from peer: MemberID, isFull: Bool) -> Bool {
+        guard isFull != fullMembers.contains(peer) else { return false }
+        if isFull { fullMembers.append(peer) } else { fullMembers.removeAll { $0 == peer } }
+        return !isFull
+    }
+
+    /// See ``Replica/refusesGrowth(at:)``.
+    func refusesGrowth(_ core: RaftCore, at now: MonotonicTime) -> Bool {
+        guard core.leadership != nil else {
+            return core.leader.map { fullMembers.contains($0) } ?? false
+        }
+        guard !isFull, !fullMembers.isEmpty else { return isFull }
+        return !core.configuration.quorumSatisfies { $0 == core.id || hasSpace($0, core, at: now) }
+    }
+
+    /// The most up-to-date voter with free space; nil unless this member leads and a majority has free space.
+    func successor(_ core: RaftCore, at now: MonotonicTime) -> MemberID? {
+        let voters: [MemberID] = core.configuration.voters.filter { hasSpace($0, core, at: now) }
+        guard core.configuration.quorumSatisfies({ voters.contains($0) }) else { return nil }
+        return core.leadership?.progress.filter { voters.contains($0.member) }
+            .max { $0.match < $1.match }?.member
+    }
+
+    /// Whether a follower has responded recently and has free space.
+    private func hasSpace(_ voter: MemberID, _ core: RaftCore, at now: MonotonicTime) -> Bool {
+        guard !fullMembers.contains(voter), let leadership = core.leadership,
+            let index = leadership.position(of: voter)
+        else { return false }
+        return now - leadership.progress[index].lastContact < core.options.electionTimeoutMaximum
+    }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks where a replica's entries are: in memory, on their way to disk, or at a position on disk.
+package struct ReplicaLog: Sendable {
+    /// A log job that still collects writes.
+    private struct OpenJob: Sendable {
+        var token: UInt64
+        var hardState: HardState
+        var truncateFrom: LogIndex?
+        var entries: [LogEntry] = []
+    }
+
+    package private(set) var window: LogWindow
+    private(set) var map: LogMap
+    private var openJob: OpenJob?
+    /// The tokens of the jobs that are closed and not yet durable.
+    private var jobsInFlight: Queue<UInt64> = Queue()
+
+    init(_ recovered: RecoveredLog) {
+        map = recovered.map
+        window = LogWindow(
+            first: LogIndex(recovered.lastIndex.rawValue - UInt64(recovered.tail.count)).next)
+        for entry in recovered.tail { window.append(entry) }
+    }
+
+    mutating func append(_ entry: LogEntry) { window.append(entry) }
+
+    /// Removes entries from memory. A job truncates before it appends, so an open job that has entries is closed.
+    /// - Parameter commit: The commit index. It may already cover entries that replace those of the job.
+    /// - Returns: The job that was closed.
+    mutating func truncate(from index: LogIndex, commit: LogIndex) -> LogJob? {
+        defer { window.truncate(from: index) }
+        guard openJob?.entries.isEmpty == false else { return nil }
+        return closeJob(commit: min(commit, index.previous))
+    }
+
+    /// Adds a write to the open job. Its entries must be in memory.
+    mutating func write(_ request: PersistRequest) {
+        var job: OpenJob = openJob ?? OpenJob(token: request.token, hardState: request.hardState)
+        job.token = request.token
+        job.hardState = request.hardState
+        if let index = request.truncateFrom {
+            job.truncateFrom = min(index, job.truncateFrom ?? index)
+        }
+        job.entries.append(contentsOf: window.entries(request.appended))
+        openJob = job
+    }
+
+    /// Closes the open job, unless `limit` jobs are in flight. So even a long disk stall queues only a few jobs.
+    mutating func closeJob(commit: LogIndex, limit: Int = .max) -> LogJob? {
+        guard jobsInFlight.count < limit, let job = openJob else { return nil }
+        openJob = nil
+        jobsInFlight.append(job.token)
+        return LogJob(
+            sequence: job.token, hardState: job.hardState, truncateFrom: job.truncateFrom,
+            entries: job.entries, commit: commit)
+    }
+
+    /// Records that jobs are durable, and where their entries are.
+    mutating func finish(_ done: LogJobsDone) {
+        while let oldest = jobsInFlight.first, oldest <= done.through {
+            jobsInFlight.removeFirst(1)
+        }
+        for placement in done.placements { map.note(placement) }
+    }
+
+    /// Drops the oldest entries from memory while it holds more than `byteCount`, and returns the last one dropped.
+    mutating func evict(through index: LogIndex, keeping byteCount: Int) -> LogIndex? {
+        window.evict(through: index, keeping: byteCount)
+    }
+
+    /// Forgets the oldest segments, and returns the job that deletes their files.
+    mutating func removeSegments(before segment: UInt64) -> LogReader.Job {
+        map.remove(before: segment)
+        return .removeSegments(before: segment)
+    }
+}

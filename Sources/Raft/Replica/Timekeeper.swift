@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Keeps a replica's cluster time: it timestamps entries, paces ticks, and raises an alarm about wrong clocks.
+package struct Timekeeper: Sendable {
+    private var clock: ClusterClock = ClusterClock()
+    /// The latest timestamp in the log. No later entry gets an earlier one.
+    private(set) var lastStamp: ClusterTime
+    /// Where the clock began when this member last became leader.
+    package private(set) var beginning: ClusterClock.Beginning?
+    private(set) var alarm: ClockAlarm?
+    /// When ``checkClocks(_:_:at:events:)`` is due.
+    private(set) var nextCheck: MonotonicTime = .zero
+    private var lastTick: MonotonicTime = .zero
+
+    init(lastStamp: ClusterTime) { self.lastStamp = lastStamp }
+
+    /// Whether this incarnation has heard from a leader, or has led.
+    var isKnown: Bool { clock.isKnown }
+
+    /// This member's best estimate of cluster time.
+    func clusterTime(at now: Moment) -> ClusterTime {
+        max(lastStamp, clock.estimate(at: now.monotonic) ?? .zero)
+    }
+
+    /// The cluster time to tell other members; nil if it is not known.
+    func reading(at now: Moment) -> ClusterTime? {
+        clock.estimate(at: now.monotonic).map { max(lastStamp, $0) }
+    }
+
+    /// By how many milliseconds the wall clock is ahead of cluster time; nil if that is not known.
+    func wallClockOffset(at now: Moment) -> Int64? {
+        clock.estimate(at: now.monotonic).map { now.wall.milliseconds - $0.milliseconds }
+    }
+
+    /// Returns the timestamp for the next entry.
+    mutating func stamp(at now: Moment) -> ClusterTime {
+        lastStamp = clusterTime(at: now)
+        return lastStamp
+    }
+
+    mutating func appended(_ entry: LogEntry) { lastStamp = max(lastStamp, entry.time) }
+
+    /// Rejects a message with a time that is implausibly far ahead. Once accepted, it would stay in the log and expire data.
+    func check(
+        _ header: FrameHeader, _ message: WireMessage, hasLeader: Bool, at now: Moment
+    ) throws(DecodingFailure) {
+        var latest: ClusterTime = header.clock ?? .zero
+        if case .entries(_, let entries) = message, let last = entries.last {
+            latest = max(latest, last.time)
+        }
+        // A member without a leader may have been down for long, and have a clock that was never set.
+        let lead: Interval =
+            clock.isKnown && hasLeader ? .seconds(30 * 86_400) : .seconds(100 * 365 * 86_400)
+        let known: Int64 = max(clusterTime(at: now), now.wall).milliseconds
+        guard latest.milliseconds - known > Int64(lead.nanoseconds / 1_000_000) else { return }
+        throw DecodingFailure("a time near \(known), not \(latest)", at: 12)
+    }
+
+    /// Records the clocks in a peer's frame. A new peer may complete the majority that the clock waits for.
+    mutating func heard(
+        _ header: FrameHeader, from peer: MemberID, at now: MonotonicTime, keeping recent: Interval
+    ) {
+        let isFirstContact: Bool = clock.heard(header, from: peer, at: now, keeping: recent)
+        if isFirstContact, clock.awaitsMajority { nextCheck = now }
+    }
+
+    mutating func follow(_ time: ClusterTime, at now: MonotonicTime) { clock.follow(time, at: now) }
+
+    mutating func stepDown(at now: MonotonicTime) { clock.stopLeading(at: now) }
+
+    /// Starts a new leader's clock.
+    mutating func lead(
+        _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
+    ) {
+        let beginning: ClusterClock.Beginning = clock.lead(
+            after: lastStamp, at: now, recent: Self.recent(core), jumpLimit: options.clockJumpLimit)
+        self.beginning = beginning
+        if catchUp(core, options, at: now, &events) { return }
+        switch beginning {
+        case .own, .others: break
+        case .wallClocks: events.append(.setByWallClocks(clusterTime(at: now)))
+        case .log(let ahead): raise(.jumpRefused(milliseconds: ahead), &events)
+        }
+    }
+
+    /// Steers a leader's clock by the wall clocks, and raises or clears the alarm. It is due once a second.
+    mutating func checkClocks(
+        _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, events: inout [ClockEvent]
+    ) {
+        nextCheck = now.monotonic + .seconds(1)
+        _ = catchUp(core, options, at: now, &events)
+        if core.role == .leader {
+            let quorum: Int = Configuration.quorum(of: core.configuration.voters)
+            clock.discipline(at: now, quorum: quorum, recent: Self.recent(core))
+        }
+        guard let offset = wallClockOffset(at: now) else { return }
+        let limit: Int64 = Int64(options.clockAlarmOffset.nanoseconds / 1_000_000)
+        switch alarm {
+        case nil:
+            if abs(offset) > limit { raise(.wallClockIsOff(milliseconds: offset), &events) }
+        case .wallClockIsOff, .jumpRefused:
+            // The lower threshold keeps an offset near the limit from raising the alarm repeatedly.
+            guard abs(offset) <= limit / 2 else { return }
+            alarm = nil
+            events.append(.cleared)
+        }
+    }
+
+    /// Returns whether to append a tick for a timer now. Ticks are at least `interval` apart.
+    mutating func takeTick(for timer: ClusterTime, interval: Interval, at now: Moment) -> Bool {
+        guard clusterTime(at: now) >= timer, now.monotonic >= lastTick + interval else {
+            return false
+        }
+        lastTick = now.monotonic
+        return true
+    }
+
+    /// When the tick for a timer is due; nil if this member does not lead.
+    func nextTick(for timer: ClusterTime, interval: Interval, at now: Moment) -> MonotonicTime? {
+        clock.moment(showing: timer).map { max($0, now.monotonic, lastTick + interval) }
+    }
+
+    /// How long a peer's clock readings count. This covers the votes that have elected a leader.
+    private static func recent(_ core: RaftCore) -> Interval {
+        core.options.electionTimeoutMaximum * 2
+    }
+
+    /// Moves a new leader's clock past the jump limit if a majority's wall clocks agree.
+    /// - Returns: Whether the clock moved.
+    private mutating func catchUp(
+        _ core: RaftCore, _ options: ReplicaOptions, at now: Moment, _ events: inout [ClockEvent]
+    ) -> Bool {
+        guard !options.isClockJumpLimitExplicit,
+            clock.catchUp(
+                as: core.id, in: core.configuration, beyond: options.clockJumpLimit, at: now,
+                recent: Self.recent(core))
+        else { return false }
+        events.append(.setByWallClocks(clusterTime(at: now)))
+        return true
+    }
+
+    private mutating func raise(_ alarm: ClockAlarm, _ events: inout [ClockEvent]) {
+        self.alarm = alarm
+        events.append(.raised(alarm))
+    }
+}

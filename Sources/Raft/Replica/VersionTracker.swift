@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks the active versions, and decides when a leader raises them. ``VersionSurvey`` explains why that is safe.
+struct VersionTracker: Sendable {
+    /// What a leader does next to raise the versions.
+    enum Step {
+        case ask([MemberID], VersionQuestion)
+        /// The leader must append these versions, and report the entry with ``appended(at:)``.
+        case raise(Versions)
+    }
+
+    /// What this program can run.
+    let abilities: Abilities
+    /// The versions as of the last applied entry.
+    private(set) var active: Versions
+    private(set) var survey: VersionSurvey = VersionSurvey()
+
+    init(abilities: Abilities, active: Versions) {
+        self.abilities = abilities
+        self.active = active
+    }
+
+    /// Whether this program can run a newer machine version than the active one.
+    var hasNewerMachine: Bool { active.machine < abilities.machine.upperBound }
+
+    /// Whether this program can run newer versions, and this leader has no unapplied entry that raises them.
+    var canRise: Bool { abilities.newest.rises(above: active) && survey.rise == nil }
+
+    /// Discards the survey when a leadership begins or ends.
+    mutating func resetSurvey() { survey = VersionSurvey() }
+
+    /// Discards a peer's answer, because the peer may have restarted with another program.
+    mutating func connectionChanged(_ peer: MemberID) { survey.askAnew(peer) }
+
+    mutating func receive(_ answer: VersionAnswer, from peer: MemberID) {
+        survey.take(answer, from: peer)
+    }
+
+    /// Continues the survey of a leader that may raise the versions.
+    mutating func nextStep(_ core: RaftCore, at now: MonotonicTime) -> Step? {
+        if !survey.isOpen(at: now, limit: core.options.electionTimeoutMaximum) {
+            survey.begin(at: now)
+        }
+        let peers: [MemberID] = Self.peers(core)
+        if let newest = survey.newestCommon(own: abilities, others: peers),
+            newest.rises(above: active)
+        {
+            return .raise(newest)
+        }
+        guard now - survey.lastAsked >= Self.questionInterval(core) else { return nil }
+        survey.lastAsked = now
+        let question: VersionQuestion = VersionQuestion(term: core.term, number: survey.number)
+        return .ask(peers.filter { !survey.hasAnswered($0) }, question)
+    }
+
+    /// When to ask again; nil if all peers have answered.
+    func nextQuestion(_ core: RaftCore) -> MonotonicTime? {
+        guard !Self.peers(core).allSatisfy(survey.hasAnswered) else { return nil }
+        return survey.lastAsked + Self.questionInterval(core)
+    }
+
+    mutating func appended(at index: LogIndex) { survey.rise = index }
+
+    /// Activates the versions of an applied entry.
+    mutating func applied(_ entry: LogEntry) {
+        survey.rise = nil
+        // An entry that was applied can be decoded.
+        guard let risen = try? entry.versions(), risen.rises(above: active) else { return }
+        active = risen
+    }
+
+    private static func peers(_ core: RaftCore) -> [MemberID] {
+        core.configuration.members.map(\.id).filter { $0 != core.id }
+    }
+
+    /// Out of step with heartbeats, or a control queue with space for one frame would drop every question.
+    private static func questionInterval(_ core: RaftCore) -> Interval {
+        Interval(nanoseconds: core.options.heartbeatInterval.nanoseconds / 4 * 3)
+    }
+}
