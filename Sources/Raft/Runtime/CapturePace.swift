@@ -15,6 +15,8 @@ struct CapturePace {
         case rest(until: MonotonicTime)
     }
 
+    /// True from a capture's first slice until its last one, or until ``stop()``.
+    private(set) var isCapturing: Bool = false
     private var appliedBytes = 0
     private var writtenBytes = 0
     private var lastApplied: MonotonicTime?
@@ -57,6 +59,7 @@ struct CapturePace {
         idle: Interval
     ) {
         if isFirst { (appliedBytes, writtenBytes) = (0, 0) }
+        isCapturing = progress == .more
         writtenBytes += byteCount
         (lastSlice, idleAtLastSlice) = (now, idle)
         switch progress {
@@ -64,6 +67,16 @@ struct CapturePace {
         case .done: (hurriedCaptures, overruns) = (max(0, hurriedCaptures - 1), 0)
         case .overrun: (hurriedCaptures, overruns) = (16, overruns + 1)
         }
+    }
+
+    /// Notes that the member has given up the capture.
+    mutating func stop() { isCapturing = false }
+
+    /// Forgets the measurements of a discarded state machine. A capture still has to be stopped.
+    mutating func reset() {
+        let wasCapturing: Bool = isCapturing
+        self = CapturePace()
+        isCapturing = wasCapturing
     }
 
     /// Whether one that was overrun is to be tried again at once: until commands have waited for all of one.

@@ -13,6 +13,8 @@ struct EarlyRequests<Request: Sendable>: Sendable {
     private var byteCount = 0
     /// When the first of them has to be given up; nil if none waits.
     private(set) var deadline: MonotonicTime?
+    /// True if a request was kept since the last ``takeAll()``, even if it waits no more.
+    private(set) var hasKept: Bool = false
 
     /// Keeps a request for as long as its caller waits.
     /// - Parameters:
@@ -25,6 +27,7 @@ struct EarlyRequests<Request: Sendable>: Sendable {
     ) -> Bool {
         guard waiting.isEmpty || self.byteCount + byteCount <= limit else { return false }
         self.byteCount += byteCount
+        hasKept = true
         let deadline = deadline ?? MonotonicTime(nanoseconds: .max)
         waiting.append(
             Waiting(
@@ -55,7 +58,6 @@ struct EarlyRequests<Request: Sendable>: Sendable {
 
     /// Takes all, in the order in which they came.
     mutating func takeAll() -> [Request] {
-        guard !waiting.isEmpty else { return [] }
         defer { self = EarlyRequests() }
         return waiting.map(\.request)
     }

@@ -5,7 +5,7 @@ internal import SwiftRaftPlatform
 // What other threads hand in.
 extension NodeLane where Machine: ~Copyable {
     func takeInputs(at now: Moment) {
-        for report in takenReports {
+        for report in inbox.takenReports {
             switch report {
             case .log(let done):
                 precedence.answered()
@@ -17,30 +17,28 @@ extension NodeLane where Machine: ~Copyable {
                 member.inspector = recorder.watching(member.inspector)
                 containment.recorder = recorder
             case .values(let done): applier.finish(done, at: now)
-            case .reader(.snapshotLent(let bytes)): finishSnapshotRead(bytes)
+            case .reader(.snapshotLent(let bytes)):
+                disk.finishSnapshotRead(bytes, isServing: member.takesPart)
             case .reader(let done):
                 member.take(done, at: now)
-                if case .snapshotDamaged = done { finishSnapshotRead(nil) }
+                if case .snapshotDamaged = done {
+                    disk.finishSnapshotRead(nil, isServing: member.takesPart)
+                }
             }
         }
-        for event in takenArrivals { member.take(event, at: now) }
+        for event in inbox.takenArrivals { member.take(event, at: now) }
     }
 
     func takeRequests(at now: Moment) {
         if member.hasYetToServe {
-            for request in takenRequests { keep(request, at: now) }
+            for request in inbox.takenRequests { keep(request, at: now) }
             for request in early.takeOverdue(at: now.monotonic) {
                 refuse(request, .deadlineExceeded, .deadlineExceeded)
             }
             return
         }
-        if keepsRequests {
-            keepsRequests = false
-            for request in early.takeAll() { take(request, at: now) }
-        }
-        // Taken out, as commands that somebody else has too would be copied.
-        if takenRequests.count > 1 { takenRequests.reverse() }
-        while takenRequests.count > 0 { take(takenRequests.removeLast(), at: now) }
+        if early.hasKept { for request in early.takeAll() { take(request, at: now) } }
+        inbox.drainRequests { (request: consuming Request) in take(request, at: now) }
     }
 
     private func take(_ request: consuming Request, at now: Moment) {
@@ -56,18 +54,12 @@ extension NodeLane where Machine: ~Copyable {
         case .withdrawRead(let call): withdrawRead(call)
         case .status(let body):
             // What is told of the state has to be that of an index.
-            if applier.isHalfway { curious.append(body) } else { body(status(at: now)) }
+            if applier.isHalfway { observers.deferStatus(body) } else { body(status(at: now)) }
         case .watch(let watcher):
-            watchers.append(watcher)
-            isWatched = true
+            observers.add(watcher)
             if !applier.isHalfway { look(watcher.body) }
-        case .unwatch(let id):
-            watchers.removeAll { $0.id == id }
-            isWatched = !watchers.isEmpty
-        case .recordCommands:
-            guard !recordsCommands else { return }
-            recordsCommands = true
-            restartHistory()
+        case .unwatch(let id): observers.removeWatcher(id)
+        case .recordCommands: if lifecycle.startRecording() { restartHistory() }
         case .skipCommand(let position, let completion):
             do throws(SkipError) { try member.skipCommand(at: position, at: now) } catch {
                 return completion(.failure(error))
@@ -75,7 +67,7 @@ extension NodeLane where Machine: ~Copyable {
             containment.awaitSkip(completion)
         case .snapshot: member.replica?.wantSnapshot()
         case .scrub: member.requestScrub()
-        case .readSnapshot(let read): begin(read)
+        case .readSnapshot(let read): disk.submit(read, isServing: member.takesPart)
         case .transfer(let successor, let completion):
             transfer(to: successor, completion, at: now)
         case .changeMembers(let changes, let expected, let completion):
@@ -112,7 +104,6 @@ extension NodeLane where Machine: ~Copyable {
         else {
             return refuse(request, .overloaded, .overloaded)
         }
-        keepsRequests = true
     }
 
     /// About what a request without commands takes while it waits.
@@ -153,22 +144,22 @@ extension NodeLane where Machine: ~Copyable {
     private func read(
         _ consistency: ReadConsistency, _ patience: Patience, _ reader: Reader, at now: Moment
     ) {
-        guard patience.call?.begin(as: nextReader) ?? true else { return }
+        let token: UInt64 = readers.waiting.nextToken
+        guard patience.call?.begin(as: token) ?? true else { return }
         if let refusal = member.readRefusal { return reader.failure(refusal) }
         let admission = member.replica?.read(
-            nextReader, consistency, deadline: patience.deadline, at: now)
+            token, consistency, deadline: patience.deadline, at: now)
         switch admission {
         case .readable: answer(reader)
-        case .waits:
-            readers[nextReader] = reader
-            nextReader += 1
+        case .waits: readers.waiting.add(reader)
         case .overloaded, nil: reader.failure(.overloaded)
         }
     }
 
     /// Takes a read in between turns, unless it would get ahead of something.
     func readAtOnce(_ consistency: ReadConsistency, _ reader: Reader) {
-        guard !member.hasYetToServe, !member.hasActions, !keepsRequests, requests.count == 0 else {
+        guard !member.hasYetToServe, !member.hasActions, !early.hasKept, inbox.requests.count == 0
+        else {
             return request(.read(consistency, Patience(), reader))
         }
         read(consistency, Patience(), reader, at: moment)
@@ -176,9 +167,7 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func withdrawRead(_ call: any RevocableCall) {
-        guard let token = call.number, let reader = readers.removeValue(forKey: token) else {
-            return
-        }
+        guard let token = call.number, let reader = readers.waiting.remove(token) else { return }
         member.replica?.withdrawRead(token)
         reader.failure(.cancelled)
     }

@@ -23,10 +23,7 @@ extension NodeLane where Machine: ~Copyable {
         case .write(let job): submit(job)
         case .read(let job): submit(job)
         case .openReader(let identity):
-            let reader = LogReader(
-                fileSystem: fileSystem, identity: identity, options: logOptions,
-                values: valueDirectory)
-            readerLane = ReaderLane(reader, pools: diskPools) { done in self.report(.reader(done)) }
+            disk.startReader(as: identity) { self.report(.reader($0)) }
         case .begin(let origin, let state): begin(origin, state)
         case .discardState: discardState()
         case .rest(let state): applier.rest(on: state)
@@ -40,7 +37,7 @@ extension NodeLane where Machine: ~Copyable {
     private func startTransport(_ introduction: Introduction, _ peers: [Peer]) {
         do throws(RaftError) {
             try transport.start(as: introduction, peers: peers) { events in
-                if self.arrivals.append(contentsOf: events) { self.wake() }
+                if self.inbox.arrivals.append(contentsOf: events) { self.wake() }
             }
         } catch {
             member.couldNotStartTransport(error)
@@ -50,47 +47,41 @@ extension NodeLane where Machine: ~Copyable {
     /// Frees the state machine before another one is loaded.
     private func discardState() {
         applying.removeAll()
-        while let reader = reading.popFirst() { reader.failure(.unavailable) }
-        isBeingRead = false
-        capturePace = CapturePace()
-        discardedIndex = applier.index
+        while let reader = readers.dequeue() { reader.failure(.unavailable) }
+        capturePace.reset()
+        lifecycle.discard(at: applier.index)
         containment.recorder?.move(to: nil)
-        loadedIndex = nil
         applier = Applier(environment)
-        hasValueFiles = false
         // The log thread builds the next state, and the allocator would not give it this thread's free memory.
         ProcessMemory.giveBack()
     }
 
     /// Begins to take part, or begins again after ``discardState()``.
     private func begin(_ origin: Origin, _ state: (any RestoredState)?) {
-        discardedIndex = nil
+        lifecycle.beginLoading()
         if let state = state as? Restored<Machine> {
             applier = state.take()
         } else {
-            if valueDirectory.options != nil {
-                applier = Applier(environment, values: valueDirectory)
+            if disk.valueDirectory.options != nil {
+                applier = Applier(environment, values: disk.valueDirectory)
             }
             do throws(RaftError) { try applier.begin(at: origin) } catch {
                 return member.fail(error)
             }
         }
-        mayHaveLeftovers = true
-        hasValueFiles = applier.hasValueFiles
-        loadedIndex = applier.index
+        lifecycle.finishLoading(at: applier.index, hasValueFiles: applier.hasValueFiles)
         applier.cursor = containment.recorder?.cursor
         containment.recorder?.reached(applier.index)
-        if recordsCommands { restartHistory() }
-        for watcher in watchers { look(watcher.body) }
+        restartHistory()
+        for watcher in observers.watchers { look(watcher.body) }
     }
 
-    /// Records commands from the next entry that begins, if a state machine is loaded.
+    /// Records commands from the next entry that begins, if recording is on and a state machine is loaded.
     func restartHistory() {
-        guard let loadedIndex else { return }
+        let index: LogIndex = applier.isHalfway ? applier.index.next : applier.index
+        guard let reason = lifecycle.historyGap(through: index) else { return }
         applier.recordsCommands = true
-        let index = applier.isHalfway ? applier.index.next : applier.index
-        history.restart(
-            after: index, because: index == loadedIndex ? .replacedBySnapshot : .notRecorded)
+        history.restart(after: index, because: reason)
     }
 
     /// Shows the state to somebody who watches it.
@@ -99,13 +90,13 @@ extension NodeLane where Machine: ~Copyable {
     }
 
     private func submit(_ job: LogWriter.Job) {
-        guard logLane?.submit(job) != true else { return }
+        guard !disk.submit(job) else { return }
         member.fail(
             RaftError(.inputOutput, "65,536 log writes are waiting for the disk; check the disk"))
     }
 
     private func submit(_ job: LogReader.Job) {
-        guard readerLane?.submit(job) != true else { return }
+        guard !disk.submit(job) else { return }
         member.fail(
             RaftError(.inputOutput, "too many log reads are waiting for the disk; check the disk"))
     }
@@ -118,25 +109,21 @@ extension NodeLane where Machine: ~Copyable {
             submit(.perform(job))
             precedence.asked()
             // Not while catching up: a crash here belongs to no command, and would repeat at every start.
-            if hasValueFiles, member.isReady { applier.preload(job.entries) }
+            if lifecycle.hasValueFiles, member.isReady { applier.preload(job.entries) }
         }
         for job in output.readerJobs { submit(job) }
         for (sequences, reason) in output.rejected { pending.fail(sequences, .rejected(reason)) }
         for sequences in output.unknown { pending.fail(sequences, .outcomeUnknown) }
         if !output.rejected.isEmpty || !output.unknown.isEmpty { proposalTimes.forget() }
         if let peers = output.peers { transport.connect(to: peers) }
-        for (token, result) in output.transfers { transfers.removeValue(forKey: token)?(result) }
-        for (token, result) in output.memberships {
-            memberships.removeValue(forKey: token)?(result)
-        }
+        for (token, result) in output.transfers { transfers.remove(token)?(result) }
+        for (token, result) in output.memberships { memberships.remove(token)?(result) }
         for state in output.roleChanges { observe(.roleChanged(state)) }
         for event in output.clockEvents { observe(.clock(event)) }
         for token in output.readable {
-            if let reader = readers.removeValue(forKey: token) { answer(reader) }
+            if let reader = readers.waiting.remove(token) { answer(reader) }
         }
-        for (token, reason) in output.unreadable {
-            readers.removeValue(forKey: token)?.failure(reason)
-        }
+        for (token, reason) in output.unreadable { readers.waiting.remove(token)?.failure(reason) }
     }
 
     /// Has another member lead.
@@ -144,9 +131,8 @@ extension NodeLane where Machine: ~Copyable {
         to successor: MemberID?, _ completion: @escaping TransferCompletion, at now: Moment
     ) {
         do throws(TransferError) {
-            try member.transferLeadership(to: successor, for: nextTransfer, at: now)
-            transfers[nextTransfer] = completion
-            nextTransfer += 1
+            try member.transferLeadership(to: successor, for: transfers.nextToken, at: now)
+            transfers.add(completion)
         } catch {
             completion(.failure(error))
         }
@@ -158,9 +144,8 @@ extension NodeLane where Machine: ~Copyable {
         _ completion: @escaping MembershipCompletion, at now: Moment
     ) {
         do throws(MembershipError) {
-            try member.changeMembers(changes, after: expected, for: nextMembership, at: now)
-            memberships[nextMembership] = completion
-            nextMembership += 1
+            try member.changeMembers(changes, after: expected, for: memberships.nextToken, at: now)
+            memberships.add(completion)
         } catch {
             completion(.failure(error))
         }
@@ -168,9 +153,8 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Lets somebody read the state, or wait behind those who read it in parts.
     func answer(_ reader: Reader) {
-        if !isBeingRead, reads(reader) { return }
-        reading.append(reader)
-        isBeingRead = true
+        if !readers.holdsState, reads(reader) { return }
+        readers.enqueue(reader)
         member.replica?.holdReads()
     }
 
@@ -182,12 +166,11 @@ extension NodeLane where Machine: ~Copyable {
     /// Lets those who read the state in parts see more of it.
     /// - Returns: Whether they need it as it is.
     func goOnReading() -> Bool {
-        guard isBeingRead else { return false }
-        while let reader = reading.first {
+        guard readers.holdsState else { return false }
+        while let reader = readers.current {
             guard reads(reader) else { return true }
-            reading.removeFirst(1)
+            _ = readers.dequeue()
         }
-        isBeingRead = false
         member.replica?.releaseHeldReads()
         return false
     }
@@ -223,24 +206,25 @@ extension NodeLane where Machine: ~Copyable {
         } while !applying.isEmpty && time < start + Self.applyingNanoseconds
             && applyingWaits(at: now) == nil && !waitsForValues
         member.replica?.hasApplied(for: Interval(nanoseconds: time - start))
-        mayHaveLeftovers = true
+        lifecycle.mayHaveDeferredFrees = true
         if applier.isHalfway { member.replica?.holdReads() }
         return true
     }
 
-    var waitsForValues: Bool { hasValueFiles && applier.waitsForValues }
+    var waitsForValues: Bool { lifecycle.hasValueFiles && applier.waitsForValues }
 
     /// Evicts and compacts values, and starts the disk work that they need.
     func serveValues(at now: Moment) -> ValueWork {
-        let work: ValueWork = applier.serveValues(of: &member, isBeingRead: isBeingRead, at: now)
+        let work: ValueWork = applier.serveValues(
+            of: &member, isBeingRead: readers.holdsState, at: now)
         // Evictions leave memory to return, even if nothing has been applied.
-        if !applier.isHalfway, applier.machine.hasLeftovers { mayHaveLeftovers = true }
-        for job in work.jobs {
-            let lane: ValueLane =
-                valueLane ?? ValueLane(pools: diskPools) { self.report(.values($0)) }
-            valueLane = lane
-            lane.submit(job)
+        if !applier.isHalfway, applier.machine.hasLeftovers {
+            lifecycle.mayHaveDeferredFrees = true
         }
+        if !work.jobs.isEmpty, !disk.hasValueThreads {
+            disk.startValueThreads { self.report(.values($0)) }
+        }
+        for job in work.jobs { disk.submit(job) }
         if member.hasActions { carryOut(at: now) }
         return work
     }
@@ -271,12 +255,14 @@ extension NodeLane where Machine: ~Copyable {
             entry, own: result.outputs.last?.sequence, deadline: result.deadline,
             digest: { self.applier.digest(mayTakeLong: $0) }, at: now)
         if let recorded = result.recorded { history.append(recorded) }
-        if isWatched, !containment.hidesEntry { for watcher in watchers { look(watcher.body) } }
+        if observers.isWatched, !containment.hidesEntry {
+            for watcher in observers.watchers { look(watcher.body) }
+        }
         if let last = result.outputs.last {
             proposalTimes.ended(through: last.sequence, at: now.monotonic)
             pending.finish(result.outputs, at: entry.index)
         }
-        if !curious.isEmpty { tellCurious(status(at: now)) }
+        if observers.hasStatusRequests { answerStatusRequests(status(at: now)) }
     }
 
     /// Has some more of a snapshot written, if one is due or being taken.
@@ -288,7 +274,7 @@ extension NodeLane where Machine: ~Copyable {
             return nil
         }
         let need = member.snapshotNeed()
-        if need == .nothing, !isCapturing { return nil }
+        if need == .nothing, !capturePace.isCapturing { return nil }
         var end = monotonicTime
         if need == .part {
             let isUrgent = applier.machine.isCaptureUrgent || member.isShortOfRoom
@@ -304,12 +290,11 @@ extension NodeLane where Machine: ~Copyable {
             written = byteCount
             return byteCount >= Self.capturedBytes || monotonicTime >= end
         }
-        mayHaveLeftovers = true
+        lifecycle.mayHaveDeferredFrees = true
         guard let part else {
-            if need == .nothing { isCapturing = false }
+            if need == .nothing { capturePace.stop() }
             return nil
         }
-        isCapturing = part.progress == .more
         capturePace.wrote(
             written, isFirst: part.isFirst, part.progress, at: monotonicTime, idle: idleTime)
         member.replica?.addToSnapshot(part)
@@ -324,7 +309,7 @@ extension NodeLane where Machine: ~Copyable {
     /// Until when at most applying waits for the log or a capture; nil if it does not. Never within an entry: nobody could read.
     func applyingWaits(at now: Moment) -> MonotonicTime? {
         if let end = precedence.end { return end }
-        guard isCapturing, !applier.isHalfway else { return nil }
+        guard capturePace.isCapturing, !applier.isHalfway else { return nil }
         return capturePace.holdsCommands(
             at: now.monotonic, isUrgent: applier.machine.isCaptureUrgent)
     }
@@ -334,30 +319,19 @@ extension NodeLane where Machine: ~Copyable {
     /// How long a part of a snapshot may be.
     private static var capturedBytes: Int { 256 << 10 }
 
-    func tellCurious(_ status: NodeStatus) {
-        for body in curious { body(status) }
-        curious.removeAll()
+    func answerStatusRequests(_ status: NodeStatus) {
+        for body in observers.takeStatusRequests() { body(status) }
     }
 
     private func close(at now: Moment) {
         noteStatus(at: now)
         containment.recorder = nil
-        guard let logLane else { return member.closed(because: nil) }
-        let loop = loop
-        // The directory is given back when no lane of this node can write into it any more.
-        let stopLog: @Sendable () -> Void = {
-            logLane.stop { failure in
-                loop.perform {
-                    self.member.closed(because: failure)
-                    self.carryOut(at: self.moment)
-                }
+        guard disk.isStarted else { return member.closed(because: nil) }
+        disk.stop { [loop] failure in
+            loop.perform {
+                self.member.closed(because: failure)
+                self.carryOut(at: self.moment)
             }
         }
-        let stopReader: @Sendable () -> Void = { [readerLane] in
-            guard let readerLane else { return stopLog() }
-            readerLane.stop(onStopped: stopLog)
-        }
-        guard let valueLane else { return stopReader() }
-        valueLane.stop(onStopped: stopReader)
     }
 }

@@ -6,10 +6,10 @@ internal import SwiftRaftPlatform
 extension NodeLane where Machine: ~Copyable {
     func status(at now: Moment) -> NodeStatus {
         var status = member.status(
-            appliedIndex: discardedIndex ?? applier.index,
-            stateHash: discardedIndex == nil ? applier.stateHash : nil, at: now)
+            appliedIndex: lifecycle.discardedIndex ?? applier.index,
+            stateHash: lifecycle.discardedIndex == nil ? applier.stateHash : nil, at: now)
         status.proposalTimes = proposalTimes.histogram
-        status.logWriteTimes = logLane?.writeTimes ?? DurationHistogram()
+        status.logWriteTimes = disk.logWriteTimes
         status.turnTimes = turnTimes
         return status
     }

@@ -20,6 +20,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     typealias TransferCompletion = @Sendable (Result<MemberID, TransferError>) -> Void
     typealias MembershipCompletion =
         @Sendable (Result<MembershipOutcome, MembershipError>) -> Void
+    typealias Watcher = StateObservers<Machine>.Watcher
 
     /// What callers ask for.
     enum Request: Sendable {
@@ -47,90 +48,40 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     }
 
     let transport: any Transport
-    let fileSystem: any FileSystem
     let loop: EventLoop
-    /// The threads that a hosted node shares for its disk work; nil if the node starts its own.
-    let diskPools: DiskPools?
+    let disk: DiskWorkers
     let observe: @Sendable (NodeEvent) -> Void
     let environment: Machine.Environment
 
-    let requests = Mailbox<Request>()
-    let reports = Mailbox<LaneReport>()
-    let arrivals = Mailbox<TransportEvent>()
-    var takenRequests: [Request] = []
+    let inbox: NodeInbox<Request> = NodeInbox()
     var early = EarlyRequests<Request>()
-    /// Whether there are any: in generic code a look costs more than all else in a turn without.
-    var keepsRequests = false
-    var takenReports: [LaneReport] = []
-    var takenArrivals: [TransportEvent] = []
 
     var member: Member
     var applier: Applier<Machine>
+    var lifecycle: MachineLifecycle
     let containment: ContainmentDriver = ContainmentDriver()
-    /// The applied index of the discarded state machine, while its replacement is not loaded yet.
-    var discardedIndex: LogIndex?
-    /// The index at which the state machine was created or restored; nil while none is loaded.
-    var loadedIndex: LogIndex?
     /// The recently executed commands. Consumers read it from any thread.
     let history: CommandHistory
-    /// Whether executed commands are added to `history`. Once true, it stays true.
-    var recordsCommands: Bool
+    /// Entries handed out to be applied; of the first a part may be.
+    var applying = Queue<LogEntry>()
+    var capturePace = CapturePace()
+    var precedence = LogPrecedence()
+
+    // Callers.
+    var pending = ProposalCallers<Machine.Output>()
+    var readers: StateReaders<Reader> = StateReaders()
+    var observers: StateObservers<Machine> = StateObservers()
+    var transfers: CallTable<TransferCompletion> = CallTable()
+    var memberships: CallTable<MembershipCompletion> = CallTable()
+
     /// How long the node kept the loop busy, turn by turn.
     private(set) var turnTimes = DurationHistogram()
     var proposalTimes = ProposalTimes()
-    /// Whether the state is being written into a snapshot: see ``keepsRequests``.
-    var isCapturing = false
-    var capturePace = CapturePace()
-    /// Whether the state machine may have something left to do that no command waits for: see ``keepsRequests``.
-    var mayHaveLeftovers = true
-    /// Whether the state machine has value files: see ``keepsRequests``.
-    var hasValueFiles = false
-    var precedence = LogPrecedence()
-    var pending = ProposalCallers<Machine.Output>()
-    /// Entries handed out to be applied; of the first a part may be.
-    var applying = Queue<LogEntry>()
-    /// Those who read the state in parts, and whoever came after them: it stays as it is until they are done.
-    var reading = Queue<Reader>()
-    /// Whether there are any: see ``keepsRequests``.
-    var isBeingRead = false
-    /// Those who look at the state after every entry.
-    var watchers: [Watcher] = []
-    /// Whether there are any: see ``keepsRequests``.
-    var isWatched = false
-    /// Those who want to know how the node is doing when an entry is applied as a whole.
-    var curious: [@Sendable (NodeStatus) -> Void] = []
-    var readers: [UInt64: Reader] = [:]
-    var nextReader: UInt64 = 1
-    /// Parts of snapshots that are wanted; the first is being read.
-    var snapshotReads = Queue<SnapshotRead>()
-    /// Those who want another leader.
-    var transfers: [UInt64: TransferCompletion] = [:]
-    var nextTransfer: UInt64 = 1
-    /// Those who want other members.
-    var memberships: [UInt64: MembershipCompletion] = [:]
-    var nextMembership: UInt64 = 1
-
-    var logLane: LogLane?
-    var readerLane: ReaderLane?
-    /// nil until the value files have a job.
-    var valueLane: ValueLane?
-    let valueDirectory: ValueDirectory
-    let logOptions: WriteAheadLog.Options
     /// The loop's turn in which the node was called last.
     private var lastTurn: UInt64 = 0
-    private let hasEnded = Locked(false)
     /// How the node was doing when it ended.
     let lastStatus: Locked<NodeStatus>
     private var end: (@Sendable (RaftError?) -> Void)?
-
-    /// An observer of the state after every entry.
-    struct Watcher: Sendable {
-        /// Identifies a watcher that can be cancelled.
-        var id: ObjectIdentifier?
-        /// Called if the node stops while the watcher is registered.
-        var onStop: @Sendable () -> Void = {}
-        let body: RaftNode<Machine>.ReadBody
-    }
 
     struct Reader: Sendable {
         /// Returns whether it has seen enough.
@@ -145,16 +96,14 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         observe: @escaping @Sendable (NodeEvent) -> Void
     ) {
         self.transport = transport
-        self.fileSystem = fileSystem
         self.loop = loop
-        self.diskPools = diskPools
         self.observe = observe
-        valueDirectory = ValueDirectory(
+        let values: ValueDirectory = ValueDirectory(
             fileSystem, options: configuration.memoryBudget.map(ValueOptions.init))
         applier = Applier(environment)
         self.environment = environment
         history = CommandHistory(byteLimit: configuration.commandHistoryBytes)
-        recordsCommands = configuration.recordsCommandsFromStart
+        lifecycle = MachineLifecycle(recordsCommands: configuration.recordsCommandsFromStart)
         let configuration = configuration.fitting(fileSystem.space()?.capacity)
         lastStatus = Locked(
             NodeStatus(
@@ -164,7 +113,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
                 logBytes: 0, voters: [], learners: [], diskSilence: nil, clusterTime: .zero,
                 wallClockOffset: nil, clockAlarm: nil, machineVersion: nil,
                 machineVersions: Machine.machineVersions))
-        logOptions = WriteAheadLog.Options(configuration)
+        let logOptions: WriteAheadLog.Options = WriteAheadLog.Options(configuration)
+        disk = DiskWorkers(fileSystem, values: values, logOptions: logOptions, pools: diskPools)
         member = Member(
             configuration, abilities: applier.abilities,
             isCommand: Applier<Machine>.commandCheck, logOptions: logOptions,
@@ -175,16 +125,13 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
 
     /// Hands in a request; from any thread.
     func request(_ request: Request) {
-        if requests.append(request) { wake() }
-        // Either this sees the end, or the end sees the request.
-        if hasEnded.withLock({ $0 }) { refuseRequests() }
+        if inbox.requests.append(request) { wake() }
+        if inbox.isClosed { refuseRequests() }
     }
 
     /// Tells whoever asked too late; from any thread.
     func refuseRequests() {
-        var refused: [Request] = []
-        requests.swap(into: &refused)
-        for request in refused { refuse(request, .stopped, .stopped) }
+        for request in inbox.takeLateRequests() { refuse(request, .stopped, .stopped) }
     }
 
     func refuse(
@@ -207,7 +154,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     }
 
     func report(_ report: LaneReport) {
-        if reports.append(report) { wake() }
+        if inbox.reports.append(report) { wake() }
     }
 
     /// Has the loop call the node, after something was handed in; from any thread.
@@ -225,11 +172,10 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             member.configuration, tag: UInt32(truncatingIfNeeded: SystemRandom.uint64()),
             inquire: { [transport] in transport.inquire(at: $0, about: $1) },
             announce: { [transport] in transport.announce($0) })
-        logLane = LogLane(
-            fileSystem: fileSystem, configuration: member.configuration,
-            restore: Applier<Machine>.restoration(environment, values: valueDirectory),
-            copyGuard: copyGuard,
-            pools: diskPools
+        disk.startLog(
+            member.configuration,
+            restore: Applier<Machine>.restoration(environment, values: disk.valueDirectory),
+            copyGuard: copyGuard
         ) { self.report($0) }
         carryOut(at: moment)
     }
@@ -237,14 +183,12 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
     /// Ends the node: what clients wait for may finish first.
     func stop() {
         member.stop(at: moment)
-        if logLane != nil { carryOut(at: moment) }
+        if disk.isStarted { carryOut(at: moment) }
     }
 
     func turn(now: UInt64) -> Turn {
         lastTurn = loop.turnCount
-        reports.swap(into: &takenReports)
-        arrivals.swap(into: &takenArrivals)
-        requests.swap(into: &takenRequests)
+        inbox.takeBatch()
         // The clocks are read when all is there that is answered by them: a lease that has ended since a read was asked
         // for, because the process stood still, must not count.
         let now = moment
@@ -255,7 +199,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         member.endTurn(at: now)
         carryOut(at: now)
         precedence.decide(
-            isAwaited: !pending.isEmpty || !readers.isEmpty, at: now.monotonic)
+            isAwaited: !pending.isEmpty || !readers.waiting.isEmpty, at: now.monotonic)
         // What was applied may have resolved commands and freed the way for others.
         if !goOnReading(), applyingWaits(at: now) == nil, applySlice(at: now) {
             member.endTurn(at: now)
@@ -268,13 +212,15 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         }
         let nextCapture = capture(at: now)
         // Deferred work may move memory that a paused read points into.
-        if mayHaveLeftovers, !isBeingRead { mayHaveLeftovers = applier.clearLeftovers() }
+        if lifecycle.mayHaveDeferredFrees, !readers.holdsState {
+            lifecycle.mayHaveDeferredFrees = applier.clearLeftovers()
+        }
         let valueWork: ValueWork? =
-            hasValueFiles || member.hasValueMessages ? serveValues(at: now) : nil
+            lifecycle.hasValueFiles || member.hasValueMessages ? serveValues(at: now) : nil
         turnTimes.add(monotonicTime - now.monotonic)
         var deadline = member.nextDeadline(at: now)
         if let next = valueWork?.deadline { deadline = min(deadline ?? next, next) }
-        if keepsRequests, let first = early.deadline { deadline = min(deadline ?? first, first) }
+        if let first = early.deadline { deadline = min(deadline ?? first, first) }
         if let nextCapture { deadline = min(deadline ?? nextCapture, nextCapture) }
         let wait = applyingWaits(at: now)
         if let wait { deadline = min(deadline ?? wait, wait) }
@@ -282,19 +228,19 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         precedence.isApplyingBehind = mayApply
         return Turn(
             deadline: deadline?.nanoseconds,
-            again: mayHaveLeftovers || isBeingRead || mayApply || valueWork?.hasMore == true)
+            again: lifecycle.mayHaveDeferredFrees || readers.holdsState || mayApply
+                || valueWork?.hasMore == true)
     }
 
     func ended(_ error: RaftError?) {
         loop.remove(self)
-        hasEnded.withLock { $0 = true }
+        inbox.close()
         for request in early.takeAll() { refuse(request, .stopped, .stopped) }
         refuseRequests()
-        while let reader = reading.popFirst() { reader.failure(.stopped) }
-        while let read = snapshotReads.popFirst() { read.completion(nil) }
-        tellCurious(lastStatus.withLock { $0 })
-        for watcher in watchers { watcher.onStop() }
-        watchers = []
+        while let reader = readers.dequeue() { reader.failure(.stopped) }
+        disk.failSnapshotReads()
+        answerStatusRequests(lastStatus.withLock { $0 })
+        for watcher in observers.takeWatchers() { watcher.onStop() }
         history.finish()
         end?(error)
         end = nil

@@ -18,7 +18,7 @@ extension RaftNode where Machine: ~Copyable {
     public func backup(
         to path: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(BackupError) -> Backup {
-        let data: String = lane.fileSystem.location
+        let data: String = lane.disk.fileSystem.location
         let writer = try await writing { () throws(RaftError) in
             try BackupDestination.check(path, isOutside: data)
             return try BackupWriter(file: path)

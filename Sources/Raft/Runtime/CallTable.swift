@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Holds the callers that wait for a member's results, by the token that the member reports with each result.
+struct CallTable<Caller> {
+    private var callers: [UInt64: Caller] = [:]
+    /// The token that the next ``add(_:)`` uses. A token is added at most once.
+    private(set) var nextToken: UInt64 = 1
+
+    @inline(__always)
+    var isEmpty: Bool { callers.isEmpty }
+
+    @inline(__always)
+    mutating func add(_ caller: Caller) {
+        callers[nextToken] = caller
+        nextToken += 1
+    }
+
+    @inline(__always)
+    mutating func remove(_ token: UInt64) -> Caller? { callers.removeValue(forKey: token) }
+}
