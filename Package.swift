@@ -85,6 +85,9 @@ let package = Package(
         // The hash slots of Redis Cluster, for the store and its client.
         .target(name: "SwiftRaftSlots", path: "Sources/KeySlots", swiftSettings: strict),
 
+        // The line editor of kvcli's prompt. It knows nothing of Redis or the store.
+        .target(name: "SwiftRaftLineEditor", path: "Sources/LineEditor", swiftSettings: strict),
+
         // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.
         .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
         .target(
@@ -126,7 +129,7 @@ let package = Package(
             name: "kvcli",
             dependencies: [
                 "KVBackup", "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
-                "SwiftRaftPlatform",
+                "SwiftRaftPlatform", "SwiftRaftLineEditor",
                 "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],
             swiftSettings: common),
@@ -182,7 +185,7 @@ let package = Package(
             dependencies: [
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "SwiftRaftHTTP", "KVWeb",
                 "SwiftRaftLua", "Raft",
-                "RaftSimulation",
+                "RaftSimulation", "SwiftRaftLineEditor",
                 "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
                 "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
+import SwiftRaftLineEditor
 import SwiftRaftPlatform
 
 /// A person at a terminal who types commands, with what was typed on earlier days.
@@ -24,7 +25,7 @@ struct Keyboard {
         historyPath = environment["KVCLI_HISTORY"] ?? home
         let size = FileDescriptor.standardOutput.terminalSize
         editor = LineEditor(
-            .all, history: historyPath.map { History(file: $0) } ?? History(),
+            CommandTable.all, history: historyPath.map { History(file: $0) } ?? History(),
             columns: size.columns, rows: size.rows,
             hasColors: environment["NO_COLOR"] ?? "" == "")
     }
@@ -39,7 +40,7 @@ struct Keyboard {
             guard Console.write(editor.takeOutput(), to: .standardOutput) else { return nil }
             switch event {
             case .entered(let text):
-                for command in EnteredText(text).commands where editor.history.add(command) {
+                for command in EnteredText(text).commands where editor.remember(command) {
                     if let historyPath { History.store(command, in: historyPath) }
                 }
                 // As long as keys are taken one by one, Ctrl-C is one of them.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVStateMachine
+import SwiftRaftLineEditor
 import Testing
 
 @testable import kvcli

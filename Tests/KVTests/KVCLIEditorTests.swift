@@ -3,6 +3,7 @@
 import Raft
 import Testing
 
+@testable import SwiftRaftLineEditor
 @testable import kvcli
 
 /// An editor at a terminal, with somebody who types.
@@ -13,7 +14,8 @@ private struct Desk {
 
     init(_ history: [String] = [], columns: Int = 60, hasColors: Bool = true) {
         editor = LineEditor(
-            .all, history: History(history), columns: columns, rows: 10, hasColors: hasColors)
+            CommandTable.all, history: History(history), columns: columns, rows: 10,
+            hasColors: hasColors)
         screen = TerminalScreen(columns: columns)
         editor.begin("> ")
         screen.receive(editor.takeOutput())
@@ -221,17 +223,17 @@ private func control(_ letter: Character) -> String {
     }
 
     @Test func `passwords are neither kept nor shown`() {
-        var history = History()
+        var editor = LineEditor(CommandTable.all)
         for line in [
             "auth geheim", " AUTH default geheim", "hello 3 auth default geheim",
             "config set requirepass geheim", "AUTH \"ge\"heim", "", " ",
         ] {
-            let isKept = history.add(line)
+            let isKept = editor.remember(line)
             #expect(!isKept, "\(line)")
         }
-        let areKept = (history.add("set auth 1"), history.add("set auth 1"))
+        let areKept = (editor.remember("set auth 1"), editor.remember("set auth 1"))
         #expect(areKept == (true, false))
-        #expect(history.lines == ["set auth 1"])
+        #expect(editor.history.lines == ["set auth 1"])
         var desk = Desk()
         desk.type("auth geheim")
         #expect(desk.line == "> auth ******|")

@@ -2,9 +2,10 @@
 
 import KVStateMachine
 import RESP
+import SwiftRaftLineEditor
 
 /// The commands that can be typed, and what each takes.
-struct CommandTable {
+struct CommandTable: LineSyntax {
     let entries: [CommandForm]
 
     /// kvd's commands and those of the interactive prompt.
@@ -45,14 +46,6 @@ struct CommandTable {
         return hints.isEmpty ? "" : space + hints.joined(separator: "|")
     }
 
-    /// What a name that was begun can become.
-    struct Completion: Equatable {
-        /// What is certain to follow.
-        var text: String
-        /// What there is to choose from, if nothing more is certain.
-        var choices: [String] = []
-    }
-
     /// How the last word of a text may go on; nil if it is none of a command's name.
     func completion(of text: String) -> Completion? {
         guard var words = Self.words(of: text) else { return nil }
@@ -77,6 +70,24 @@ struct CommandTable {
         let added = isSmall || first == first.lowercased() ? String(more) : more.uppercased()
         if choices.count == 1 { return Completion(text: added + " ") }
         return Completion(text: added, choices: added.isEmpty ? choices.sorted() : [])
+    }
+
+    func list(_ choices: [String], width: Int) -> String { Table.columns(choices, width: width) }
+
+    func openQuote(in text: String) -> Character? { EnteredText(text).openQuote }
+
+    func isSecret(_ line: String) -> Bool {
+        // A line with unbalanced quotes is split at white space.
+        let words =
+            InlineArguments.split(Array(line.utf8))?.map { String(decoding: $0, as: UTF8.self) }
+            ?? line.split(whereSeparator: \.isWhitespace).map(String.init)
+        let names = words.map { $0.uppercased() }
+        return switch names.first {
+        case "AUTH", "ACL": true
+        case "HELLO", "MIGRATE": names.contains { $0 == "AUTH" || $0 == "AUTH2" }
+        case "CONFIG", "SENTINEL": names.contains { $0.contains("PASS") || $0.hasSuffix("AUTH") }
+        default: false
+        }
     }
 
     /// What is to be said of a command; nil if there is none of that name.

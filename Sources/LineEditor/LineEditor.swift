@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Edits a command at a terminal, without any I/O: bytes of keys in, bytes for the screen out.
-struct LineEditor {
-    enum Event: Equatable {
+package struct LineEditor {
+    package enum Event: Equatable {
         /// One command, or several lines of them.
         case entered(String)
         /// Nothing of what was typed is wanted.
@@ -22,8 +22,8 @@ struct LineEditor {
         let line: EditedLine
     }
 
-    var history: History
-    private let commands: CommandTable
+    private(set) var history: History
+    private let syntax: any LineSyntax
     private var keys = KeyReader()
     private var screen: EditorScreen
     private var prompt = ""
@@ -34,37 +34,37 @@ struct LineEditor {
     private var cut = ""
     private var output = ""
 
-    init(
-        _ commands: CommandTable, history: History = History(), columns: Int = 80, rows: Int = 24,
+    package init(
+        _ syntax: any LineSyntax, history: History = History(), columns: Int = 80, rows: Int = 24,
         hasColors: Bool = true
     ) {
-        self.commands = commands
+        self.syntax = syntax
         self.history = history
         screen = EditorScreen(columns: columns, rows: rows, hasColors: hasColors)
     }
 
     /// What is to be sent to the terminal.
-    mutating func takeOutput() -> String {
+    package mutating func takeOutput() -> String {
         defer { output = "" }
         return output
     }
 
     /// Begins a line, or with the same prompt goes on with the one that was left.
-    mutating func begin(_ prompt: String) {
+    package mutating func begin(_ prompt: String) {
         self.prompt = prompt
         screen.begin()
         show()
     }
 
-    mutating func receive(_ bytes: [UInt8]) { keys.append(bytes) }
+    package mutating func receive(_ bytes: [UInt8]) { keys.append(bytes) }
 
-    mutating func resize(columns: Int, rows: Int) {
+    package mutating func resize(columns: Int, rows: Int) {
         screen.resize(columns: columns, rows: rows)
         show()
     }
 
     /// What came of the keys; nil when all are done with. After an event, ``begin(_:)`` comes next.
-    mutating func next() -> Event? {
+    package mutating func next() -> Event? {
         var hasChanged = false
         while let key = keys.next() {
             hasChanged = true
@@ -126,7 +126,7 @@ struct LineEditor {
 
     private mutating func enter() -> Event? {
         let text = line.text
-        guard EnteredText(text).openQuote == nil else {
+        guard syntax.openQuote(in: text) == nil else {
             line = EditedLine(text + "\n")
             return nil
         }
@@ -135,6 +135,11 @@ struct LineEditor {
     }
 
     // MARK: History
+
+    /// Adds a line to the history, unless it is secret, blank or a repeat. Returns whether it was added.
+    package mutating func remember(_ line: String) -> Bool {
+        !syntax.isSecret(line) && history.add(line)
+    }
 
     private mutating func recall(_ step: Int) {
         let place = (recalled?.place ?? history.lines.count) + step
@@ -179,13 +184,13 @@ struct LineEditor {
     // MARK: Completion
 
     private mutating func complete() {
-        guard let completion = commands.completion(of: line.before) else {
+        guard let completion = syntax.completion(of: line.before) else {
             return output.append("\u{7}")
         }
         line.insert(completion.text)
         guard !completion.choices.isEmpty else { return }
         leave()
-        output += Table.columns(completion.choices, width: screen.columns)
+        output += syntax.list(completion.choices, width: screen.columns)
     }
 
     // MARK: The screen
@@ -198,13 +203,13 @@ struct LineEditor {
         var picture = EditorScreen.Picture(prompt: prompt, line: line)
         if let search {
             picture.prompt = "(reverse-i-search)`\(search.text)': "
-        } else if History.isSecret(line.text) {
+        } else if syntax.isSecret(line.text) {
             picture.line = hidden
         } else if line.after.isEmpty {
-            picture.hint = commands.hint(for: line.before)
+            picture.hint = syntax.hint(for: line.before)
         }
         if line.text.contains(where: \.isNewline) {
-            let mark = (EnteredText(line.text).openQuote.map(String.init) ?? "-") + "> "
+            let mark = (syntax.openQuote(in: line.text).map(String.init) ?? "-") + "> "
             let space = max(0, picture.prompt.count - mark.count)
             picture.nextPrompt = String(repeating: " ", count: space) + mark
         }
