@@ -2,6 +2,7 @@
 
 internal import RESP
 internal import Raft
+internal import SwiftRaftSlots
 
 /// A Sentinel or Cluster request whose reply depends on who leads.
 enum LeaderQuestion {
@@ -16,7 +17,6 @@ enum LeaderQuestion {
 struct Topology {
     /// The name by which Sentinel clients ask for the cluster.
     static let masterName = "kvd"
-    private static let lastSlot = 16_383
 
     /// The members whose addresses are known. The leader comes first or, without one, the local member.
     let members: [MemberPlace]
@@ -74,10 +74,25 @@ struct Topology {
                 fields(of: member, as: "sentinel", at: address(of: member, for: view))
             }
             writer.append(others, to: &out)
-        case .slots: answerSlots(nodes(for: view), writer, to: &out)
-        case .shards: answerShards(nodes(for: view), writer, to: &out)
-        case .nodes: writer.verbatim(nodes(for: view).map(line).joined(), to: &out)
+        case .slots: writer.append(nodes(for: view).slots, to: &out)
+        case .shards: writer.append(nodes(for: view).shards, to: &out)
+        case .nodes: writer.verbatim(nodes(for: view).lines, to: &out)
         }
+    }
+
+    /// The first member is the master of all slots, and is never listed as failed.
+    private func nodes(for view: ClientView) -> ClusterNodes {
+        let nodes: [ClusterNodes.Node] = members.enumerated().map { position, member in
+            let isMaster: Bool = position == 0
+            let at: HostAndPort = isMaster ? member.clientAddress : address(of: member, for: view)
+            var place: MemberPlace = MemberPlace(id: member.id, host: at.host, port: at.port)
+            place.isDown = !isMaster && member.isDown
+            return ClusterNodes.Node(
+                place: place, slots: isMaster ? [KeySlot.all] : [],
+                master: isMaster ? nil : members[0].id)
+        }
+        return ClusterNodes(
+            nodes: nodes, local: local, cluster: cluster, epoch: "\(term)", isSharded: false)
     }
 
     private func address(of member: MemberPlace, for view: ClientView) -> HostAndPort {
@@ -117,81 +132,6 @@ extension Topology {
             ("num-slaves", "\(members.count - 1)"),
             ("num-other-sentinels", "\(members.count - 1)"), ("quorum", "\(quorum)"),
         ]
-    }
-}
-
-// Replies to CLUSTER.
-extension Topology {
-    /// A member as the replies to `CLUSTER` describe it.
-    private struct Node {
-        let id: MemberID
-        let address: HostAndPort
-        let isMaster: Bool
-        let isDown: Bool
-    }
-
-    private func nodes(for view: ClientView) -> [Node] {
-        members.enumerated().map { position, member in
-            let isMaster = position == 0
-            return Node(
-                id: member.id,
-                address: isMaster ? member.clientAddress : address(of: member, for: view),
-                isMaster: isMaster, isDown: !isMaster && member.isDown)
-        }
-    }
-
-    /// A line of `CLUSTER NODES`.
-    private func line(of node: Node) -> String {
-        var flags = node.id == local ? ["myself"] : []
-        flags.append(node.isMaster ? "master" : "slave")
-        if node.isDown { flags.append("fail") }
-        let words = [
-            name(of: node.id), node.address.name + "@0", flags.joined(separator: ","),
-            node.isMaster ? "-" : name(of: members[0].id), "0 0 \(term)",
-            node.isDown ? "disconnected" : "connected",
-        ]
-        return words.joined(separator: " ") + (node.isMaster ? " 0-\(Self.lastSlot)\n" : "\n")
-    }
-
-    private func answerSlots(_ nodes: [Node], _ writer: ReplyWriter, to out: inout [UInt8]) {
-        // This reply has no field for health, so it omits failed replicas, as Redis does.
-        let nodes = nodes.filter { !$0.isDown }
-        guard !nodes.isEmpty else { return writer.beginArray(0, to: &out) }
-        writer.beginArray(1, to: &out)
-        writer.beginArray(2 + nodes.count, to: &out)
-        writer.integer(0, to: &out)
-        writer.integer(Int64(Self.lastSlot), to: &out)
-        for node in nodes {
-            writer.beginArray(4, to: &out)
-            writer.bulk(node.address.host, to: &out)
-            writer.integer(Int64(node.address.port), to: &out)
-            writer.bulk(name(of: node.id), to: &out)
-            writer.beginArray(0, to: &out)
-        }
-    }
-
-    private func answerShards(_ nodes: [Node], _ writer: ReplyWriter, to out: inout [UInt8]) {
-        writer.beginArray(1, to: &out)
-        writer.beginMap(2, to: &out)
-        writer.bulk("slots", to: &out)
-        writer.beginArray(2, to: &out)
-        writer.integer(0, to: &out)
-        writer.integer(Int64(Self.lastSlot), to: &out)
-        writer.bulk("nodes", to: &out)
-        writer.beginArray(nodes.count, to: &out)
-        for node in nodes {
-            writer.beginMap(6, to: &out)
-            writer.bulk("port", to: &out)
-            writer.integer(Int64(node.address.port), to: &out)
-            for (name, value) in [
-                ("id", name(of: node.id)), ("ip", node.address.host),
-                ("endpoint", node.address.host), ("role", node.isMaster ? "master" : "replica"),
-                ("health", node.isDown ? "fail" : "online"),
-            ] {
-                writer.bulk(name, to: &out)
-                writer.bulk(value, to: &out)
-            }
-        }
     }
 }
 

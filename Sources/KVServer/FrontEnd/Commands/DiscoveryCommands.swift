@@ -69,8 +69,8 @@ enum DiscoveryCommands {
             router.layout.noteTopology(connection.context.view.ledSlots)
         }
         switch (word, arguments.count) {
-        case ("slots", 2): return answer(\.slots)
-        case ("shards", 2): return answer(\.shards)
+        case ("slots", 2): return answer(\.list.slots)
+        case ("shards", 2): return answer(\.list.shards)
         case ("myshardid", 2): return answer(\.shardID)
         case ("links", 2): return answer(\.links)
         case ("replicas", 3), ("slaves", 3):
@@ -78,7 +78,7 @@ enum DiscoveryCommands {
         case ("count-failure-reports", 3):
             return answer { $0.failureReports(about: arguments.string(at: 2)) }
         case ("nodes", 2):
-            return connection.answer { $0.verbatim(ClusterTopology(table).lines, to: &$1) }
+            return connection.answer { $0.verbatim(ClusterTopology(table).list.lines, to: &$1) }
         case ("info", 2):
             return connection.answer { $0.verbatim(ClusterTopology(table).info, to: &$1) }
         case ("countkeysinslot", 3), ("getkeysinslot", 4):

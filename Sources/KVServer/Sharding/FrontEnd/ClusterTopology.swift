@@ -9,18 +9,12 @@ internal import Raft
 /// In Redis, a node is either a master or a replica. So a node that leads groups is the master of their slots, and any
 /// other node is listed as the replica of a master.
 struct ClusterTopology {
-    private struct Node {
-        var place: MemberPlace
-        var slots: [SlotRange] = []
-        var master: MemberID?
-    }
-
     private let table: RoutingTable
-    private var nodes: [Node]
+    let list: ClusterNodes
 
     init(_ table: RoutingTable) {
         self.table = table
-        nodes = table.places.map { Node(place: $0) }
+        var nodes: [ClusterNodes.Node] = table.places.map { ClusterNodes.Node(place: $0) }
         var masters: [GroupNumber: MemberID] = [:]
         for group in table.groups where group.digest != nil {
             masters[group.id] = table.master(of: group.id)?.id
@@ -48,67 +42,31 @@ struct ClusterTopology {
             }
             nodes[index].master = own.flatMap { masters[$0.id] } ?? anyMaster
         }
+        list = ClusterNodes(
+            nodes: nodes, local: table.node, cluster: table.cluster, epoch: "\(table.map.lastMove)",
+            isSharded: true)
     }
-
-    /// `CLUSTER SLOTS`
-    var slots: KVReply {
-        let ranges = nodes.flatMap { node in node.slots.map { (slots: $0, node: node) } }
-        return .array(
-            ranges.sorted { $0.slots.lowerBound < $1.slots.lowerBound }.map { slots, master in
-                let members: [Node] = [master] + replicas(of: master).filter { !$0.place.isDown }
-                return .array(
-                    Self.bounds(slots)
-                        + members.map {
-                            .array([
-                                .text($0.place.host), .number($0.place.port),
-                                .text(name($0.place.id)), .array([]),
-                            ])
-                        })
-            })
-    }
-
-    /// `CLUSTER SHARDS`
-    var shards: KVReply {
-        .array(
-            nodes.filter { $0.master == nil }.map { master in
-                let members: [KVReply] = ([master] + replicas(of: master)).map { node in
-                    .map([
-                        "id": .text(name(node.place.id)), "port": .number(node.place.port),
-                        "ip": .text(node.place.host), "endpoint": .text(node.place.host),
-                        "role": .text(node.master == nil ? "master" : "replica"),
-                        "replication-offset": .integer(0),
-                        "health": .text(node.place.isDown ? "fail" : "online"),
-                    ])
-                }
-                return .map([
-                    "slots": .array(master.slots.flatMap(Self.bounds)), "nodes": .array(members),
-                ])
-            })
-    }
-
-    /// `CLUSTER NODES`
-    var lines: String { nodes.map { line(of: $0) + "\n" }.joined() }
 
     /// `CLUSTER REPLICAS`
     func replicaLines(of name: String) -> KVReply {
-        guard let master = nodes.first(where: { self.name($0.place.id) == name }) else {
+        guard let master = list.nodes.first(where: { list.name($0.place.id) == name }) else {
             return Self.unknown(name)
         }
         guard master.master == nil else {
             return .error(KVError("ERR The specified node is not a master"))
         }
-        return .array(replicas(of: master).map { .text(line(of: $0)) })
+        return .array(list.replicas(of: master).map { .text(list.line(of: $0)) })
     }
 
     /// `CLUSTER COUNT-FAILURE-REPORTS`
     func failureReports(about name: String) -> KVReply {
-        nodes.first { self.name($0.place.id) == name }.map { .number($0.place.isDown ? 1 : 0) }
+        list.nodes.first { list.name($0.place.id) == name }.map { .number($0.place.isDown ? 1 : 0) }
             ?? Self.unknown(name)
     }
 
     /// `CLUSTER MYSHARDID`. A master and the nodes that are listed as its replicas have the same one.
     var shardID: KVReply {
-        .text(name(nodes.first { $0.place.id == table.node }?.master ?? table.node))
+        .text(list.name(list.nodes.first { $0.place.id == table.node }?.master ?? table.node))
     }
 
     /// `CLUSTER LINKS`. kvd has no figures on the age and the buffers of a connection.
@@ -117,7 +75,7 @@ struct ClusterTopology {
             table.places.filter { $0.id != table.node && !$0.isDown }.flatMap { place in
                 ["to", "from"].map { direction -> KVReply in
                     .map([
-                        "direction": .text(direction), "node": .text(name(place.id)),
+                        "direction": .text(direction), "node": .text(list.name(place.id)),
                         "create-time": .integer(0),
                         "events": .text("r"), "send-buffer-allocated": .integer(0),
                         "send-buffer-used": .integer(0),
@@ -128,18 +86,17 @@ struct ClusterTopology {
 
     /// `ROLE` and `INFO replication`. Clients `WAIT` for the listed replicas, so there are no more than a group has.
     func role(offset: UInt64) -> ReplicationRole {
-        guard let own = nodes.first(where: { $0.place.id == table.node }) else {
+        guard let own = list.nodes.first(where: { $0.place.id == table.node }) else {
             return .master(offset: offset, replicas: [])
         }
         if let master = table.place(of: own.master) {
             return .replica(
                 offset: offset, master: master.clientAddress, isConnected: !master.isDown)
         }
-        let listed: ArraySlice<Node> = replicas(of: own).filter { !$0.place.isDown }.prefix(
-            table.map.replicaCount - 1)
+        let healthy: [ClusterNodes.Node] = list.replicas(of: own).filter { !$0.place.isDown }
         return .master(
             offset: offset,
-            replicas: listed.map {
+            replicas: healthy.prefix(table.map.replicaCount - 1).map {
                 ReplicationRole.Replica(address: $0.place.clientAddress, offset: offset)
             })
     }
@@ -147,19 +104,6 @@ struct ClusterTopology {
     private static func unknown(_ name: String) -> KVReply {
         .error(
             KVError("ERR Unknown node \(name.prefix(128).filter { $0.isLetter || $0.isNumber })"))
-    }
-
-    private func line(of node: Node) -> String {
-        var flags: [String] = node.place.id == table.node ? ["myself"] : []
-        flags.append(node.master == nil ? "master" : "slave")
-        if node.place.isDown { flags.append("fail") }
-        let words: [String] = [
-            name(node.place.id), node.place.clientAddress.name + "@0",
-            flags.joined(separator: ","),
-            node.master.map(name) ?? "-", "0 0 \(table.map.lastMove)",
-            node.place.isDown ? "disconnected" : "connected",
-        ]
-        return (words + node.slots.map(\.text)).joined(separator: " ")
     }
 
     /// `CLUSTER INFO`
@@ -171,20 +115,11 @@ struct ClusterTopology {
         let fields: KeyValuePairs<String, String> = [
             "enabled": "1", "state": lost == 16_384 ? "fail" : "ok", "slots_assigned": "16384",
             "slots_ok": "\(16_384 - lost)", "slots_pfail": "0", "slots_fail": "\(lost)",
-            "known_nodes": "\(nodes.count)", "size": "\(nodes.count { !$0.slots.isEmpty })",
+            "known_nodes": "\(list.nodes.count)",
+            "size": "\(list.nodes.count { !$0.slots.isEmpty })",
             "current_epoch": "\(table.map.lastMove)", "my_epoch": "\(table.map.lastMove)",
         ]
         return fields.map { "cluster_\($0):\($1)\r\n" }.joined()
-    }
-
-    private func replicas(of master: Node) -> [Node] {
-        nodes.filter { $0.master == master.place.id }
-    }
-
-    private func name(_ node: MemberID) -> String { Topology.name(of: node, in: table.cluster) }
-
-    private static func bounds(_ slots: SlotRange) -> [KVReply] {
-        [.number(slots.lowerBound), .number(slots.upperBound)]
     }
 }
 
