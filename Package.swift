@@ -118,6 +118,19 @@ let package = Package(
         .target(
             name: "KVBackup", dependencies: ["KVStateMachine", "Raft", "SwiftRaftPlatform"],
             swiftSettings: strict),
+        // What kvcli shares with its import and export: errors, exit codes and a blocking connection.
+        .target(
+            name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"], swiftSettings: common
+        ),
+        // Import from Redis and export to it. It knows nothing of kvcli's options.
+        .target(
+            name: "KVImportExport",
+            dependencies: [
+                "KVCLISupport", "KVStateMachine", "RESP", "Raft", "SwiftRaftPlatform",
+                "SwiftRaftRDB",
+                "SwiftRaftSlots",
+            ],
+            swiftSettings: common),
         .executableTarget(
             name: "kvd",
             dependencies: [
@@ -129,8 +142,8 @@ let package = Package(
             name: "kvcli",
             dependencies: [
                 "KVBackup", "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
-                "SwiftRaftPlatform", "SwiftRaftLineEditor",
-                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
+                "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
+                "SwiftRaftJSON", "SwiftRaftSlots",
             ],
             swiftSettings: common),
         .target(
@@ -185,7 +198,7 @@ let package = Package(
             dependencies: [
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "SwiftRaftHTTP", "KVWeb",
                 "SwiftRaftLua", "Raft",
-                "RaftSimulation", "SwiftRaftLineEditor",
+                "RaftSimulation", "SwiftRaftLineEditor", "KVCLISupport", "KVImportExport",
                 "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
                 "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],

@@ -266,6 +266,14 @@ extension Arguments {
         }
     }
 
+    /// The endpoints, for blocking connections.
+    func servers() throws(Complaint) -> [ServerLink.Server] {
+        let tls: TLSContext? = try tlsContext()
+        return endpoints.map {
+            ServerLink.Server(place: $0, tls: tls, user: user, password: password)
+        }
+    }
+
     /// The options for one connection that the program has to itself.
     func clientOptions(
         _ protection: KVClient.Options.WriteProtection

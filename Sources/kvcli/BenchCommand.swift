@@ -285,10 +285,3 @@ extension BenchCommand {
         return "\(whole / factor)." + "\(factor + whole % factor)".dropFirst()
     }
 }
-
-extension Int {
-    /// With a comma between thousands.
-    var grouped: String {
-        self < 1000 ? "\(self)" : (self / 1000).grouped + "," + "\(1000 + self % 1000)".dropFirst()
-    }
-}

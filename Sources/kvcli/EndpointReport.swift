@@ -104,7 +104,7 @@ struct EndpointReport {
             let answers = try await ask(client, questions)
             // Not everybody may ask.
             if case .error(let message) = answers[1] { throw ClientError.server(message: message) }
-            raft = Self.fields(of: answers[1])
+            raft = answers[1].infoFields
             read(Array(answers.dropFirst(2)), to: command)
         } catch {
             failure = error
@@ -155,7 +155,7 @@ struct EndpointReport {
         case .health: break
         case .status:
             keys = answers[0].integer
-            let server = Self.fields(of: answers[1])
+            let server = answers[1].infoFields
             version = server["kvd_version"] ?? server["redis_version"]
         case .hash:
             if let pair = answers[0].elements, pair.count == 2,
@@ -167,16 +167,5 @@ struct EndpointReport {
                 hashError = answers[0].text ?? "KV.HASH gave an unexpected reply"
             }
         }
-    }
-
-    /// The `name:value` lines of an `INFO` reply.
-    static func fields(of reply: Value) -> [String: String] {
-        if case .error = reply { return [:] }
-        var fields: [String: String] = [:]
-        for line in (reply.text ?? "").split(whereSeparator: \.isNewline) {
-            guard !line.hasPrefix("#"), let colon = line.firstIndex(of: ":") else { continue }
-            fields[String(line[..<colon])] = String(line[line.index(after: colon)...])
-        }
-        return fields
     }
 }

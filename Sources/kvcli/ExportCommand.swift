@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVClient
+import KVImportExport
 import KVStateMachine
 import RESP
 import SwiftRaftPlatform
-import SwiftRaftRDB
 
-/// `kvcli export`: downloads all data as an RDB file, with the commands that `redis-cli --rdb` uses.
+/// `kvcli export`: saves all data as an RDB file, from the first endpoint that can provide it.
 struct ExportCommand: Equatable {
     static let options: [String] = ["--format"]
     static let usage: String = "usage: export FILE|- [--format redis|valkey]"
@@ -35,25 +35,31 @@ struct ExportCommand: Equatable {
 
     func run(_ arguments: Arguments) async throws(Complaint) {
         let file: SnapshotDestination? = try await destination(timeout: arguments.timeout)
-        let tls: TLSContext? = try arguments.tlsContext()
+        let servers: [ServerLink.Server] = try arguments.servers()
         let start: ContinuousClock.Instant = .now
         var brokenDownloads: Int = 0
         var failure: Complaint = Complaint("no endpoint was given", .cannotConnect)
         repeat {
-            for endpoint in arguments.endpoints {
-                let server: ServerLink.Server = ServerLink.Server(
-                    place: endpoint, tls: tls, user: arguments.user, password: arguments.password)
-                let output: ExportOutput = ExportOutput(file)
+            for server in servers {
+                let output: ExportOutput = ExportOutput { try Self.write($0, to: file) }
                 do {
-                    let link: ServerLink = try request(from: server, arguments)
-                    try output.copy(try download(from: link))
-                    return
+                    return try Self.finish(
+                        try output.copy(try download(from: server, arguments)), file)
                 } catch is ClusterIsSharded {
-                    return try write(try await ShardedExport(from: endpoint, arguments), to: output)
+                    let export: ShardedExport = try await ShardedExport(
+                        from: server.place, arguments)
+                    do {
+                        return try Self.finish(try output.copy(export.parts(in: format)), file)
+                    } catch {
+                        let cause: any Error =
+                            (error as? KVError).map { Self.refusal($0.message) } ?? error
+                        throw cause as? Complaint
+                            ?? Complaint("cannot export: \(cause)", .inputOutput)
+                    }
                 } catch let error as ServerLink.Broken {
                     // That a member has no leader says more than that another one is down.
                     if failure.code != .noLeader || output.byteCount > 0 {
-                        failure = Self.complaint(error.reason, from: endpoint)
+                        failure = Self.complaint(error.reason, from: server.place)
                     }
                 } catch {
                     throw error as? Complaint ?? Complaint("cannot export: \(error)", .failure)
@@ -79,56 +85,32 @@ struct ExportCommand: Equatable {
         return try await SnapshotDestination(path, timeout: timeout)
     }
 
-    /// Asks a member for the file.
-    private func request(from server: ServerLink.Server, _ arguments: Arguments) throws
-        -> ServerLink
+    private func download(from server: ServerLink.Server, _ arguments: Arguments) throws
+        -> ExportSource.Parts
     {
-        // A member that hangs is passed over quickly. One that works may be silent while it counts a large collection.
-        _ = try ServerLink(server, timeout: arguments.timeout).call(["PING".word])
-        let link: ServerLink = try ServerLink(
-            server, timeout: max(arguments.timeout, .seconds(120)))
-        var commands: [[String]] = [["REPLCONF", "rdb-only", "1", "rdb-format", format.rawValue]]
-        if arguments.consistency == .stale { commands.append(["READONLY"]) }
-        for command in commands {
-            if let text = try link.call(command.map(\.word)).errorText { throw Self.refusal(text) }
-        }
-        try link.send(["SYNC".word].request)
-        return link
-    }
-
-    /// Returns the file's parts, and verifies its checksum before the last one.
-    private func download(from link: ServerLink) throws -> ExportOutput.Parts {
-        let line: String = try link.line()
-        if line.hasPrefix("-") { throw Self.refusal(String(line.dropFirst())) }
-        guard line.hasPrefix("$"), let length = Int(line.dropFirst()), length >= 18 else {
-            throw Complaint("unexpected reply to SYNC. Is the server kvd?", .failure)
-        }
-        var checksum: CRC64 = CRC64()
-        var left: Int = length
-        return {
-            if left == 0 { return [] }
-            if left > 8 {
-                while link.received.isEmpty { try link.receive() }
-                let part: [UInt8] = Array(link.received.prefix(left - 8))
-                link.received.removeFirst(part.count)
-                checksum.update(part[...])
-                left -= part.count
-                return part
-            }
-            while link.received.count < 8 { try link.receive() }
-            let stored: UInt64 = link.received.reversed().reduce(0) { $0 << 8 | UInt64($1) }
-            guard link.received.count == 8, stored == checksum.value else {
-                throw ServerLink.Broken(reason: "the file arrived with a wrong checksum")
-            }
-            left = 0
-            return link.received
+        do {
+            return try ExportSource.download(
+                from: server, in: format, isStale: arguments.consistency == .stale,
+                timeout: arguments.timeout)
+        } catch ExportSource.Refusal.reply(let text) {
+            throw Self.refusal(text)
         }
     }
 
-    private func write(_ export: ShardedExport, to output: ExportOutput) throws(Complaint) {
-        do { try output.copy(export.parts(in: format)) } catch {
-            let cause: any Error = (error as? KVError).map { Self.refusal($0.message) } ?? error
-            throw cause as? Complaint ?? Complaint("cannot export: \(cause)", .inputOutput)
+    private static func write(_ bytes: [UInt8], to file: SnapshotDestination?) throws(Complaint) {
+        if let file { return try file.append(bytes) }
+        guard Console.write(bytes, to: .standardOutput) else {
+            throw Complaint("cannot write to standard output", .inputOutput)
+        }
+    }
+
+    /// Commits the file, and prints the result.
+    private static func finish(
+        _ result: (summary: String, warning: String?), _ file: SnapshotDestination?
+    ) throws(Complaint) {
+        try file?.commitUnverified()
+        for line in [result.summary] + (result.warning?.wrapped(to: 80) ?? []) {
+            Console.show(line + "\n", to: .standardError)
         }
     }
 

@@ -74,7 +74,7 @@ struct SnapshotSaver {
     }
 
     private func isSharded() async throws(ClientError) -> Bool {
-        EndpointReport.fields(of: try await client.call("INFO", "raft"))["raft_sharded"] == "1"
+        try await client.call("INFO", "raft").infoFields["raft_sharded"] == "1"
     }
 
     /// Has the member write down at least what was acknowledged before, or if that is not asked for, what it has.
@@ -102,7 +102,7 @@ struct SnapshotSaver {
     private func look() async throws(ClientError) -> (
         applied: Int64, snapshot: Int64, isTakingSnapshot: Bool
     ) {
-        let fields = EndpointReport.fields(of: try await client.call("INFO", "raft"))
+        let fields = try await client.call("INFO", "raft").infoFields
         guard let applied = fields["raft_applied_index"].flatMap({ Int64($0) }),
             let snapshot = fields["raft_snapshot_index"].flatMap({ Int64($0) }),
             let isTakingSnapshot = fields["raft_snapshot_in_progress"]

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVCLISupport
 import KVStateMachine
 import Raft
 import Testing
 
-@testable import kvcli
+@testable import KVImportExport
 
 @Suite struct ImportScratchStoreTests {
     private let newest = KVStore.machineVersions.upperBound

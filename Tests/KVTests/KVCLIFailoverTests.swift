@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVCLISupport
 import KVClient
 import RESP
 import Testing

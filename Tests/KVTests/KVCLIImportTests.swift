@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVCLISupport
 import SwiftRaftRDB
 import Testing
 
-@testable import kvcli
+@testable import KVImportExport
 
 @Suite struct `kvcli import` {
     /// A number with an expiry, a compressed string, an intset, and in database 2 a ziplist and a listpack.
@@ -155,10 +156,10 @@ import Testing
     }
 
     @Test func `a key has the hash slot of its tag`() {
-        #expect(
-            ["123456789", "a{123456789}{b}"].map { RedisCluster.slot(of: $0.word) } == [
-                0x31C3, 0x31C3,
-            ])
-        #expect(RedisCluster.slot(of: "{}{123456789}".word) != 0x31C3)
+        let server = ServerLink.Server(place: "a:1", tls: nil, user: "default", password: nil)
+        let shard = RedisCluster.Shard(server: server, slots: [0x31C3...0x31C3])
+        #expect(shard.owns("123456789".word))
+        #expect(shard.owns("a{123456789}{b}".word))
+        #expect(!shard.owns("{}{123456789}".word))
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVCLISupport
 import KVClient
 import RESP
 import Testing
@@ -135,8 +136,8 @@ import Testing
     @Test func `the fields of INFO are read line by line`() {
         let reply = Value.bulk(
             Array("# Raft\r\nraft_id:1\r\nraft_voters:1,2:x\r\n\r\nnone\r\n".utf8))
-        #expect(EndpointReport.fields(of: reply) == ["raft_id": "1", "raft_voters": "1,2:x"])
-        #expect(EndpointReport.fields(of: .error("ERR raft:1")) == [:])
+        #expect(reply.infoFields == ["raft_id": "1", "raft_voters": "1,2:x"])
+        #expect(Value.error("ERR raft:1").infoFields == [:])
     }
 
     @Test func `status as JSON has the promised fields`() {

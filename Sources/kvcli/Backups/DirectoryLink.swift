@@ -51,7 +51,7 @@ final class DirectoryLink {
                     "a move of slots has not ended, so the groups cannot be copied. Check that all groups"
                         + " have a leader: kvcli group list", .noLeader)
             }
-            ImportCommand.pause()
+            ServerLink.pause()
             renewPause()
         }
     }
@@ -105,7 +105,7 @@ final class DirectoryLink {
                             + " majority, add --consistency stale", .noLeader)
                 }
                 endpoints.append(endpoints.removeFirst())
-                ImportCommand.pause()
+                ServerLink.pause()
             }
         }
     }

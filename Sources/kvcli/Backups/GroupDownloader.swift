@@ -112,7 +112,7 @@ struct GroupDownloader {
                 directory.renewPause()
             }
             rounds += 1
-            ImportCommand.pause()
+            ServerLink.pause()
         }
         let advice: String =
             arguments.consistency == .stale
@@ -123,11 +123,8 @@ struct GroupDownloader {
     }
 
     private func download(_ group: GroupNumber, from address: String) throws -> GroupSnapshot {
-        let server: ServerLink.Server = directory.server(at: address)
-        // A node that hangs is passed over quickly. One that works is silent while it writes the snapshot.
-        _ = try ServerLink(server, timeout: arguments.timeout).call(["PING".word])
         let link: ServerLink = try ServerLink(
-            server, timeout: max(arguments.timeout, .seconds(600)))
+            directory.server(at: address), timeout: arguments.timeout, silence: .seconds(600))
         link.whileWaiting = directory.renewPause
         if arguments.consistency == .stale { _ = try link.call(["READONLY".word]).checked() }
         _ = try link.call(["KV.GROUP".word, "SELECT".word, group.word]).checked()

@@ -25,7 +25,7 @@ struct PointInTime {
         for endpoint in directory.endpoints where !addresses.values.contains(endpoint) {
             guard let link = connect(to: endpoint),
                 let reply = try? link.call(["INFO".word, "raft".word]),
-                let node = EndpointReport.fields(of: reply)["raft_id"]
+                let node = reply.infoFields["raft_id"]
             else { continue }
             links[node] = link
         }
@@ -56,7 +56,7 @@ struct PointInTime {
                     "cannot get a snapshot of all groups (\(text)). See: kvcli group status. To copy one replica's data, which may be out of date, add --consistency stale",
                     .noLeader)
             }
-            for _ in 0...failures { ImportCommand.pause() }
+            for _ in 0...failures { ServerLink.pause() }
             directory.renewPause()
         }
     }
@@ -73,12 +73,9 @@ struct PointInTime {
 
     /// A node that hangs is passed over quickly. One that works is silent while it writes a snapshot.
     private func connect(to address: String) -> ServerLink? {
-        let server: ServerLink.Server = directory.server(at: address)
         directory.renewPause()
-        guard (try? ServerLink(server, timeout: arguments.timeout).call(["PING".word])) != nil
-        else { return nil }
         let link: ServerLink? = try? ServerLink(
-            server, timeout: max(arguments.timeout, .seconds(600)))
+            directory.server(at: address), timeout: arguments.timeout, silence: .seconds(600))
         link?.whileWaiting = directory.renewPause
         return link
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KVBackup
+import KVImportExport
 import KVStateMachine
 import Raft
 import SwiftRaftPlatform
@@ -26,20 +27,9 @@ struct ShardedExport {
         snapshots = backup.snapshots
     }
 
-    /// Produces the file in parts. If the data does not fit the format, the first part throws `KVError`.
-    func parts(in format: RDBExport.Format) -> ExportOutput.Parts {
-        let export: RDBExport = RDBExport(
-            ofSnapshotIn: format, snapshotCount: snapshots.count, partBytes: 1 << 20)
-        return {
-            while true {
-                switch try export.next() {
-                case .read(let range):
-                    export.receive(try snapshots[export.currentSnapshot].read(range))
-                case .announce: break
-                case .send(let bytes): return bytes
-                case .done: return []
-                }
-            }
+    func parts(in format: RDBExport.Format) -> ExportSource.Parts {
+        ExportSource.convert(snapshotCount: snapshots.count, to: format) {
+            try snapshots[$0].read($1)
         }
     }
 }

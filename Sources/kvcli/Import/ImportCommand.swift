@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import FoundationEssentials
+import KVImportExport
 import SwiftRaftPlatform
 
 /// `kvcli import`: copies the data of RDB and AOF files, or of a running Redis, which it then follows.
@@ -30,25 +31,16 @@ struct ImportCommand: Equatable {
         return true
     }
 
-    static func pause() {
-        let gate = Gate()
-        Task {
-            try? await Task.sleep(for: .milliseconds(100))
-            gate.open()
-        }
-        gate.wait()
-    }
-
     func run(_ arguments: Arguments) async throws(Complaint) {
         let complaint: Complaint? = await withCheckedContinuation { continuation in
             Thread.spawn(name: "import") {
-                let report = ImportReport(skips: values["--skip-unsupported"] != nil)
+                let report = ImportConsole(skips: values["--skip-unsupported"] != nil)
                 do {
                     try run(arguments, report)
                     continuation.resume(returning: nil)
                 } catch {
                     report.clear()
-                    continuation.resume(returning: Self.complaint(error))
+                    continuation.resume(returning: Complaint(ofImport: error))
                 }
             }
         }
@@ -58,48 +50,33 @@ struct ImportCommand: Equatable {
         }
     }
 
-    static func complaint(_ error: any Error) -> Complaint {
-        if error is ImportLock.Lost {
-            return Complaint(
-                "another import is writing to this cluster, so this one has stopped",
-                .conditionFailed)
-        }
-        if let refusal = error as? RedisSource.Refusal {
-            return Complaint(
-                "\(refusal.description). Name a user who may run INFO, REPLCONF and PSYNC", .failure
-            )
-        }
-        if let damage = error as? DataReader.Damage {
-            return Complaint(
-                "the file has changed at byte \(damage.position) since it was checked", .inputOutput
-            )
-        }
-        guard let broken = error as? ServerLink.Broken else {
-            return error as? Complaint ?? Complaint("cannot import: \(error)", .inputOutput)
-        }
-        let advice =
-            broken.reason.contains("certificate")
-            ? "Name its CA with --source-cacert" : "Check that Redis is running at that address"
-        return Complaint("cannot read from Redis: \(broken.reason). \(advice)", .cannotConnect)
-    }
-
-    private func run(_ arguments: Arguments, _ report: ImportReport) throws {
+    private func run(_ arguments: Arguments, _ report: ImportConsole) throws {
         guard let origin else {
-            let target = try ImportTarget(arguments, report)
-            try ImportLock.release(in: target)
-            try HeldDeadlines(ofEarlierImport: true).release(in: target, report)
+            try Importer.finish(in: try arguments.servers(), timeout: arguments.timeout, report)
             return report.say("Restored the TTLs of all keys.")
         }
         let source: ServerLink.Server? = origin.contains("://") ? try server(at: origin) : nil
-        let options: Importer.Options = Importer.Options(
-            replaces: values["--replace"] != nil,
-            skipsUnsupported: values["--skip-unsupported"] != nil, scans: values["--scan"] != nil)
-        if options.scans, source == nil {
+        let scans: Bool = values["--scan"] != nil
+        if scans, source == nil {
             throw Arguments.usage("--scan needs a running Redis, as in redis://HOST:PORT")
         }
         let importer: Importer = try Importer(
-            target: try ImportTarget(arguments, report), options: options, report)
-        if let source { try importer.run(server: source) } else { try importer.run(path: origin) }
+            into: try arguments.servers(), timeout: arguments.timeout,
+            replaces: values["--replace"] != nil,
+            skipsUnsupported: values["--skip-unsupported"] != nil, report)
+        var hasAllWrites: Bool = true
+        if let source {
+            hasAllWrites = try importer.run(server: source, scans: scans) { Self.isToldToSwitch }
+        } else {
+            try importer.run(path: origin)
+        }
+        let skipped: String =
+            report.omissions == 0 ? "" : ", with \(report.omissions.counting("item")) skipped"
+        let next: String =
+            hasAllWrites
+            ? "Applications can use kvd now."
+            : "If applications wrote to Redis during the copy, stop them and import again with --replace."
+        report.say("Done\(skipped). \(next)")
     }
 
     private func server(at text: String) throws -> ServerLink.Server {

@@ -5,11 +5,6 @@ import SwiftRaftPlatform
 
 /// A running Redis, as its replica sees it.
 final class RedisSource {
-    /// The server does not let this user replicate.
-    struct Refusal: Error {
-        let description: String
-    }
-
     let server: ServerLink.Server
     /// How many bytes of Redis' stream of commands were given out, and how many of them kvd has.
     private(set) var offset = 0
@@ -24,7 +19,7 @@ final class RedisSource {
     func info() throws -> [String: String] {
         let reply = try ServerLink(server, timeout: .seconds(10)).call(["INFO".word])
         if let text = reply.errorText { throw refusal("INFO", text) }
-        let fields = EndpointReport.fields(of: reply)
+        let fields = reply.infoFields
         guard fields["role"] != "slave" else {
             throw Complaint(
                 "\(server.place) is a replica, and may lack the last writes when you switch. Import from its primary,"
@@ -46,18 +41,15 @@ final class RedisSource {
     func download(whileWaiting: @escaping () -> Void, _ write: ([UInt8]) throws -> Void) throws {
         let (link, words) = try synchronize(from: -1, whileWaiting: whileWaiting)
         defer { link.whileWaiting = {} }
-        let unexpected = ServerLink.Broken(
-            reason:
-                "unexpected reply to PSYNC; check that the source is Redis, or add --scan")
         guard words.count == 3, let start = Int(words[2]), 0..<(1 << 62) ~= start else {
-            throw unexpected
+            throw ImportError.unexpectedSyncReply
         }
         (history, offset) = (words[1], start)
         // What does not come from a disk has no known length, but a mark at its end.
         let head = try link.line()
         let mark = head.hasPrefix("$EOF:") ? Array(head.utf8.dropFirst(5)) : []
         guard var left = mark.isEmpty ? Int(head.dropFirst()) : .max, left > 0 else {
-            throw unexpected
+            throw ImportError.unexpectedSyncReply
         }
         while true {
             let count = min(left, max(0, link.received.count - mark.count))
@@ -138,6 +130,7 @@ final class RedisSource {
     private func refusal(_ command: String, _ text: String) -> any Error {
         if Value.error(text).isPassingError { return ServerLink.Broken(reason: text) }
         let shown: String = text.word.printable(atMost: 120)
-        return Refusal(description: "\(server.place) replied to \(command) with \"\(shown)\"")
+        return ImportError.replicationRefused(
+            "\(server.place) replied to \(command) with \"\(shown)\"")
     }
 }

@@ -2,20 +2,7 @@
 
 import KVClient
 
-/// What kvcli's exit status tells a script.
-enum ExitCode: Int32 {
-    case success = 0
-    case failure = 1
-    case cannotConnect = 2
-    case invalidInput = 3
-    case interrupted = 5
-    case inputOutput = 6
-    case notFound = 7
-    case conditionFailed = 8
-    case outcomeUnknown = 9
-    case noLeader = 10
-    case badUsage = 128
-
+extension ExitCode {
     init(_ error: ClientError) {
         self =
             switch error {
@@ -29,18 +16,7 @@ enum ExitCode: Int32 {
     }
 }
 
-/// An end that was not wished for: the line for standard error, and the exit status.
-struct Complaint: Error {
-    var message: String
-    var code: ExitCode
-    /// Whether the command may have been executed, although the code does not say so.
-    var isAfterExecution = false
-
-    init(_ message: String, _ code: ExitCode) {
-        self.message = message
-        self.code = code
-    }
-
+extension Complaint {
     /// Says what happened, to what, and what to do.
     init(_ error: ClientError, endpointCount: Int) {
         let advice =

@@ -18,14 +18,11 @@ enum ImportLock {
         ["SET", key, ""], ["GET", key], ["DEL", key], ["KV.REVISION", key],
     ]
 
-    /// Another import holds the lock, or has taken it by deleting all data.
-    struct Lost: Error {}
-
     static func isHeld(in target: ImportTarget) throws -> Bool {
         try target.call(["EXISTS", key]).integer == 1
     }
 
-    /// Takes the lock, or throws ``Lost``.
+    /// Takes the lock, or throws ``ImportError/lockLost``.
     static func acquire(in target: ImportTarget) throws {
         target.lockRevision = 0
         try setKey(in: target)
@@ -55,7 +52,7 @@ enum ImportLock {
         try target.add(["SET", key, owner].map(\.word), database: 0)
         try target.commit()
         target.lockRevision = try target.call(["KV.REVISION", key]).integer
-        guard try target.call(["GET", key]).text == owner else { throw Lost() }
+        guard try target.call(["GET", key]).text == owner else { throw ImportError.lockLost }
     }
 
     /// Removes the key. The import's later transactions fail while another import holds the lock.

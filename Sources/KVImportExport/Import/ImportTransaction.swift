@@ -31,8 +31,8 @@ struct ImportTransaction {
         ["MULTI".word].request + bytes + (prefix + ["EXEC".word]).request
     }
 
-    func check(_ replies: [Value], _ report: ImportReport) throws {
-        if replies.last == .null { throw ImportLock.Lost() }
+    func check(_ replies: [Value], _ report: any ImportReport) throws {
+        if replies.last == .null { throw ImportError.lockLost }
         if let place = replies.firstIndex(where: { $0.errorText != nil }) {
             let text = replies[place].text ?? ""
             guard text.hasPrefix("REPLYGONE") else {
@@ -49,7 +49,7 @@ struct ImportTransaction {
     }
 
     /// Reports a command that has failed.
-    static func check(_ result: Value, of command: [[UInt8]], _ report: ImportReport) throws {
+    static func check(_ result: Value, of command: [[UInt8]], _ report: any ImportReport) throws {
         guard let text = result.errorText, !harmlessErrors.contains(text) else { return }
         try report.leaveOut("\(command.summary): \(text)")
     }

@@ -8,9 +8,9 @@ final class RedisOrigin {
     private(set) var sources: [RedisSource] = []
     private(set) var cluster: RedisCluster?
     private let server: ServerLink.Server
-    private let report: ImportReport
+    private let report: any ImportReport
 
-    init(_ server: ServerLink.Server, _ report: ImportReport) {
+    init(_ server: ServerLink.Server, _ report: any ImportReport) {
         (self.server, self.report) = (server, report)
     }
 
@@ -27,9 +27,9 @@ final class RedisOrigin {
         if !scans {
             do {
                 return try primaries.map { try replicate($0, product) }
-            } catch let refusal as RedisSource.Refusal {
+            } catch ImportError.replicationRefused(let refusal) {
                 sources = []
-                report.say("\(refusal.description), so kvcli cannot follow its writes.")
+                report.say("\(refusal), so kvcli cannot follow its writes.")
             }
         }
         report.say(
@@ -49,11 +49,9 @@ final class RedisOrigin {
         let reply: Value = try ServerLink(server, timeout: .seconds(10)).call(["INFO".word])
         if reply.isPassingError { throw ServerLink.Broken(reason: reply.text ?? "") }
         if let text = reply.errorText, text.hasPrefix("NOAUTH") || text.hasPrefix("DENIED") {
-            throw Complaint(
-                "\(server.place) replied \"\(text)\". Give its password, as in redis://USER:PASSWORD@HOST or in"
-                    + " KVCLI_SOURCE_PASSWORD", .failure)
+            throw ImportError.sourceNeedsPassword(address: server.place, reply: text)
         }
-        let info: [String: String] = EndpointReport.fields(of: reply)
+        let info: [String: String] = reply.infoFields
         if info["cluster_enabled"] != "0" { cluster = try RedisCluster(askingNode: server) }
         if let cluster {
             try cluster.requireStable()

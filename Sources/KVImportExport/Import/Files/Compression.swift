@@ -16,7 +16,7 @@ enum Compression {
     private static let advice: String = "Copy or compress the file again"
 
     /// Returns `file` itself if it is not compressed.
-    static func expanded(_ file: ImportFile, _ report: ImportReport) throws -> ImportFile {
+    static func expanded(_ file: ImportFile, _ report: any ImportReport) throws -> ImportFile {
         let head: [UInt8] = try file.read(at: 0)
         var result: ImportFile = file
         if head.starts(with: GzipDecoder.magic) {
@@ -38,7 +38,8 @@ enum Compression {
             || !isData && head.dropFirst(257).starts(with: "ustar".utf8)
     }
 
-    private static func gunzip(_ file: ImportFile, _ report: ImportReport) throws -> ImportFile {
+    private static func gunzip(_ file: ImportFile, _ report: any ImportReport) throws -> ImportFile
+    {
         let output: ImportFile = try ImportFile(temporary: "\(file.name) (decompressed)")
         var decoder: GzipDecoder = GzipDecoder(read: file.read) { bytes in
             try output.append(bytes)
@@ -50,7 +51,8 @@ enum Compression {
         return output
     }
 
-    private static func run(_ program: String, on file: ImportFile, _ report: ImportReport) throws
+    private static func run(_ program: String, on file: ImportFile, _ report: any ImportReport)
+        throws
         -> ImportFile
     {
         let output: ImportFile = try ImportFile(temporary: "\(file.name) (decompressed)")

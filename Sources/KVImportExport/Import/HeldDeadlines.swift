@@ -84,7 +84,7 @@ final class HeldDeadlines {
     }
 
     /// Gives all keys and fields their own expiry times back. Doing so twice does no harm.
-    func release(in target: ImportTarget, _ report: ImportReport) throws {
+    func release(in target: ImportTarget, _ report: any ImportReport) throws {
         guard holdsKeys || holdsFields else { return }
         for database in target.databases {
             var cursor: String = "0"

@@ -5,7 +5,7 @@ import SwiftRaftPlatform
 
 /// Finds the files behind the path that the user gave, and decompresses them.
 struct InputFiles {
-    let report: ImportReport
+    let report: any ImportReport
 
     /// Returns the files in the order in which Redis loads them.
     /// - Parameter path: A file, a pipe, `-` for standard input, or a multi-part AOF's directory or manifest.
@@ -26,8 +26,7 @@ struct InputFiles {
     private func openSingle(_ path: String) throws -> ImportFile {
         if path == "-" {
             guard !FileDescriptor.standardInput.isTerminal else {
-                throw Arguments.usage(
-                    "import - reads a file from standard input, which is a terminal")
+                throw ImportError.inputIsTerminal
             }
             return try spool(.standardInput, as: "standard input")
         }

@@ -4,19 +4,14 @@ import RESP
 import SwiftRaftRDB
 
 /// The steps of one import: fetch the data, check all of it, copy it, and follow the servers that it came from.
-final class Importer {
-    struct Options {
-        var replaces: Bool
-        var skipsUnsupported: Bool
-        var scans: Bool
-    }
-
+package final class Importer {
     /// A file that has passed the check, and the reader that checked it.
     private typealias Part = (file: ImportFile, reader: DataReader)
 
     private let target: ImportTarget
-    private let options: Options
-    private let report: ImportReport
+    private let replaces: Bool
+    private let skipsUnsupported: Bool
+    private let report: any ImportReport
     private let deadlines: HeldDeadlines = HeldDeadlines()
     /// It is nil for an import from files.
     private var origin: RedisOrigin?
@@ -24,22 +19,47 @@ final class Importer {
 
     private static let flushes: [[String]] = [["FLUSHALL"], ["FUNCTION", "FLUSH"]]
 
-    init(target: ImportTarget, options: Options, _ report: ImportReport) throws {
-        (self.target, self.options, self.report) = (target, options, report)
-        guard try options.replaces || target.isEmpty() else {
-            throw Self.notEmpty(isLocked: try ImportLock.isHeld(in: target))
+    /// Connects to the cluster.
+    /// - Parameters:
+    ///   - replaces: Whether to delete the cluster's data. Otherwise the cluster must be empty.
+    ///   - skipsUnsupported: Whether unsupported items pass the checks.
+    package init(
+        into endpoints: [ServerLink.Server], timeout: Duration, replaces: Bool,
+        skipsUnsupported: Bool,
+        _ report: any ImportReport
+    ) throws {
+        target = try ImportTarget(endpoints, timeout: timeout, report)
+        (self.replaces, self.skipsUnsupported, self.report) = (replaces, skipsUnsupported, report)
+        guard try replaces || target.isEmpty() else {
+            throw ImportError.targetNotEmpty(isLocked: try ImportLock.isHeld(in: target))
         }
     }
 
-    func run(path: String) throws {
-        try write(try check(try InputFiles(report: report).open(path)))
+    /// Imports a file, a pipe, standard input (`-`), or a multi-part AOF's directory or manifest.
+    package func run(path: String) throws {
+        try write(try check(try InputFiles(report: report).open(path))) { false }
     }
 
-    func run(server: ServerLink.Server) throws {
+    /// Copies a running Redis, and follows it until a switch is requested and the cluster has caught up.
+    /// - Parameter scans: Whether to copy by `SCAN` without trying replication.
+    /// - Returns: False if the copy was by `SCAN`, which can miss concurrent writes.
+    package func run(server: ServerLink.Server, scans: Bool, until isSwitchRequested: () -> Bool)
+        throws -> Bool
+    {
         let origin: RedisOrigin = RedisOrigin(server, report)
         self.origin = origin
         target.whileWaiting = origin.acknowledge
-        try write(try check(try origin.download(scans: options.scans)))
+        try write(try check(try origin.download(scans: scans)), until: isSwitchRequested)
+        return follows
+    }
+
+    /// Releases the lock of an interrupted import, and restores the TTLs that it has held.
+    package static func finish(
+        in endpoints: [ServerLink.Server], timeout: Duration, _ report: any ImportReport
+    ) throws {
+        let target: ImportTarget = try ImportTarget(endpoints, timeout: timeout, report)
+        try ImportLock.release(in: target)
+        try HeldDeadlines(ofEarlierImport: true).release(in: target, report)
     }
 
     private var follows: Bool { origin?.sources.isEmpty == false }
@@ -73,16 +93,14 @@ final class Importer {
         }
         if unsupportedCount == 0 { try runTrial(of: parts) }
         guard unsupportedCount == 0 else {
-            throw Complaint(
-                "\(files.count == 1 ? files[0].name : "the data") has \(unsupportedCount.counting("item")) that kvd does not"
-                    + " support. Nothing was written. To import the rest, add --skip-unsupported",
-                .invalidInput)
+            throw ImportError.unsupportedItems(
+                source: files.count == 1 ? files[0].name : "the data", count: unsupportedCount)
         }
         return parts
     }
 
     private func noteUnsupported(_ what: String) {
-        if options.skipsUnsupported { return }
+        if skipsUnsupported { return }
         unsupportedCount += 1
         if unsupportedCount <= 20 { report.say("Not supported by kvd: \(what)") }
     }
@@ -91,7 +109,7 @@ final class Importer {
     private func runTrial(of parts: [Part]) throws {
         let trial: TrialRun = try TrialRun(for: target, replaysAOF: replaysAOF(parts))
         try trial.require(ImportLock.commands + [["DBSIZE"], ["FUNCTION", "LIST"]])
-        if options.replaces { try trial.require(Self.flushes) }
+        if replaces { try trial.require(Self.flushes) }
         try read(parts, "Trial run") { [self] item in
             guard case .command(let command, let database) = item,
                 let failure = try trial.failure(of: command, database: database)
@@ -112,15 +130,22 @@ final class Importer {
     {
         let holds: Bool = follows || replaysAOF(parts)
         let splitter: SlotSplitter = SlotSplitter(isSharded: target.isSharded)
-        for (file, reader) in parts {
-            try reader.read(bytes(of: file, activity)) { [self] item in
-                try splitter.split(item) { item in
-                    guard holds, case .command(let command, let database) = item else {
-                        return try sink(item)
-                    }
-                    try sink(.command(deadlines.hold(command), database: database))
+        let holdingSink: ImportItem.Sink = { [deadlines] item in
+            guard holds, case .command(let command, let database) = item else {
+                return try sink(item)
+            }
+            try sink(.command(deadlines.hold(command), database: database))
+        }
+        do {
+            for (file, reader) in parts {
+                try reader.read(bytes(of: file, activity)) {
+                    try splitter.split($0, into: holdingSink)
                 }
             }
+        } catch let damage as DataReader.Damage {
+            throw Complaint(
+                "the file has changed at byte \(damage.position) since it was checked", .inputOutput
+            )
         }
     }
 
@@ -133,40 +158,30 @@ final class Importer {
         }
     }
 
-    private func write(_ parts: [Part]) throws {
-        if follows { ImportCommand.expectSwitch() }
-        Interruption.setFarewell("kvd may have only part of the data. Import again with --replace.")
+    private func write(_ parts: [Part], until isSwitchRequested: () -> Bool) throws {
+        report.willWrite(follows: follows)
         try begin()
-        var failure: Complaint?
+        var failure: (any Error)?
         do {
             try copy(parts)
             let databases: [Int] = parts.map(\.reader.selectedDatabase)
             for part in parts { try part.file.discardIfTemporary() }
-            if follows { try follow(from: databases) }
-        } catch let error as ImportLock.Lost {
+            if follows { try follow(from: databases, until: isSwitchRequested) }
+        } catch ImportError.lockLost {
             // The keys belong to the other import now.
-            throw error
+            throw ImportError.lockLost
         } catch {
-            failure = ImportCommand.complaint(error)
-            failure?.message += ". kvd may have only part of the data: import again with --replace"
+            failure = ImportError.incomplete(cause: error)
         }
         do { try deadlines.release(in: target, report) } catch {
-            failure = failure ?? ImportCommand.complaint(error)
-            failure?.message += ". Imported keys won't expire until you run: kvcli import --finish"
+            failure = ImportError.expiriesHeld(cause: failure ?? error)
         }
         if let failure { throw failure }
-        let skipped: String =
-            report.omissions == 0 ? "" : ", with \(report.omissions.counting("item")) skipped"
-        let next: String =
-            origin != nil && !follows
-            ? "If applications wrote to Redis during the copy, stop them and import again with --replace."
-            : "Applications can use kvd now."
-        report.say("Done\(skipped). \(next)")
     }
 
     /// Empties the cluster if that is allowed, and takes the lock.
     private func begin() throws {
-        if options.replaces {
+        if replaces {
             // By itself, as a kvd that is full refuses a transaction that adds data.
             for flush in Self.flushes { try target.add(flush.map(\.word), database: 0) }
             try target.commit()
@@ -175,7 +190,7 @@ final class Importer {
         // Another import may have run from start to end while this one checked its input.
         guard try target.isEmpty(but: 1) else {
             try ImportLock.release(in: target)
-            throw Self.notEmpty(isLocked: false)
+            throw ImportError.targetNotEmpty(isLocked: false)
         }
     }
 
@@ -195,7 +210,7 @@ final class Importer {
     }
 
     /// - Parameter databases: For each primary, the database in which its replication stream starts.
-    private func follow(from databases: [Int]) throws {
+    private func follow(from databases: [Int], until isSwitchRequested: () -> Bool) throws {
         guard let origin else { return }
         report.say("Following Redis. To switch, stop writing to it, then press Ctrl-C.")
         let followers: [RedisFollower] = origin.sources.indices.map { index in
@@ -203,15 +218,7 @@ final class Importer {
                 origin.sources[index], shard: origin.cluster?.shards[index],
                 database: databases[index], target: target, deadlines: deadlines, report)
         }
-        try RedisFollower.run(followers, report)
+        try RedisFollower.run(followers, until: isSwitchRequested, report)
         try origin.cluster?.requireStable()
-    }
-
-    private static func notEmpty(isLocked: Bool) -> Complaint {
-        let reason: String =
-            isLocked
-            ? "another import is running, or was interrupted" : "kvd already has keys or functions"
-        return Complaint(
-            "\(reason). To delete all data in kvd and import, add --replace", .conditionFailed)
     }
 }

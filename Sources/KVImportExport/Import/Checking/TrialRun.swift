@@ -38,16 +38,11 @@ final class TrialRun {
     }
 
     /// Throws if the data does not fit into the cluster.
-    func finish(_ report: ImportReport) throws {
+    func finish(_ report: any ImportReport) throws {
         if let (reason, option) = capacity.shortage {
             throw Complaint("\(reason). Nothing was written. Raise kvd's \(option)", .failure)
         }
-        if !gaps.isEmpty {
-            report.say(
-                "Warning: this user cannot check the data against kvd's \(gaps.joined(separator: ", "))."
-                    + " If the data does not fit, the import fails partway, after --replace has deleted the old data."
-            )
-        }
+        if !gaps.isEmpty { report.warnUnchecked(gaps) }
         guard store.hasOverflowed else { return }
         report.say(
             "The trial run stopped at 1 GiB of an AOF or of one stream. Later commands have valid arguments, but"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVClient
 import KVStateMachine
 import RESP
 import SwiftRaftPlatform
@@ -15,7 +14,7 @@ final class ImportTarget {
     /// The revision that the key of ``ImportLock`` must have for a transaction to be executed.
     var lockRevision: Int64?
     private(set) var isSharded: Bool = false
-    private let report: ImportReport
+    private let report: any ImportReport
     private let timeout: Duration
     private var members: [ServerLink.Server]
     private var link: ServerLink?
@@ -28,15 +27,16 @@ final class ImportTarget {
 
     var databases: Range<Int> { isSharded ? 0..<1 : ImportItem.databases }
 
-    init(_ arguments: Arguments, _ report: ImportReport) throws {
-        let tls = try arguments.tlsContext()
-        func member(_ place: String) -> ServerLink.Server {
-            .init(place: place, tls: tls, user: arguments.user, password: arguments.password)
-        }
-        (self.report, timeout) = (report, arguments.timeout)
-        members = arguments.endpoints.map(member)
+    /// - Parameter endpoints: At least one. The other members are reached with the first one's credentials.
+    init(_ endpoints: [ServerLink.Server], timeout: Duration, _ report: any ImportReport) throws {
+        (members, self.timeout, self.report) = (endpoints, timeout, report)
         let all = try exchange(["KV.MEMBER".word, "LIST".word].request, 1, within: timeout)[0]
-        members += all.clientAddresses.filter { !arguments.endpoints.contains($0) }.map(member)
+        for row in all.elements ?? [] {
+            var member: ServerLink.Server = endpoints[0]
+            member.place = ReplyFields(row).text("client")
+            if member.place.isEmpty || endpoints.map(\.place).contains(member.place) { continue }
+            members.append(member)
+        }
         isSharded = try exchange(["KV.FORWARD".word].request, 1, within: timeout)[0].integer == 1
         try openSession()
         // If the user may not run transactions, their commands would run one by one.
@@ -105,7 +105,7 @@ final class ImportTarget {
         if isSharded, let lockRevision,
             try call(["KV.REVISION", ImportLock.key]).integer != lockRevision
         {
-            throw ImportLock.Lost()
+            throw ImportError.lockLost
         }
         if .now - session.used > .seconds(60) { try openSession() }
         let acknowledged: Int = session.number
@@ -132,9 +132,7 @@ final class ImportTarget {
         let request = ["SELECT".word, database.word].request + commands.flatMap(\.request)
         let replies = try exchange(request, 1 + commands.count)
         guard let text = replies.compactMap(\.errorText).first else { return Array(replies[1...]) }
-        throw Complaint(
-            "\(members[0].place) replied \"\(text)\". --endpoints must name kvd, and --user"
-                + " must have all rights there", .failure)
+        throw ImportError.targetRefused(address: members[0].place, reply: text)
     }
 
     /// Runs commands that change nothing. The replies may be errors.
@@ -198,14 +196,13 @@ final class ImportTarget {
             } catch let error as ServerLink.Broken {
                 link = nil
                 guard .now < end else {
-                    throw Complaint(
-                        "cannot write to kvd at \(members[0].place): \(error.reason)."
-                            + " See: kvcli endpoint status", .cannotConnect)
+                    throw ImportError.targetUnreachable(
+                        address: members[0].place, reason: error.reason)
                 }
                 members.append(members.removeFirst())
                 report.progress("Waiting for kvd")
                 whileWaiting()
-                ImportCommand.pause()
+                ServerLink.pause()
             }
         }
     }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVImportExport
 import SwiftRaftPlatform
 
-/// Tells how an import is getting on, and what it leaves out.
-final class ImportReport {
+/// Prints an import's progress and the items that it skips.
+final class ImportConsole: ImportReport {
     private(set) var omissions = 0
     private let skips: Bool
     private let isTerminal = FileDescriptor.standardError.isTerminal
@@ -36,10 +37,16 @@ final class ImportReport {
         omissions += 1
         say("Skipped \(what)")
     }
-}
 
-extension Int {
-    var megabytes: String { "\(self / 1_000_000).\(self / 100_000 % 10) MB" }
+    func warnUnchecked(_ limits: [String]) {
+        say(
+            "Warning: this user cannot check the data against kvd's \(limits.joined(separator: ", "))."
+                + " If the data does not fit, the import fails partway, after --replace has deleted the old data."
+        )
+    }
 
-    func counting(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
+    func willWrite(follows: Bool) {
+        if follows { ImportCommand.expectSwitch() }
+        Interruption.setFarewell("kvd may have only part of the data. Import again with --replace.")
+    }
 }

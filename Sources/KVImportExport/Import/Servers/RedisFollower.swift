@@ -11,7 +11,7 @@ final class RedisFollower {
     private let shard: RedisCluster.Shard?
     private let target: ImportTarget
     private let deadlines: HeldDeadlines
-    private let report: ImportReport
+    private let report: any ImportReport
     private let translator: CommandTranslator
     private let splitter: SlotSplitter
     /// The offset at which the open transaction started.
@@ -24,7 +24,7 @@ final class RedisFollower {
     /// - Parameter database: The database that is selected at the start of the replication stream.
     init(
         _ source: RedisSource, shard: RedisCluster.Shard?, database: Int, target: ImportTarget,
-        deadlines: HeldDeadlines, _ report: ImportReport
+        deadlines: HeldDeadlines, _ report: any ImportReport
     ) {
         (self.source, self.shard, self.target) = (source, shard, target)
         (self.deadlines, self.report) = (deadlines, report)
@@ -34,14 +34,19 @@ final class RedisFollower {
     }
 
     /// Follows all primaries in turn, until the user has asked to switch and kvd has caught up.
-    static func run(_ followers: [RedisFollower], _ report: ImportReport) throws {
+    static func run(
+        _ followers: [RedisFollower], until isSwitchRequested: () -> Bool,
+        _ report: any ImportReport
+    ) throws {
         var isIdle: Bool = false
         var count: String { followers.reduce(0) { $0 + $1.translator.count }.counting("command") }
         while followers.contains(where: { $0.backlog != 0 }) {
             let wait: Int = followers.count == 1 ? 100 : isIdle ? max(1, 20 / followers.count) : 0
             isIdle = true
             for follower in followers {
-                if try follower.step(waitingMilliseconds: wait) { isIdle = false }
+                if try follower.step(waitingMilliseconds: wait, isSwitchRequested) {
+                    isIdle = false
+                }
             }
             let backlogs: [Int] = followers.compactMap(\.backlog)
             report.progress(
@@ -59,7 +64,8 @@ final class RedisFollower {
     private var backlog: Int? { end.map { max(0, $0 - source.applied) } }
 
     /// Passes on the commands that have arrived. Returns whether there were any.
-    private func step(waitingMilliseconds wait: Int) throws -> Bool {
+    private func step(waitingMilliseconds wait: Int, _ isSwitchRequested: () -> Bool) throws -> Bool
+    {
         let start: Int = source.offset
         do {
             try source.read(waitingMilliseconds: wait) { try take($0) }
@@ -67,7 +73,7 @@ final class RedisFollower {
             if !translator.isInTransaction { source.applied = source.offset }
             source.acknowledge(atOnce: isAskedForOffset)
             isAskedForOffset = false
-            if end == nil, ImportCommand.isToldToSwitch { end = try source.end() }
+            if end == nil, isSwitchRequested() { end = try source.end() }
             if disconnected.take() != nil {
                 report.say("Reconnected to Redis at \(source.server.place); no writes were missed.")
             }
@@ -79,8 +85,8 @@ final class RedisFollower {
             }
             let since: ContinuousClock.Instant = disconnected ?? .now
             disconnected = since
-            if ImportCommand.isToldToSwitch, .now - since > .seconds(5) { throw error }
-            ImportCommand.pause()
+            if isSwitchRequested(), .now - since > .seconds(5) { throw error }
+            ServerLink.pause()
         }
         return source.offset > start
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RESP
+import SwiftRaftSlots
 
 /// The primaries of a Redis Cluster and their hash slots.
 struct RedisCluster {
@@ -9,7 +10,7 @@ struct RedisCluster {
         var slots: [ClosedRange<Int>]
 
         func owns(_ key: [UInt8]) -> Bool {
-            let slot: Int = RedisCluster.slot(of: key)
+            let slot: Int = Int(KeySlot.of(key))
             return slots.contains { $0.contains(slot) }
         }
     }
@@ -70,22 +71,6 @@ struct RedisCluster {
                 throw Self.resharding
             }
         }
-    }
-
-    /// Returns the CRC-16 (XMODEM) of the key, or of its `{tag}`, modulo 16,384.
-    static func slot(of key: [UInt8]) -> Int {
-        var hashed: ArraySlice<UInt8> = key[...]
-        if let open = key.firstIndex(of: UInt8(ascii: "{")),
-            let close = key[open...].firstIndex(of: UInt8(ascii: "}")), close > open + 1
-        {
-            hashed = key[(open + 1)..<close]
-        }
-        var sum: UInt16 = 0
-        for byte in hashed {
-            sum ^= UInt16(byte) << 8
-            for _ in 0..<8 { sum = sum << 1 ^ (sum >> 15) * 0x1021 }
-        }
-        return Int(sum) % 16384
     }
 
     /// Reads one row of `CLUSTER SLOTS`: the first slot, the last slot, and the primary's host and port.

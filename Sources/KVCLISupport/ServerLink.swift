@@ -1,29 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RESP
-import SwiftRaftPlatform
+package import RESP
+package import SwiftRaftPlatform
 
 /// A connection that blocks, and lets its user see the bytes: not all that Redis sends a replica is a reply.
-final class ServerLink {
-    struct Server {
-        var place: String
-        var tls: TLSContext?
-        var user: String
-        var password: [UInt8]?
+package final class ServerLink {
+    package struct Server: Sendable {
+        package var place: String
+        let tls: TLSContext?
+        let user: String
+        let password: [UInt8]?
+
+        package init(place: String, tls: TLSContext?, user: String, password: [UInt8]?) {
+            (self.place, self.tls, self.user, self.password) = (place, tls, user, password)
+        }
     }
 
     /// A failure that another connection may not have.
-    struct Broken: Error { let reason: String }
+    package struct Broken: Error {
+        package let reason: String
+        package init(reason: String) { self.reason = reason }
+    }
 
-    var received: [UInt8] = []
+    package var received: [UInt8] = []
     /// Called before each attempt to receive.
-    var whileWaiting: () -> Void = {}
+    package var whileWaiting: () -> Void = {}
     private let socket: Socket
     private let timeout: Duration
     private var lastProgress = ContinuousClock.now
 
     /// - Parameter timeout: How long the server may be silent.
-    init(_ server: Server, timeout: Duration) throws {
+    package init(_ server: Server, timeout: Duration) throws {
         self.timeout = timeout
         socket = try Self.connect(server)
         guard let password = server.password else { return }
@@ -33,7 +40,24 @@ final class ServerLink {
         throw Complaint("\(server.place) rejected the user or password: \(text)", .failure)
     }
 
+    /// Connects for a request that can keep a working server silent for up to `silence`.
+    /// A `PING` on another connection comes first, so that a server that hangs fails within `timeout`.
+    package convenience init(_ server: Server, timeout: Duration, silence: Duration) throws {
+        _ = try ServerLink(server, timeout: timeout).call(["PING".word])
+        try self.init(server, timeout: max(timeout, silence))
+    }
+
     deinit { socket.close() }
+
+    /// Blocks the thread for the interval between two attempts.
+    package static func pause() {
+        let gate = Gate()
+        Task {
+            try? await Task.sleep(for: .milliseconds(100))
+            gate.open()
+        }
+        gate.wait()
+    }
 
     private static func connect(_ server: Server) throws -> Socket {
         var reason = "no such host"
@@ -46,12 +70,12 @@ final class ServerLink {
         throw Broken(reason: reason)
     }
 
-    func call(_ command: [[UInt8]]) throws -> Value {
+    package func call(_ command: [[UInt8]]) throws -> Value {
         try send(command.request)
         return try replies(1)[0]
     }
 
-    func replies(_ count: Int) throws -> [Value] {
+    package func replies(_ count: Int) throws -> [Value] {
         var (parser, replies) = (ReplyParser(), [Value]())
         lastProgress = .now
         while true {
@@ -65,7 +89,7 @@ final class ServerLink {
         }
     }
 
-    func send(_ bytes: [UInt8]) throws {
+    package func send(_ bytes: [UInt8]) throws {
         var rest = bytes[...]
         while !rest.isEmpty {
             let result: WriteResult
@@ -83,7 +107,7 @@ final class ServerLink {
     }
 
     /// Takes what has come, or else waits for a moment.
-    func receive(or other: Interest = [], waitingMilliseconds wait: Int = 100) throws {
+    package func receive(or other: Interest = [], waitingMilliseconds wait: Int = 100) throws {
         whileWaiting()
         do {
             switch try socket.read(appendingTo: &received) {
@@ -101,7 +125,7 @@ final class ServerLink {
     }
 
     /// The next line that is not empty: with empty ones Redis shows that it is at work.
-    func line() throws -> String {
+    package func line() throws -> String {
         while true {
             received = Array(received.drop { $0 == 10 })
             if let end = received.firstIndex(of: 10) {
@@ -117,7 +141,7 @@ final class ServerLink {
 }
 
 extension [[UInt8]] {
-    var request: [UInt8] {
+    package var request: [UInt8] {
         var bytes: [UInt8] = []
         RequestWriter.append(self, to: &bytes)
         return bytes
@@ -125,13 +149,24 @@ extension [[UInt8]] {
 }
 
 extension Value {
-    var errorText: String? { if case .error(let text) = self { text } else { nil } }
+    package var errorText: String? { if case .error(let text) = self { text } else { nil } }
 
     /// Whether it is an error that asking again may get past.
-    var isPassingError: Bool {
+    package var isPassingError: Bool {
         guard let text = errorText, !text.hasPrefix("INDOUBT the session") else { return false }
         return ["CLUSTERDOWN", "INDOUBT", "LOADING", "BUSY ", "NOMASTERLINK", "TRYAGAIN"].contains {
             text.hasPrefix($0)
         }
+    }
+
+    /// The `name:value` lines of an `INFO` reply.
+    package var infoFields: [String: String] {
+        if case .error = self { return [:] }
+        var fields: [String: String] = [:]
+        for line in (text ?? "").split(whereSeparator: \.isNewline) {
+            guard !line.hasPrefix("#"), let colon = line.firstIndex(of: ":") else { continue }
+            fields[String(line[..<colon])] = String(line[line.index(after: colon)...])
+        }
+        return fields
     }
 }

@@ -9,12 +9,12 @@ struct RedisScanner {
     private let link: ServerLink
     private let place: String
     private let file: ImportFile
-    private let report: ImportReport
+    private let report: any ImportReport
     /// Redis has `PEXPIRETIME` from version 7. Without it, expiry times are computed from `PTTL` and the local clock.
     private let hasExpiryTimes: Bool
 
     /// - Parameter file: Receives the commands.
-    init(_ server: ServerLink.Server, into file: ImportFile, _ report: ImportReport) throws {
+    init(_ server: ServerLink.Server, into file: ImportFile, _ report: any ImportReport) throws {
         link = try ServerLink(server, timeout: .seconds(60))
         (place, self.file, self.report) = (server.place, file, report)
         let text: String = try link.call(["PEXPIRETIME".word, "key".word]).errorText ?? "MOVED"
@@ -22,7 +22,7 @@ struct RedisScanner {
     }
 
     func run() throws {
-        let info: [String: String] = EndpointReport.fields(of: try link.call(["INFO".word]))
+        let info: [String: String] = try link.call(["INFO".word]).infoFields
         let version: Int? = info["redis_version"].flatMap { Int($0.prefix { $0 != "." }) }
         if version ?? 7 >= 7 { try copyLibraries() }
         try copyDatabase(0)

@@ -21,8 +21,6 @@ struct PermissionCheck {
         guard allowedNames.insert(name).inserted || hasKeyPatterns,
             let denial = try target.denial(of: command)
         else { return }
-        throw Complaint(
-            "kvd would refuse \(command.summary): \(denial). Nothing was written. Name a --user that has all rights",
-            .failure)
+        throw ImportError.denied(command: command.summary, reply: denial)
     }
 }

@@ -35,7 +35,7 @@ extension TargetLimits {
             ["CONFIG", "GET", "maxmemory"],
         ]
         let members: [Settings] = try target.askEachMember(questions).map { replies in
-            var settings: Settings = EndpointReport.fields(of: replies[0])
+            var settings: Settings = replies[0].infoFields
             settings["maxmemory-clients"] = replies[1].elements?.last?.text
             settings["maxmemory"] = settings["maxmemory"] ?? replies[2].elements?.last?.text
             return settings
