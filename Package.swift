@@ -120,15 +120,14 @@ let package = Package(
             swiftSettings: strict),
         // What kvcli shares with its import and export: errors, exit codes and a blocking connection.
         .target(
-            name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"], swiftSettings: common
-        ),
+            name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"],
+            swiftSettings: common),
         // Import from Redis and export to it. It knows nothing of kvcli's options.
         .target(
             name: "KVImportExport",
             dependencies: [
                 "KVCLISupport", "KVStateMachine", "RESP", "Raft", "SwiftRaftPlatform",
-                "SwiftRaftRDB",
-                "SwiftRaftSlots",
+                "SwiftRaftRDB", "SwiftRaftSlots",
             ],
             swiftSettings: common),
         .executableTarget(

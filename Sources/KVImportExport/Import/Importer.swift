@@ -25,8 +25,7 @@ package final class Importer {
     ///   - skipsUnsupported: Whether unsupported items pass the checks.
     package init(
         into endpoints: [ServerLink.Server], timeout: Duration, replaces: Bool,
-        skipsUnsupported: Bool,
-        _ report: any ImportReport
+        skipsUnsupported: Bool, _ report: any ImportReport
     ) throws {
         target = try ImportTarget(endpoints, timeout: timeout, report)
         (self.replaces, self.skipsUnsupported, self.report) = (replaces, skipsUnsupported, report)

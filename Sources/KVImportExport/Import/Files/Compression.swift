@@ -52,8 +52,7 @@ enum Compression {
     }
 
     private static func run(_ program: String, on file: ImportFile, _ report: any ImportReport)
-        throws
-        -> ImportFile
+        throws -> ImportFile
     {
         let output: ImportFile = try ImportFile(temporary: "\(file.name) (decompressed)")
         let errors: ImportFile = try ImportFile(temporary: "the messages of \(program)")
