@@ -85,6 +85,9 @@ let package = Package(
         // The hash slots of Redis Cluster, for the store and its client.
         .target(name: "SwiftRaftSlots", path: "Sources/KeySlots", swiftSettings: strict),
 
+        // The line editor of kvcli's prompt. It knows nothing of Redis or the store.
+        .target(name: "SwiftRaftLineEditor", path: "Sources/LineEditor", swiftSettings: strict),
+
         // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.
         .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
         .target(
@@ -115,6 +118,18 @@ let package = Package(
         .target(
             name: "KVBackup", dependencies: ["KVStateMachine", "Raft", "SwiftRaftPlatform"],
             swiftSettings: strict),
+        // What kvcli shares with its import and export: errors, exit codes and a blocking connection.
+        .target(
+            name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"],
+            swiftSettings: common),
+        // Import from Redis and export to it. It knows nothing of kvcli's options.
+        .target(
+            name: "KVImportExport",
+            dependencies: [
+                "KVCLISupport", "KVStateMachine", "RESP", "Raft", "SwiftRaftPlatform",
+                "SwiftRaftRDB", "SwiftRaftSlots",
+            ],
+            swiftSettings: common),
         .executableTarget(
             name: "kvd",
             dependencies: [
@@ -126,8 +141,8 @@ let package = Package(
             name: "kvcli",
             dependencies: [
                 "KVBackup", "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
-                "SwiftRaftPlatform",
-                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
+                "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
+                "SwiftRaftJSON", "SwiftRaftSlots",
             ],
             swiftSettings: common),
         .target(
@@ -182,7 +197,7 @@ let package = Package(
             dependencies: [
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "SwiftRaftHTTP", "KVWeb",
                 "SwiftRaftLua", "Raft",
-                "RaftSimulation",
+                "RaftSimulation", "SwiftRaftLineEditor", "KVCLISupport", "KVImportExport",
                 "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
                 "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
             ],
