@@ -36,6 +36,8 @@ final class DamagedValue {
     var failedAttempts: Int = 0
     /// True once loads no longer wait for it. The attempts continue.
     var isLost: Bool = false
+    /// True once an attempt has begun after the value became lost.
+    var wasRetriedWhileLost: Bool = false
     /// The peers that lack the value, and have applied more entries than this member.
     var peersAhead: [MemberID] = []
     /// True if the state machine loads the value although an earlier search did not find it.

@@ -97,7 +97,9 @@ final class RepairService {
             if files.damaged.lostCount <= DamagedValues.capacity {
                 member.report("\(NodeEvent.valueLost)\(name): \(value.error)")
             }
-            if value.peersAhead.isEmpty { examine(value.address.file, &member) }
+        }
+        for value in output.unobtainable where value.peersAhead.isEmpty {
+            examine(value.address.file, &member)
         }
         if output.obsoleteCount > 0 { member.replaceSnapshot(resolving: output.obsoleteCount) }
         let lostCount: Int = files.damaged.lostCount

@@ -21,6 +21,8 @@ final class ValueRepairer {
         /// The number of values that only snapshots refer to.
         var obsoleteCount: Int = 0
         var lost: [DamagedValue] = []
+        /// The lost values that no peer can be expected to send.
+        var unobtainable: [DamagedValue] = []
         /// The number of lost values that are no longer tracked.
         var forgottenCount: Int = 0
         var receivedBytes: Int = 0
@@ -140,7 +142,9 @@ final class ValueRepairer {
                 value.dueTime.map { $0 <= context.now } ?? false
             }
             guard !due.isEmpty else { return }
-            for value in due { value.stage = .locating }
+            for value in due {
+                (value.stage, value.wasRetriedWhileLost) = (.locating, value.isLost)
+            }
             let owners: [AnyObject] = due.flatMap { $0.waiters.compactMap(\.owner) }
             search = (ValueSearch(due.map(\.address), owners: owners), due, context.applied)
         }
@@ -214,7 +218,18 @@ final class ValueRepairer {
         // A search may visit the whole state, so values become due together.
         value.stage = .due(
             MonotonicTime(nanoseconds: (context.now.nanoseconds / pause + 2) * pause))
+        if value.isLost { confirmLoss(of: value, context) }
         // Another value can take its turn.
+        wake(at: context.now)
+    }
+
+    /// Has the peers asked once more before the state is rebuilt, because they may have been down for the earlier attempts.
+    private func confirmLoss(of value: DamagedValue, _ context: Context) {
+        guard !value.wasRetriedWhileLost, !context.peers.isEmpty else {
+            return output.unobtainable.append(value)
+        }
+        guard case .due = value.stage else { return }
+        value.stage = .due(context.now)
         wake(at: context.now)
     }
 
@@ -229,6 +244,7 @@ final class ValueRepairer {
                     || value.requiredBy != nil
             else { return forget(value) }
             output.lost.append(value)
+            confirmLoss(of: value, context)
         }
         guard value.isLost, !value.waiters.isEmpty else { return }
         guard context.now >= value.waitersDeadline else { return wake(at: value.waitersDeadline) }
@@ -269,6 +285,7 @@ final class ValueRepairer {
         if exchange(&value.isLost, with: false) { files.damaged.lostCount -= 1 }
         (value.stage, value.description, value.failedAttempts) = (.writing(bytes), nil, 0)
         (value.heldEntry, value.requiredBy, value.peersAhead) = (nil, nil, [])
+        value.wasRetriedWhileLost = false
         output.jobs.append(.rewrite(value.address, bytes))
         complete(value, with: bytes)
     }
