@@ -57,7 +57,7 @@ struct VersionedStore: TieredStateMachine, ~Copyable {
 
     mutating func take(secret: UInt64, in version: MachineVersion) {
         // Every other cluster is as if it had been founded before there were secrets.
-        if secret & 1 == 1 { store.take(secret: secret, in: KVStore.secretVersion) }
+        if secret & 1 == 1 { store.take(secret: secret, in: StoreFeature.secretPlacement.version) }
     }
 
     static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool {

@@ -241,7 +241,9 @@ extension LuaMachine {
 
     fileprivate mutating func pushRegistrar(of program: Program, aliased: Program?) throws(Fault) {
         try push(
-            load(isRedis8 ? LuaLibrary.redis8Registrar : LuaLibrary.registrar, isBuiltIn: true))
-        try push(load(isRedis8 ? aliased ?? program : program))
+            load(
+                hasRedis8Libraries ? LuaLibrary.redis8Registrar : LuaLibrary.registrar,
+                isBuiltIn: true))
+        try push(load(hasRedis8Libraries ? aliased ?? program : program))
     }
 }

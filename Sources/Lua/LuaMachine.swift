@@ -37,7 +37,7 @@ public struct LuaMachine: ~Copyable {
     /// True if scripts get the libraries, conversions and messages of Redis 8.8; false for those of Redis 7.0.
     ///
     /// It is fixed for a machine, because scripts can observe how much memory the libraries take.
-    package let isRedis8: Bool
+    package let hasRedis8Libraries: Bool
     let limits: LuaLimits
     /// Built while native functions make a string.
     var output = Block<UInt8>()
@@ -65,11 +65,11 @@ public struct LuaMachine: ~Copyable {
     ///   - seed: Something that strangers don't know, against keys made to collide. It has no effect
     ///     that a script can see.
     public init(limits: LuaLimits = LuaLimits(), seed: UInt64 = 0x51AF_3C69_2B8E_D047) {
-        self.init(limits: limits, seed: seed, isRedis8: false)
+        self.init(limits: limits, seed: seed, hasRedis8Libraries: false)
     }
 
-    package init(limits: LuaLimits, seed: UInt64, isRedis8: Bool) {
-        self.isRedis8 = isRedis8
+    package init(limits: LuaLimits, seed: UInt64, hasRedis8Libraries: Bool) {
+        self.hasRedis8Libraries = hasRedis8Libraries
         self.limits = limits
         heap = Heap(seed: seed)
         stack = Block(capacity: Self.stackSize)

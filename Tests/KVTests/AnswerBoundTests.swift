@@ -13,7 +13,7 @@ import Testing
         for item in [
             "ok = s", "err = s", "big_number = s", "verbatim_string = {format = 'txt', string = s}",
         ] {
-            kv.store.scriptMachine = ScriptMachine(LuaLimits(memory: 1 << 20))
+            kv.store.scripting.machine = ScriptMachine(LuaLimits(memory: 1 << 20))
             let text = """
                 local s = string.rep('x', 1e5) local item, list = {\(item)}, {}
                 for i = 1, 20 do list[i] = item end return list
@@ -31,7 +31,7 @@ import Testing
         "local t = {} for i = 1, 1000 do t[i] = s end table.sort(t)",
     ])
     func `no function of Lua takes more than a script may`(call: String) throws {
-        kv.store.scriptMachine = ScriptMachine(LuaLimits(steps: 1_000_000, memory: 1 << 20))
+        kv.store.scripting.machine = ScriptMachine(LuaLimits(steps: 1_000_000, memory: 1 << 20))
         let reply = try kv.run("EVAL", "local s = ('x'):rep(1e5) \(call)".bytes, "0".bytes)
         guard case .error(let error) = reply else {
             Issue.record("it has ended well")
@@ -57,7 +57,7 @@ import Testing
         _ = try kv.run("XADD s * f", Array(repeating: 65, count: 1 << 20))
         let streams = String(repeating: " s", count: 65) + String(repeating: " 0", count: 65)
         let read = try KVCommand("XREAD STREAMS\(streams)".words)
-        let reply = read.withCall(at: kv.now) { kv.store.carryOut(&$0, isInTransaction: true) }
+        let reply = read.withCall(at: kv.now) { kv.store.execute(&$0, isInTransaction: true) }
         let isRefused = reply == .error(.replyTooLarge)
         #expect(isRefused)
     }

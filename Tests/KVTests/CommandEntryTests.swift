@@ -17,7 +17,7 @@ import Testing
 
     @Test
     func `the store runs every version that a command asks for, and that which knows secrets`() {
-        let versions = CommandID.all.map(\.spec.version) + [KVStore.secretVersion]
+        let versions = CommandID.all.map(\.spec.version) + [StoreFeature.secretPlacement.version]
         #expect(versions.allSatisfy(KVStore.machineVersions.contains))
     }
 

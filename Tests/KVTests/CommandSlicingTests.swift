@@ -9,13 +9,15 @@ extension StoreBench {
     /// What tells the states of a database's keys apart.
     fileprivate func marks(in database: UInt8) -> [[UInt8]: UInt64] {
         var keys: [[UInt8]] = []
-        _ = store.showKeys(from: KeyCursor(), in: database) {
+        _ = KeyCursor().showKeys(of: store, in: database) {
             keys.append($0.key)
             return true
         }
         var marks: [[UInt8]: UInt64] = [:]
         for key in keys {
-            marks[key] = key.withUnsafeBytes { store.mark(of: Key(ByteView($0)), in: database) }
+            marks[key] = key.withView { key in
+                store.databases.read(database) { $0.peek(Key(key))?.stateDigest(KeyHash(key)) }
+            }
         }
         return marks
     }
@@ -29,7 +31,7 @@ extension StoreBench {
             CommandScenarios.all.compactMap { CommandScenarios.command(of: $0)?.name })
         let commands = CommandID.all.filter { $0.kind == .read || $0.kind == .write }
         // These need a sharded store. `GroupBench` applies them both whole and in slices.
-        let sharding: [String] = CommandSpec.sharding.map(\.name.description)
+        let sharding: [String] = ShardCommands.all.map(\.name.description)
         #expect(commands.map(\.name).filter { !covered.contains($0) } == sharding)
         #expect(CommandScenarios.all.filter { CommandScenarios.command(of: $0) == nil } == [])
     }

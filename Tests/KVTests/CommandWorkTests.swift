@@ -42,7 +42,7 @@ private struct Work {
         let script = try KVCommand(call + scene.prepare(line))
         let work = WorkProbe.measure { reply = bench.apply(script) }
         #expect(reply?.text == nil, "\(line)")
-        let left = bench.store.machineForScripts().lua.stepsLeft
+        let left = bench.store.scripting.preparedMachine().lua.stepsLeft
         inScript = (work, LuaLimits().steps - left)
     }
 }

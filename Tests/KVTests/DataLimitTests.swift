@@ -12,7 +12,7 @@ import Testing
     private let refusal = "-" + KVError.outOfMemory.message
 
     init() {
-        harness.node.applier.machine.dataMargin = 5000
+        harness.node.applier.machine.limits.margin = 5000
         client = harness.connect()
     }
 
@@ -61,7 +61,7 @@ import Testing
         try kv.run("KV.DATALIMIT 100")
         try kv.run("SETRANGE a 200 x")
         let restored = try StoreBench(restoring: kv.captured)
-        restored.store.dataMargin = 0
+        restored.store.limits.margin = 0
         #expect(try restored.run("COPY a b") == .error(.outOfMemory))
     }
 

@@ -68,7 +68,7 @@ import Testing
     ) throws {
         let script = ["EVAL", "return redis.pcall(unpack(ARGV))", "0"].map(\.bytes)
         for (version, expected) in [
-            (KVStore.keyLimitVersion, before), (KVStore.boundedInputVersion, after),
+            (StoreFeature.keyLimit.version, before), (StoreFeature.boundaryFixes.version, after),
         ] {
             for (prefix, database): ([[UInt8]], UInt8) in [([], 0), ([], 1), (script, 1)] {
                 let bench = StoreBench()

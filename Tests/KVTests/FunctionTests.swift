@@ -110,7 +110,7 @@ import Testing
             """
         let harness = GatewayHarness()
         try harness.node.applier.begin(
-            at: Origin(members: [], versions: Versions(machine: KVStore.functionVersion)))
+            at: Origin(members: [], versions: Versions(machine: StoreFeature.functions.version)))
         let client = harness.connect()
         _ = client.call("FUNCTION LOAD \(text.debugDescription)")
         _ = client.call("ACL SETUSER ann on >word ~mine +get +fcall")

@@ -95,7 +95,9 @@ import Testing
     func `gets the old answer under an old machine version`(rules: String, old: String, new: String)
         throws
     {
-        for (version, answer) in [(KVStore.memoryUsageVersion, old), (KVStore.redis8Version, new)] {
+        for (version, answer) in [
+            (StoreFeature.memoryEstimates.version, old), (StoreFeature.redis8Commands.version, new),
+        ] {
             let harness = GatewayHarness()
             try harness.node.applier.begin(
                 at: Origin(members: [], versions: Versions(machine: version)))

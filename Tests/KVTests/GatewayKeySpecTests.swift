@@ -53,11 +53,6 @@ import Testing
         }
     }
 
-    @Test func `every subcommand has its arity and flags`() {
-        let described = CommandDescription.all.flatMap(\.subcommands).map(\.name)
-        #expect(described.sorted() == CommandTraits.subcommands.keys.sorted())
-    }
-
     @Test func `an error does not refer to a HELP that is missing`() {
         let client = harness.connect()
         #expect(client.call("KV.SNAPSHOT HELP").hasSuffix("KV.SNAPSHOT supports READ"))

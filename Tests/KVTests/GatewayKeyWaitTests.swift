@@ -44,7 +44,7 @@ import Testing
         "EVAL redis.call(unpack(ARGV)) 0 COPY q q DB 1",
     ])
     func `take what a command brings from another database`(line: String) throws {
-        let versions = Versions(machine: KVStore.boundedWorkVersion)
+        let versions = Versions(machine: StoreFeature.boundedWork.version)
         try harness.node.applier.begin(at: Origin(members: [], versions: versions))
         _ = other.call("RPUSH q 1")
         #expect(client.call("SELECT 1", "BLPOP q 0") == "+OK")

@@ -19,7 +19,7 @@ import Testing
     }
 
     private func useRedis8Version() throws {
-        let versions = Versions(machine: KVStore.redis8Version)
+        let versions = Versions(machine: StoreFeature.redis8Commands.version)
         try harness.node.applier.begin(at: Origin(members: [], versions: versions))
     }
 

@@ -7,7 +7,7 @@ import Testing
 @testable import kvcli
 @testable import kvd
 
-/// Keeps the generated parts of the manual equal to the code.
+/// Keeps the generated parts of the manual and of the client equal to the code.
 ///
 /// `KVD_UPDATE_DOCS=1 swift test --filter GeneratedPagesTests` rewrites them.
 @Suite struct GeneratedPagesTests {
@@ -31,6 +31,42 @@ import Testing
         let groups = Set(Self.sections.map(\.group))
         #expect(listed.allSatisfy { groups.contains($0.group) }, "a command group has no section")
         try check("commands.md", endsWith: sections.joined(separator: "\n"))
+    }
+
+    @Test func `the client knows the kind and the first key of every command of the store`() throws
+    {
+        let commands = CommandID.all.filter {
+            $0.spec.isListed && [.read, .write].contains($0.kind)
+        }
+        var text =
+            "    private static let rows: [(kind: CommandKind, firstKey: Int?, names: String)] = [\n"
+        for kind in ["read", "script", "write"] {
+            for firstKey in [nil] + (1...8).map(Optional.init) {
+                var lines: [String] = []
+                let names = commands.filter {
+                    ($0.isScript ? "script" : "\($0.kind)") == kind && Self.firstKey($0) == firstKey
+                }.map { $0.name.uppercased() }
+                for name in names.sorted() {
+                    let fits = lines.last.map { $0.count + name.count < 88 } ?? false
+                    lines.append(fits ? lines.removeLast() + " " + name : name)
+                }
+                guard !lines.isEmpty else { continue }
+                let head = ".\(kind), \(firstKey.map(String.init) ?? "nil"),"
+                let body = [head, "\"\"\""] + lines + ["\"\"\""]
+                text += "        (\n" + body.map { "            \($0)\n" }.joined() + "        ),\n"
+            }
+        }
+        try check(
+            "../../Sources/KVClient/Core/StoreCommands.swift", endsWith: text + "    ]\n}\n",
+            after: "generated from the command table: see CONTRIBUTING.md.\n")
+    }
+
+    private static func firstKey(_ command: CommandID) -> Int? {
+        switch command.spec.keySpecs.first?.search {
+        case .range(let first, _, _): first
+        case .counted(let index, _): index + 1
+        case .after, .streams, .unknown, nil: nil
+        }
     }
 
     @Test func `the options page shows the help of kvd`() throws {
@@ -76,9 +112,11 @@ import Testing
     }
 
     /// Compares what follows the marker of a page with `generated`, or replaces it.
-    private func check(_ page: String, endsWith generated: String) throws {
+    private func check(_ page: String, endsWith generated: String, after marker: String = marker)
+        throws
+    {
         let text = try Self.read(page)
-        let marker = try #require(text.firstRange(of: Self.marker), "\(page) has no marker")
+        let marker = try #require(text.firstRange(of: marker), "\(page) has no marker")
         let expected = String(text[..<marker.upperBound]) + "\n" + generated
         if ProcessInfo.processInfo.environment["KVD_UPDATE_DOCS"] == "1" {
             try Data(expected.utf8).write(to: Self.reference.appending(path: page))

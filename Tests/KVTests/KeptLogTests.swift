@@ -14,12 +14,12 @@ import Testing
         path: "Logs")
     private static let newest = KVStore.machineVersions.upperBound
 
-    @Test(arguments: KVStore.functionVersion.rawValue...newest.rawValue)
+    @Test(arguments: StoreFeature.functions.version.rawValue...newest.rawValue)
     func `give the same replies and the same states`(number: UInt32) throws {
         try Self.replay("version-\(number)", in: number) { try Self.record() }
     }
 
-    @Test(arguments: KVStore.shardingVersion.rawValue...newest.rawValue, ShardedLog.allCases)
+    @Test(arguments: StoreFeature.sharding.version.rawValue...newest.rawValue, ShardedLog.allCases)
     func `give the same replies, states and snapshots in a sharded cluster`(
         number: UInt32, log: ShardedLog
     ) throws {
@@ -65,7 +65,9 @@ import Testing
         bench.apply(command).write(to: &writer)
         writer.write(bench.stateHash ?? 0)
         // Commands are refused by it.
-        if version >= KVStore.dataLimitVersion { writer.write(Int64(bench.store.datasetBytes)) }
+        if version >= StoreFeature.dataLimit.version {
+            writer.write(Int64(bench.store.datasetBytes))
+        }
         // The state's hash covers the slots and the map only by the commands that have changed them.
         if bench.store.isSharded { writer.write(raw: bench.captured) }
         let bytes = writer.bytes

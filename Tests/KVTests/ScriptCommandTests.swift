@@ -16,7 +16,7 @@ extension StoreBench {
     }
 
     fileprivate func limit(_ steps: Int) {
-        store.scriptMachine = ScriptMachine(LuaLimits(steps: steps))
+        store.scripting.machine = ScriptMachine(LuaLimits(steps: steps))
     }
 
     /// Carries a command out in parts of so many steps.
@@ -273,7 +273,7 @@ extension StoreBench {
     }
 
     @Test func `when there is no room, that goes which was used longest ago`() throws {
-        kv.store.scripts = ScriptCache(limit: 2100)
+        kv.store.scripting.scripts = ScriptCache(limit: 2100)
         for text in ["return 1", "return 2", "return 1", "return 3"] { _ = try kv.eval(text) }
         let names = try ["return 1", "return 2", "return 3"].map { try LuaScript($0.bytes).digest }
         #expect(

@@ -54,7 +54,7 @@ import Testing
             [], ["SCRIPT LOAD \(dense)", "EVAL return(1) 0"])
         for version in [13, 14] as [MachineVersion] {
             let kv = bench(version: version)
-            kv.store.scriptMachine = ScriptMachine(LuaLimits(steps: 50_000))
+            kv.store.scripting.machine = ScriptMachine(LuaLimits(steps: 50_000))
             guard case .array(let replies) = kv.apply(transaction) else {
                 return #expect(Bool(false), "the transaction was refused")
             }

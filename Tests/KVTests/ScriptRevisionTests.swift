@@ -10,7 +10,7 @@ import Testing
     private func bench(version: MachineVersion, steps: Int = 100_000_000) -> StoreBench {
         let kv = StoreBench()
         kv.version = version
-        kv.store.scriptMachine = ScriptMachine(LuaLimits(steps: steps))
+        kv.store.scripting.machine = ScriptMachine(LuaLimits(steps: steps))
         return kv
     }
 

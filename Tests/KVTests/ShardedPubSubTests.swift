@@ -12,7 +12,7 @@ import Testing
     let listener: GatewayHarness.Client
 
     init() throws {
-        let versions = Versions(machine: KVStore.redis8Version)
+        let versions = Versions(machine: StoreFeature.redis8Commands.version)
         try harness.node.applier.begin(at: Origin(members: [], versions: versions))
         client = harness.connect()
         listener = harness.connect()

@@ -13,7 +13,7 @@ extension StoreBench {
         -> StoreBench
     {
         self.version = version
-        store.scriptMachine = ScriptMachine(LuaLimits(steps: 20_000, memory: 1 << 20))
+        store.scripting.machine = ScriptMachine(LuaLimits(steps: 20_000, memory: 1 << 20))
         return self
     }
 

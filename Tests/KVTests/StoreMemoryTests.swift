@@ -129,7 +129,7 @@ private let collectionTypes: [KVType] = [.list, .set, .hash, .sortedSet, .stream
 extension StoreBench {
     fileprivate func lendValue(of key: String) -> LentValue? {
         key.bytes.withUnsafeBytes {
-            store.entry(of: Key(ByteView($0))).map { store.loans.lend($0) }
+            store.databases.first.entry(of: Key(ByteView($0))).map { store.loans.lend($0) }
         }
     }
 }
@@ -327,9 +327,9 @@ extension StoreBench {
         let kv = StoreBench()
         try kv.set("text", "abc")
         let script = try KVCommand("EVAL", "return redis.call('MEMORY', 'USAGE', 'text')", "0")
-        kv.version = KVStore.boundedWorkVersion
+        kv.version = StoreFeature.boundedWork.version
         #expect(kv.apply(script) == .integer(4 + 3 + 64))
-        kv.version = KVStore.memoryUsageVersion
+        kv.version = StoreFeature.memoryEstimates.version
         #expect(kv.apply(script) == .integer(56))
     }
 }
@@ -365,7 +365,7 @@ extension StoreBench {
         let kv = StoreBench()
         try kv.fill(.stream, count: 1000)
         let elements = try "k".bytes.withUnsafeBytes {
-            try kv.store.elements(of: Key(ByteView($0)), .stream)
+            try kv.store.databases.first.elements(of: Key(ByteView($0)), .stream)
         }
         let work = (UInt64(500)..<503).map { number in
             let name = StreamElement.delivery.name(1, id: EntryID(number, 0))

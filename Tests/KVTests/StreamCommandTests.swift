@@ -147,7 +147,7 @@ extension KVReply {
             kv.index += 1
             let context = ApplyContext(
                 index: LogIndex(kv.index), term: Term(1), now: ClusterTime(milliseconds: kv.now),
-                version: KVStore.streamVersion)
+                version: StoreFeature.streams.version)
             return kv.store.apply(try KVCommand(["EVAL".bytes, text.bytes, "0".bytes]), context)
         }
         #expect(try run("return redis.call('XADD', 's', '*', 'f', 'v')") == .text("1000000-0"))

@@ -61,9 +61,4 @@ import Testing
         #expect(throws: KVError.self) { try kv.run("KV.SETUSER bob ~\(long)\(long)") }
     }
 
-    @Test func `each command that is many by its first argument is one`() {
-        for name in CommandSpec.subcommands.keys.sorted() {
-            #expect(CommandID(named: name.bytes) != nil, "\(name)")
-        }
-    }
 }

@@ -2,7 +2,7 @@
 
 /// How the client must treat a command, judged by its name.
 ///
-/// The server's command table is the source of truth; a test compares these lists with it.
+/// The commands of the store come from ``StoreCommands``. Which commands of the gateway are safe to repeat is decided here.
 enum CommandKind: Sendable, Equatable {
     /// Reads data.
     case read
@@ -17,14 +17,14 @@ enum CommandKind: Sendable, Equatable {
 
     init(of arguments: [[UInt8]]) {
         let name = arguments.name
-        if let kind = Self.byName[name] {
-            self = kind
-        } else if name == "GEORADIUS" || name == "GEORADIUSBYMEMBER" {
+        if name == "GEORADIUS" || name == "GEORADIUSBYMEMBER" {
             // With STORE they write, but `KV.ONCE` cannot carry them.
             let stores = arguments.indices.dropFirst(5).contains {
                 arguments.word(at: $0).hasPrefix("STORE")
             }
             self = stores ? .other : .read
+        } else if let kind = Self.byName[name] {
+            self = kind
         } else if let subcommands = Self.querySubcommands[name] {
             let isQuery = arguments.count == 1 || subcommands.contains(arguments.word(at: 1))
             self = isQuery ? .query : .other
@@ -37,48 +37,10 @@ enum CommandKind: Sendable, Equatable {
     var canBeStamped: Bool { self == .write || self == .script }
 
     private static let byName: [String: CommandKind] = {
-        let lists: [(String, CommandKind)] = [
-            (reads, .read), (writes, .write), (scripts, .script), (queries, .query),
-        ]
-        var kinds: [String: CommandKind] = [:]
-        for (names, kind) in lists {
-            for name in names.split(whereSeparator: \.isWhitespace) { kinds[String(name)] = kind }
-        }
+        var kinds: [String: CommandKind] = StoreCommands.byName.mapValues(\.kind)
+        for name in queries.split(whereSeparator: \.isWhitespace) { kinds[String(name)] = .query }
         return kinds
     }()
-
-    private static let reads = """
-        GET MGET STRLEN GETRANGE SUBSTR GETBIT BITCOUNT BITPOS BITFIELD_RO PFCOUNT EXISTS TYPE
-        DBSIZE KEYS RANDOMKEY TOUCH SCAN OBJECT MEMORY TTL PTTL EXPIRETIME PEXPIRETIME SORT_RO
-        DUMP
-        HGET HMGET HGETALL HEXISTS HLEN HKEYS HVALS HSTRLEN HSCAN HRANDFIELD LLEN LRANGE LINDEX LPOS
-        HTTL HPTTL HEXPIRETIME HPEXPIRETIME
-        SMEMBERS SISMEMBER SMISMEMBER SCARD SRANDMEMBER SSCAN SINTER SUNION SDIFF SINTERCARD
-        ZSCORE ZMSCORE ZCARD ZRANK ZREVRANK ZSCAN ZRANDMEMBER ZRANGE ZREVRANGE ZRANGEBYSCORE
-        ZREVRANGEBYSCORE ZRANGEBYLEX ZREVRANGEBYLEX ZCOUNT ZLEXCOUNT ZUNION ZINTER ZDIFF ZINTERCARD
-        GEOPOS GEOHASH GEODIST GEOSEARCH GEORADIUS_RO GEORADIUSBYMEMBER_RO
-        DIGEST LCS
-        XLEN XRANGE XREVRANGE XREAD XPENDING XINFO
-        """
-
-    private static let writes = """
-        SET SETNX SETEX PSETEX GETSET GETDEL MSET APPEND INCR DECR INCRBY DECRBY SETRANGE GETEX
-        MSETNX INCRBYFLOAT SETBIT BITOP BITFIELD PFADD PFMERGE DEL UNLINK RENAME RENAMENX COPY
-        PERSIST EXPIRE PEXPIRE EXPIREAT PEXPIREAT MOVE SWAPDB FLUSHALL FLUSHDB SORT PUBLISH
-        RESTORE
-        HSET HDEL HMSET HINCRBY HINCRBYFLOAT HSETNX
-        HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT HPERSIST HGETEX HSETEX HGETDEL
-        LPUSH RPUSH LPUSHX RPUSHX LPOP RPOP LSET LREM LTRIM LINSERT LMOVE RPOPLPUSH LMPOP
-        SADD SREM SPOP SMOVE SINTERSTORE SUNIONSTORE SDIFFSTORE
-        ZADD ZREM ZINCRBY ZPOPMIN ZPOPMAX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX
-        ZRANGESTORE ZUNIONSTORE ZINTERSTORE ZDIFFSTORE ZMPOP
-        GEOADD GEOSEARCHSTORE DELEX DELIFEQ MSETEX INCREX
-        XADD XDEL XTRIM XSETID XREADGROUP XGROUP XACK XCLAIM XAUTOCLAIM
-        XDELEX XACKDEL XNACK XCFGSET XIDMPRECORD SPUBLISH
-        BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX BLMPOP BZMPOP SCRIPT FUNCTION
-        """
-
-    private static let scripts = "EVAL EVALSHA EVAL_RO EVALSHA_RO FCALL FCALL_RO"
 
     private static let queries = """
         MULTI DISCARD WATCH UNWATCH SUBSCRIBE UNSUBSCRIBE PSUBSCRIBE PUNSUBSCRIBE PUBSUB PING ECHO

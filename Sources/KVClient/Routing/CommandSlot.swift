@@ -2,7 +2,6 @@
 
 internal import SwiftRaftSlots
 
-// The server's command table is the source of truth; a test compares these rules with it.
 extension [[UInt8]] {
     /// The slot of the command's first key; nil if it has no key, or the client does not know the command.
     var slot: UInt16? {
@@ -11,22 +10,13 @@ extension [[UInt8]] {
     }
 
     private var firstKeyIndex: Int? {
-        switch name {
-        case "DBSIZE", "KEYS", "RANDOMKEY", "SCAN", "FLUSHALL", "FLUSHDB", "SWAPDB", "PUBLISH",
-            "SCRIPT", "FUNCTION":
-            return nil
-        case "KV.REVISION": return 1
-        case "OBJECT", "MEMORY", "XINFO", "XGROUP", "BITOP", "SINTERCARD", "ZUNION", "ZINTER",
-            "ZDIFF", "ZINTERCARD", "LMPOP", "ZMPOP", "MSETEX":
-            return 2
-        case "BLMPOP", "BZMPOP": return 3
-        case "XREAD", "XREADGROUP": return streamOptions.firstKey
-        default:
-            switch CommandKind(of: self) {
-            case .read, .write: return 1
-            case .script: return word(at: 2) == "0" ? nil : 3
-            case .query, .other: return nil
-            }
+        let name: String = name
+        if name == "KV.REVISION" { return 1 }
+        if name == "XREAD" || name == "XREADGROUP" { return streamOptions.firstKey }
+        switch CommandKind(of: self) {
+        case .read, .write: return StoreCommands.byName[name]?.firstKey
+        case .script: return word(at: 2) == "0" ? nil : 3
+        case .query, .other: return nil
         }
     }
 

@@ -71,7 +71,8 @@ final class RequestRunner {
             return .done
         }
         // Until the group is upgraded, its log has no stamps. A write must not pass where an earlier read was redirected.
-        if request.route.definitions != .none, !member.view.supports(KVStore.selfHealingVersion),
+        if request.route.definitions != .none,
+            !member.view.supports(StoreFeature.selfHealing.version),
             request.route.isRouted,
             request.route.definitions.isOlder(than: member.node.inspect { $0.definitionsVersion })
         {

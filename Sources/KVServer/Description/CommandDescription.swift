@@ -34,31 +34,34 @@ struct CommandDescription: Sendable {
 
     private init(_ spec: CommandSpec) {
         let name = spec.name.description
-        let subcommands = spec.subcommandUnits.map { unit in
-            let listed = CommandTraits.subcommands[unit.name]
-            return CommandDescription(
-                unit.name, arity: listed?.arity ?? -2, flags: listed?.flags ?? [],
-                unit.categories, KeySpec.all(of: unit.name, nil))
+        let subcommands: [CommandDescription] = spec.subcommands.map {
+            CommandDescription(
+                name + "|" + $0.name, arity: $0.arity, flags: Self.words($0.flags), $0.categories,
+                $0.tips, $0.keySpec.map { [$0] } ?? [])
         }
-        // A container leaves its flags to its subcommands.
-        let flags =
-            CommandTraits.flags[name]
+        // A container leaves its flags and its keys to its subcommands.
+        let flags: [String] =
+            spec.reportedFlags.map(Self.words)
             ?? (subcommands.isEmpty ? spec.flags.words.map(\.description) : [])
         self.init(
-            name, arity: spec.arity, flags: flags, spec.categories, KeySpec.all(of: name, spec),
-            subcommands)
+            name, arity: spec.arity, flags: flags, spec.categories, spec.tips,
+            subcommands.isEmpty ? spec.keySpecs : [], subcommands)
+    }
+
+    private static func words(_ text: StaticString) -> [String] {
+        text.description.split(separator: " ").map(String.init)
     }
 
     private init(
         _ name: String, arity: Int, flags: [String], _ categories: CommandCategories,
-        _ keySpecs: [KeySpec], _ subcommands: [CommandDescription] = []
+        _ tips: [CommandSpec.Tip], _ keySpecs: [KeySpec], _ subcommands: [CommandDescription] = []
     ) {
         self.name = name
         self.arity = arity
         let isMovable = keySpecs.contains { if case .range = $0.search { false } else { true } }
         self.flags = flags.filter { $0 != "movablekeys" } + (isMovable ? ["movablekeys"] : [])
         self.categories = categories
-        tips = CommandTraits.tips[name] ?? []
+        self.tips = tips.map(\.rawValue)
         self.keySpecs = keySpecs
         self.subcommands = subcommands
     }
@@ -83,7 +86,7 @@ struct CommandDescription: Sendable {
             guard let indexes = spec.indexes(in: arguments) else {
                 return name == "pfmerge" ? keys : []
             }
-            keys += indexes.map { ($0, spec.flags) }
+            keys += indexes.map { ($0, spec.flags.words) }
         }
         let options = min(2, arguments.count)..<arguments.count
         func isComparison(_ index: Int) -> Bool {

@@ -64,7 +64,7 @@ extension ReplyWriter {
             }
         beginMap(3, to: &out)
         bulk("flags", to: &out)
-        append(flags: spec.flags, to: &out)
+        append(flags: spec.flags.words, to: &out)
         bulk("begin_search", to: &out)
         append(steps.begin, to: &out)
         bulk("find_keys", to: &out)

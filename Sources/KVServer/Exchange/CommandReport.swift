@@ -12,7 +12,7 @@ struct CallID: Equatable {
         CommandID.all.map(\.name) + subcommands.map(\.name)
 
     private static let subcommands: [(name: String, command: CommandID)] = CommandID.all.flatMap {
-        command in command.spec.subcommandUnits.map { ($0.name, command) }
+        command in command.spec.subcommands.map { (command.name + "|" + $0.name, command) }
     }
 
     private static let indexes: [String: UInt16] = Dictionary(

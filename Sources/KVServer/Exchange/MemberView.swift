@@ -43,7 +43,7 @@ struct MemberView {
     }
 
     /// The version of Redis whose commands clients can use. Client libraries choose their features by it.
-    var redisVersion: String { supports(KVStore.redis8Version) ? "8.8.0" : "7.0.15" }
+    var redisVersion: String { supports(StoreFeature.redis8Commands.version) ? "8.8.0" : "7.0.15" }
 
     /// The error for data commands while the member is not serving.
     var unavailableError: String { diversion ?? ErrorText.loading }

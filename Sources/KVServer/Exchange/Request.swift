@@ -126,9 +126,6 @@ enum OtherRequest {
     case admin(AdminRequest)
 }
 
-/// What a blocking command waits for.
-typealias BlockingRequest = Wish
-
 /// The arguments of `KV.WATCH`.
 struct WatchRequest {
     /// The point from which a watch starts to report changes.

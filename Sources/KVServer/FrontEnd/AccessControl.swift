@@ -27,7 +27,7 @@ enum AccessControl {
         let step = TransactionCommands.reject(command, ErrorText.refusal(refusal), on: connection)
         // As in Redis, an unknown subcommand is not logged. Client libraries send them to detect features.
         let isUnknown =
-            arguments.count > 1 && !command.spec.subcommandUnits.isEmpty
+            arguments.count > 1 && !command.spec.subcommands.isEmpty
             && CallObserver.identify(command, arguments).index == command.place
         if isUnknown { return step }
         connection.log(

@@ -23,7 +23,7 @@ package final class RoutingTable: Sendable {
     /// The directory first, then the data groups that can have slots, by number.
     package let groups: [Group]
     let cluster: ClusterID?
-    /// True once the directory has ``KVStore/selfHealingVersion``.
+    /// True once the directory has ``StoreFeature/selfHealing``.
     package let supportsHealing: Bool
     /// False until the node's directory has caught up after its start. The map may then be of any age.
     let isCurrent: Bool

@@ -56,7 +56,7 @@ struct CommandRules: Sendable {
                 places.contains { allowed[$0] != isAllowed }
                 || arguments.contains { places.contains($0.place) }
             for place in places { allow(place, isAllowed) }
-            if isAllowed, CommandUnits.redis8Subcommands.contains(subject) {
+            if isAllowed, CommandUnits.all[place].feature != .strings {
                 allowFirstArgument(subject)
             }
             return isNews

@@ -8,16 +8,17 @@ enum CommandUnits {
         let categories: CommandCategories
         /// Whether clients may know of it.
         let isListed: Bool
+        /// See ``CommandSpec/Subcommand/feature``.
+        var feature: StoreFeature = .strings
     }
 
     private static let byCommand = CommandSpec.all.map { spec -> [Unit] in
         let name = spec.name.description
-        let parts = CommandSpec.subcommands[name] ?? []
         return [Unit(name: name, categories: spec.categories, isListed: spec.isListed)]
-            + parts.flatMap { part in
-                part.names.split(separator: " ").map {
-                    Unit(name: "\(name)|\($0)", categories: part.categories, isListed: true)
-                }
+            + spec.subcommands.map {
+                Unit(
+                    name: "\(name)|\($0.name)", categories: $0.categories, isListed: true,
+                    feature: $0.feature)
             }
     }
 
@@ -49,36 +50,17 @@ enum CommandUnits {
         all[ofCommand[Int(command.place)].lowerBound].name
     }
 
-    /// The subcommands that rules tell apart only from ``KVStore/redis8Version`` on. Under earlier versions, a script's
-    /// caller has the permissions of the container for them, or those of a rule about the first argument.
-    static let redis8Subcommands = Set(
-        """
-        client|caching client|capa client|getredir client|kill client|pause client|reply client|tracking \
-        client|trackinginfo client|unpause cluster|help command|help config|help config|rewrite function|dump \
-        function|help function|restore memory|doctor memory|help memory|malloc-stats memory|purge memory|stats \
-        object|freq object|help pubsub|shardchannels pubsub|shardnumsub script|debug script|show xgroup|help xinfo|help
-        """.split(separator: " ").map(String.init))
-
     /// What a command is, by its first argument if it is many.
-    /// - Parameter isRedis8: False to ignore the ``redis8Subcommands``.
-    static func place(of command: CommandID, _ arguments: [ByteView], isRedis8: Bool = true) -> Int
-    {
+    static func place(
+        of command: CommandID, _ arguments: [ByteView], _ semantics: Semantics = .current
+    ) -> Int {
         let places = ofCommand[Int(command.place)]
         guard places.count > 1, let first = arguments.first, first.count <= 32 else {
             return places.lowerBound
         }
         let name = "\(all[places.lowerBound].name)|\(first.text.lowercased())"
-        guard isRedis8 || !redis8Subcommands.contains(name) else { return places.lowerBound }
-        return places.first { all[$0].name == name } ?? places.lowerBound
-    }
-}
-
-extension CommandSpec {
-    /// The subcommands that ACL rules can tell apart, named as `client|id`.
-    package var subcommandUnits: [(name: String, categories: CommandCategories)] {
-        guard let place = CommandUnits.place(of: name.description) else { return [] }
-        return CommandUnits.all[CommandUnits.places(under: place)].dropFirst()
-            .map { ($0.name, $0.categories) }
+        return places.first { all[$0].name == name && semantics.has(all[$0].feature) }
+            ?? places.lowerBound
     }
 }
 

@@ -22,11 +22,12 @@ extension User {
     }
 
     /// - Parameter arguments: Without its name.
-    func refusal(of command: CommandID, _ arguments: [ByteView], isRedis8: Bool = true) -> Refusal?
+    func refusal(of command: CommandID, _ arguments: [ByteView], _ semantics: Semantics = .current)
+        -> Refusal?
     {
         guard !mayDoEverything, !command.isForAll else { return nil }
-        let unit = CommandUnits.place(of: command, arguments, isRedis8: isRedis8)
-        let keys = KeyUse.all(of: command, arguments)
+        let unit = CommandUnits.place(of: command, arguments, semantics)
+        let keys = command.keyUses(in: arguments)
         var worst = (place: -1, refusal: Refusal.command(CommandUnits.all[unit].name))
         for selector in rules.selectors where selector.commands.allow(unit, arguments) {
             guard
@@ -40,9 +41,11 @@ extension User {
     }
 
     /// The same for a command that stands in words of its own, its name first.
-    package func refusal(of command: CommandID, _ words: [[UInt8]], isRedis8: Bool = true)
-        -> Refusal?
-    {
+    package func refusal(of command: CommandID, _ words: [[UInt8]]) -> Refusal? {
+        refusal(of: command, words, .current)
+    }
+
+    func refusal(of command: CommandID, _ words: [[UInt8]], _ semantics: Semantics) -> Refusal? {
         guard !mayDoEverything else { return nil }
         let bytes = words.dropFirst().flatMap(\.self)
         return unsafe bytes.withUnsafeBytes { bytes in
@@ -52,7 +55,7 @@ extension User {
                 defer { start += word.count }
                 return bytes.view(at: start, count: word.count)
             }
-            return refusal(of: command, arguments, isRedis8: isRedis8)
+            return refusal(of: command, arguments, semantics)
         }
     }
 
@@ -139,7 +142,7 @@ extension CommandID {
         if spec.flags.contains(.noAuth) { return true }
         return switch spec.action {
         case .gateway(.idem), .gateway(.readonly), .gateway(.readwrite): true
-        case .gateway, .read, .write, .longWrite, .transaction: false
+        case .gateway, .read, .write, .longWrite, .storeWrite, .longStoreWrite, .transaction: false
         }
     }
 

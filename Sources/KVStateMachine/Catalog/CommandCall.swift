@@ -13,10 +13,8 @@ package struct CommandCall {
     var position = 0
     /// Whether it comes from the log: then it does the same on all members.
     var isLogged = true
-    /// False if the command is applied under a machine version before 11, which lacks the options of Redis 8.8.
-    var isRedis8 = true
-    /// False if the command is applied under a machine version before 14, which differs from Redis for some extreme values.
-    var hasBoundaryFixes: Bool = true
+    /// The rules of the machine version under which it is applied.
+    var semantics: Semantics = .current
     /// Whether it is one of the commands of a transaction that writes.
     var isInTransaction = false
     /// Which of its script's commands it is, from 1 on; 0 if it is none's: random choices differ.
@@ -99,7 +97,9 @@ package struct CommandCall {
     /// Takes the next argument, which is an integer whose sign gives a direction.
     mutating func signedCount() throws(KVError) -> Int64 {
         let number: Int64 = try integer()
-        guard number != .min || !isRedis8 else { throw .outOfRange(-Int64.max...Int64.max) }
+        guard number != .min || semantics.lacks(.redis8Replies) else {
+            throw .outOfRange(-Int64.max...Int64.max)
+        }
         return number
     }
 
@@ -155,7 +155,7 @@ package struct CommandCall {
         rest.position = max(start, head)
         let first = rest.position
         // A long head must not be repeated so often that it takes longer than the elements.
-        var left = semantics.isLegacy ? steps : max(steps, head / 64)
+        var left = semantics.lacks(.boundedWork) ? steps : max(steps, head / 64)
         while left > 0, !rest.isEmpty {
             for _ in 0..<max(keys.argumentsPerElement, keys.step) where !rest.isEmpty {
                 left -= rest.next().count / Self.bytesPerStep
@@ -185,7 +185,7 @@ package struct CommandCall {
         _ = rest.next()
         for _ in 0..<command.spec.keys.argumentsBefore { _ = rest.next() }
         // Only commands that add members have options. Earlier versions took a member named like one for an option.
-        let hasOptions = command.spec.keys.argumentsPerElement > 1 || semantics.isLegacy
+        let hasOptions = command.spec.keys.argumentsPerElement > 1 || semantics.lacks(.boundedWork)
         if command.spec.group == .sortedSet, hasOptions { _ = AddOptions(&rest) }
         return rest.position
     }

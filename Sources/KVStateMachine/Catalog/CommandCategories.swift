@@ -52,98 +52,18 @@ package struct CommandCategories: OptionSet, Sendable {
 }
 
 extension CommandSpec {
-    /// The categories that the command belongs to; one that is many by what follows it leaves most to those.
+    /// The categories that the command belongs to. A container leaves them to its subcommands.
     package var categories: CommandCategories {
-        if Self.subcommands[name.description] != nil {
-            // Clients say it alone when they begin.
-            return name.description == "command" ? [.connection, .slow] : .slow
-        }
+        // Clients send `COMMAND` without a subcommand when they connect.
+        guard subcommands.isEmpty else { return arity == -1 ? [.connection, .slow] : .slow }
         var categories: CommandCategories = [subject, flags.contains(.fast) ? .fast : .slow]
-        if changesData { categories.insert(.write) }
+        // The commands that a script or a transaction executes are checked themselves.
+        let holdsData: Bool = ![.scripting, .transactions, .pubsub, .connection].contains(group)
+        if holdsData, flags.contains(.write) { categories.insert(.write) }
         if flags.contains(.readonly) { categories.insert(.read) }
         if flags.contains(.blocking) { categories.insert(.blocking) }
         if flags.contains(.dangerous) { categories.insert(.dangerous) }
         if flags.contains(.admin) { categories.formUnion([.admin, .dangerous]) }
         return categories
     }
-
-    private var changesData: Bool {
-        switch group {
-        // Whatever they carry out is looked at by itself.
-        case .scripting, .transactions, .pubsub, .connection: false
-        case .string, .generic, .server, .cluster, .list, .set, .hash, .sortedSet, .stream:
-            flags.contains(.write)
-        }
-    }
-
-    private var subject: CommandCategories {
-        let name = name.description
-        if name.hasPrefix("geo") { return .geo }
-        if name.hasPrefix("pf") { return .hyperLogLog }
-        if name.contains("bit") { return .bitmap }
-        if name.hasPrefix("sort") { return [.set, .sortedSet, .list, .dangerous] }
-        return switch group {
-        case .string: .string
-        case .generic: .keyspace
-        case .list: .list
-        case .set: .set
-        case .hash: .hash
-        case .sortedSet: .sortedSet
-        case .stream: .stream
-        case .scripting: .scripting
-        case .transactions: .transaction
-        case .connection, .cluster: .connection
-        case .pubsub: .pubsub
-        case .server: number > 0 ? .keyspace : []
-        }
-    }
-
-    /// What commands are many by, and the categories of each: so rules can tell them apart.
-    static let subcommands: [String: [(names: String, categories: CommandCategories)]] = [
-        "object": [
-            ("encoding idletime refcount freq", [.keyspace, .read, .slow]),
-            ("help", [.keyspace, .slow]),
-        ],
-        "memory": [("usage", [.read, .slow]), ("stats doctor purge malloc-stats help", .slow)],
-        "xinfo": [
-            ("stream groups consumers", [.stream, .read, .slow]), ("help", [.stream, .slow]),
-        ],
-        "xgroup": [
-            ("create setid destroy createconsumer delconsumer", [.stream, .write, .slow]),
-            ("help", [.stream, .slow]),
-        ],
-        "script": [("load exists flush kill help", [.scripting, .slow])],
-        "function": [
-            ("help", [.scripting, .slow]),
-            ("load delete flush restore", [.scripting, .write, .slow]),
-            ("list stats kill dump", [.scripting, .slow]),
-        ],
-        "pubsub": [
-            ("channels numsub numpat shardchannels shardnumsub", [.pubsub, .slow]), ("help", .slow),
-        ],
-        "client": [
-            ("id info getname setname setinfo no-touch help", [.connection, .slow]),
-            ("caching capa getredir reply tracking trackinginfo", [.connection, .slow]),
-            ("list no-evict unblock kill pause unpause", [.admin, .dangerous, .connection, .slow]),
-        ],
-        "command": [("count list info docs getkeys getkeysandflags help", [.connection, .slow])],
-        "config": [("get set resetstat", [.admin, .dangerous, .slow]), ("help", .slow)],
-        "slowlog": [("get len reset", [.admin, .dangerous, .slow]), ("help", .slow)],
-        "commandlog": [("get len reset", [.admin, .dangerous, .slow]), ("help", .slow)],
-        "latency": [
-            ("latest history graph reset histogram doctor", [.admin, .dangerous, .slow]),
-            ("help", .slow),
-        ],
-        "module": [("list", [.admin, .dangerous, .slow]), ("help", .slow)],
-        "cluster": [
-            ("slots shards nodes info myid keyslot", [.connection, .slow]), ("help", .slow),
-        ],
-        "acl": [
-            ("whoami cat genpass help", .slow),
-            (
-                "setuser deluser getuser list users dryrun log load save",
-                [.admin, .dangerous, .slow]
-            ),
-        ],
-    ]
 }

@@ -13,6 +13,8 @@ package import Raft
     package let kind: CommandSpec.Kind
     /// Whether it runs a script: then what it does depends on who has said it.
     package let isScript: Bool
+    /// See ``CommandSpec/hasOnlyFirstKey``.
+    let hasOnlyFirstKey: Bool
     /// 0 to 15.
     package var database: UInt8 = 0
     /// Whether it runs a script that is to add no data, as there is no room. Others are refused then.
@@ -48,7 +50,8 @@ package import Raft
         self.place = UInt16(place)
         let spec = unsafe entries[place]
         kind = spec.kind
-        isScript = spec.group == .scripting && CommandSpec.subcommands[spec.name.description] == nil
+        isScript = spec.isScripting && spec.subcommands.isEmpty
+        hasOnlyFirstKey = spec.hasOnlyFirstKey
     }
 
     /// The command of that name, in any case; nil if there is none.
@@ -91,7 +94,7 @@ package import Raft
     }
 
     /// Whether it runs or loads Lua, and may take much longer than its words suggest.
-    package var isScripting: Bool { spec.group == .scripting }
+    package var isScripting: Bool { spec.isScripting }
 
     /// Whether it runs a script that may write.
     package var isWritingScript: Bool { isScript && makesDataGrow }
@@ -102,7 +105,7 @@ package import Raft
     /// Whether the command may make the data grow, and is refused when there is no memory for that.
     package var makesDataGrow: Bool { spec.flags.contains(.denyoom) }
 
-    /// Whether it may add far more than its own length: see ``KVStore/dataLimit``.
+    /// Whether it may add far more than its own length: see ``DataLimits/data``.
     package var expands: Bool { spec.flags.contains(.expands) }
 
     /// The machine version that it asks for with so many words, its name included.

@@ -87,7 +87,7 @@ package struct CommandForm: Sendable {
 extension CommandSpec {
     /// True for a container command, such as `CONFIG`.
     package var hasSubcommands: Bool {
-        syntax.description.contains("\n") || Self.subcommands[name.description] != nil
+        syntax.description.contains("\n") || !subcommands.isEmpty
     }
 
     /// The ways to call the command, with names in upper case. Each access parses the entry's syntax.

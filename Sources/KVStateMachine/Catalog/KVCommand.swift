@@ -145,7 +145,9 @@ public struct KVCommand: Sendable {
         }
         let check: CommandSpec.Check
         switch command.spec.action {
-        case .read(let its, _), .write(let its, _), .longWrite(let its, _): check = its
+        case .read(let its, _), .write(let its, _), .longWrite(let its, _), .storeWrite(let its, _),
+            .longStoreWrite(let its, _):
+            check = its
         case .transaction, .gateway: preconditionFailure("'\(command.name)' holds no words")
         }
         let result = unsafe writer.bytes.withUnsafeBytes { bytes in

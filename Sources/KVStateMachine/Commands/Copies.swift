@@ -2,37 +2,41 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let copies: [CommandSpec] = [
+enum CopyCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             170, "rename", 3, [], .generic, since: "1.0.0", "Rename a key", syntax: "key new-key",
             keys: .two,
-            complexity: "O(1)", from: 3
-        ) { store, call throws(KVError) in
+            complexity: "O(1)", from: .collections
+        ) { keyspace, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
-            guard store.find(source) != nil else { throw .noKey }
+            guard keyspace.find(source) != nil else { throw .noKey }
             if source.bytes == target.bytes { return .ok }
-            store.copy(source, from: 0, to: target, 0)
-            store.remove(source)
+            rename(source, to: target, in: &keyspace)
             return .ok
-        },
+        }
+        .using(.at(1, .take), .at(2, .overwrite))
+        .notifying("rename_from", laterKeys: "rename_to", onRemoval: .event)
+        .loading(.metadata),
         .write(
             171, "renamenx", 3, .fast, .generic, since: "1.0.0",
             "Rename a key if the new name is not in use", syntax: "key new-key", keys: .two,
-            complexity: "O(1)", from: 3
-        ) { store, call throws(KVError) in
+            complexity: "O(1)", from: .collections
+        ) { keyspace, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
-            guard store.find(source) != nil else { throw .noKey }
-            guard store.find(target) == nil else { return .integer(0) }
-            store.copy(source, from: 0, to: target, 0)
-            store.remove(source)
+            guard keyspace.find(source) != nil else { throw .noKey }
+            guard keyspace.find(target) == nil else { return .integer(0) }
+            rename(source, to: target, in: &keyspace)
             return .integer(1)
-        },
-        .write(
+        }
+        .using(.at(1, .take), .at(2, "OW insert"))
+        .notifying("rename_from", laterKeys: "rename_to", onRemoval: .event)
+        .loading(.metadata),
+        .storeWrite(
             172, "copy", -3, [.denyoom, .expands], .generic, since: "6.2.0", "Copy a key",
             syntax: "source destination [DB database] [REPLACE]",
             keys: .two,
-            complexity: "O(1), O(N) for a string with N bytes.", from: 3,
+            complexity: "O(1), O(N) for a string with N bytes.", from: .collections,
             check: { call throws(KVError) in
                 let (source, target) = (call.next(), call.next())
                 let options = try CopyOptions(&call)
@@ -42,21 +46,12 @@ extension CommandSpec {
                 return .small
             }
         ) { store, call throws(KVError) in
-            let (source, target) = (call.key(), call.key())
-            let database = call.command.database
-            let options = try CopyOptions(&call)
-            let isThere = store.changeDatabase(database) { $0.find(source) != nil }
-            let isTaken = store.changeDatabase(options.database) { $0.find(target) != nil }
-            guard isThere, !isTaken || options.replaces else { return .integer(0) }
-            let before = store.mark(of: target, in: options.database)
-            store.chargeForCopy(of: source, in: database)
-            store.copy(source, from: database, to: target, options.database)
-            if !store.semantics.isLegacy {
-                let cause = Change.Cause(call.command, isFirst: false)
-                store.note(target, in: options.database, since: before, by: cause)
-            }
-            return .integer(1)
-        }.spanning.notingOwnChanges,
+            try copy(&call, in: &store.databases)
+        }.recordingOwnChanges
+            .using(.at(1, .read), .at(2, .overwrite))
+            .notifying("copy_to")
+            .loading(.metadata)
+            .routed(.copy),
     ]
 }
 
@@ -79,35 +74,66 @@ private struct CopyOptions {
     }
 }
 
-extension KVStore {
-    fileprivate mutating func remove(_ key: Key) {
-        guard let position = find(key) else { return }
-        remove(key, at: position)
+extension CopyCommands {
+    private static func rename(_ source: Key, to target: Key, in keyspace: inout Keyspace) {
+        copy(of: source, as: target, in: &keyspace)?.replace(target, in: &keyspace)
+        keyspace.remove(source)
     }
 
-    /// A copy shares the nodes of a collection. Later commands copy what they change, and that is charged here.
-    fileprivate func chargeForCopy(of key: Key, in database: UInt8) {
-        let tree = withDatabase(database) { $0.peek(key, at: now)?.tree }
-        charge(bytes: (tree?.byteCount ?? 0) / 8)
-    }
-
-    /// Gives a key what another one has, and its deadline; what it had itself is gone.
+    /// Copies the value and the deadline of a key.
     /// - Complexity: O(1), or O(n) for a string with n bytes.
-    fileprivate mutating func copy(
-        _ source: Key, from database: UInt8, to target: Key, _ other: UInt8
-    ) {
-        let copied: (entry: Entry, deadline: Int64?)? = changeDatabase(database) { store in
-            guard let entry = store.find(source)?.entry else { return nil }
-            if entry.isString { store.lookups.pass(bytes: entry.valueLength) }
-            let copy = Entry(
-                entry, key: target.bytes, revision: store.revision, canExpire: entry.hasDeadline,
-                in: store.allocator)
-            return (copy, entry.hasDeadline ? entry.deadline : nil)
+    private static func copy(of source: Key, as target: Key, in keyspace: inout Keyspace)
+        -> KeyCopy?
+    {
+        guard let entry = keyspace.find(source)?.entry else { return nil }
+        if entry.isString { keyspace.lookups.pass(bytes: entry.valueLength) }
+        return KeyCopy(
+            entry: Entry(
+                entry, key: target.bytes, revision: keyspace.revision, canExpire: entry.hasDeadline,
+                in: keyspace.allocator), deadline: entry.hasDeadline ? entry.deadline : nil)
+    }
+
+    /// `COPY source destination [DB database] [REPLACE]`
+    private static func copy(_ call: inout CommandCall, in databases: inout Databases)
+        throws(KVError) -> KVReply
+    {
+        let (source, target): (Key, Key) = (call.key(), call.key())
+        let (command, options): (CommandID, CopyOptions) = (call.command, try CopyOptions(&call))
+        let exists: Bool = databases.change(command.database) { $0.find(source) != nil }
+        let isTaken: Bool = databases.change(options.database) { $0.find(target) != nil }
+        guard exists, !isTaken || options.replaces else { return .integer(0) }
+        let copy: KeyCopy? = databases.change(command.database) { keyspace in
+            // A copy shares the nodes of a collection. Later commands copy what they change, and that is charged here.
+            keyspace.charge(bytes: (keyspace.peek(source)?.tree?.byteCount ?? 0) / 8)
+            return Self.copy(of: source, as: target, in: &keyspace)
         }
-        guard let copied else { return }
-        changeDatabase(other) { store in
-            store.remove(target)
-            store.adopt(copied.entry, as: target, deadline: copied.deadline)
+        databases.change(options.database) { keyspace in
+            guard keyspace.semantics.has(.exactChanges) else {
+                return copy?.replace(target, in: &keyspace) ?? ()
+            }
+            keyspace.recordingChange(of: target, by: Change.Cause(command, isFirst: false)) {
+                copy?.replace(target, in: &$0) ?? ()
+            }
         }
+        return .integer(1)
+    }
+}
+
+/// An entry that belongs to no keyspace yet.
+private struct KeyCopy {
+    let entry: Entry
+    let deadline: Int64?
+
+    func replace(_ key: Key, in keyspace: inout Keyspace) {
+        keyspace.remove(key)
+        keyspace.adopt(entry, as: key, deadline: deadline)
+    }
+}
+
+extension SlotUse.Rule {
+    fileprivate static let copy: SlotUse.Rule = .checked { arguments, _ in
+        let options = zip(arguments, arguments.dropFirst()).dropFirst(2)
+        return options.contains { $0.matches("DB") && IntegerText.parse($1) != 0 }
+            ? .onlyDatabase0 : nil
     }
 }

@@ -2,12 +2,12 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let databases: [CommandSpec] = [
-        .write(
+enum DatabaseCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        .storeWrite(
             31, "move", 3, .fast, .generic, since: "1.0.0", "Move a key to another database",
             syntax: "key database",
-            from: 2,
+            from: .databases,
             check: { call throws(KVError) in
                 _ = call.next()
                 let target = try call.target()
@@ -15,35 +15,57 @@ extension CommandSpec {
                 return .small
             }
         ) { store, call throws(KVError) in
-            store.move(call.key(), to: try call.target(), by: call.command)
-        }.spanning,
-        .write(
+            move(call.key(), to: try call.target(), by: call.command, in: &store.databases)
+        }
+        .notifying("move_from", laterKeys: "move_to", onRemoval: .event)
+        .loading(.metadata)
+        .routed(.otherDatabases),
+        .storeWrite(
             32, "swapdb", 3, [.fast, .dangerous], .server, since: "4.0.0",
             "Swap the keys of two databases", syntax: "database database", keys: .none,
-            complexity: "O(1)", from: 2,
+            complexity: "O(1)", from: .databases,
             check: { call throws(KVError) in
                 _ = try call.swapped()
                 return .small
             }
         ) { store, call throws(KVError) in
             let (one, other) = try call.swapped()
-            store.swapDatabases(one, other)
+            store.databases.swap(one, other)
             return .ok
-        }.spanning,
+        }.routed(.otherDatabases),
         flush(27, "flushall", "Delete every key") { store, _ in
-            for number in store.visibleDatabases { store.removeAll(in: number) }
-        },
+            for number in store.databases.visible { store.databases.flush(number) }
+        }.routed(.flushes).withTips(.toAllShards, .allSucceed),
         flush(28, "flushdb", "Delete every key of the database") { store, database in
-            store.removeAll(in: database)
-        },
+            store.databases.flush(database)
+        }.routed(.flushes).withTips(.toAllShards, .allSucceed),
     ]
+
+    /// Moves a key with its value and its deadline, unless the target database has that key.
+    private static func move(
+        _ key: Key, to target: UInt8, by command: CommandID, in databases: inout Databases
+    ) -> KVReply {
+        let isTaken: Bool = databases.change(target) { $0.find(key) != nil }
+        let moved: (entry: Entry, deadline: Int64?)? = databases.change(command.database) {
+            keyspace in
+            guard !isTaken, let position = keyspace.find(key) else { return nil }
+            return keyspace.take(key, at: position)
+        }
+        guard let moved else { return .integer(0) }
+        databases.change(target) { keyspace in
+            keyspace.recordingChange(of: key, by: Change.Cause(command, isFirst: false)) {
+                $0.adopt(moved.entry, as: key, deadline: moved.deadline)
+            }
+        }
+        return .integer(1)
+    }
 
     /// `FLUSHALL [ASYNC | SYNC]`, `FLUSHDB [ASYNC | SYNC]`
     private static func flush(
         _ number: UInt16, _ name: StaticString, _ summary: StaticString,
         _ remove: @escaping @Sendable (inout KVStore, UInt8) -> Void
     ) -> CommandSpec {
-        .write(
+        .storeWrite(
             number, name, -1, .dangerous, .server, since: "1.0.0", summary,
             syntax: "[ASYNC | SYNC]", keys: .none,
             complexity: "O(N) where N is the number of keys that exist.",
@@ -56,14 +78,14 @@ extension CommandSpec {
         ) { store, call in
             remove(&store, call.command.database)
             return .ok
-        }.spanning
+        }
     }
 }
 
 extension CommandCall {
     mutating func target() throws(KVError) -> UInt8 {
         var rest: CommandCall = self
-        if isRedis8, Int32(exactly: try rest.integer()) == nil {
+        if semantics.has(.redis8Replies), Int32(exactly: try rest.integer()) == nil {
             throw .outOfRange(Int64(Int32.min)...Int64(Int32.max))
         }
         return try database(orElse: "value is not an integer or out of range")

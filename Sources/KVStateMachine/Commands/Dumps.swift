@@ -3,48 +3,48 @@
 internal import Raft
 internal import SwiftRaftRDB
 
-extension CommandSpec {
-    static let dumps: [CommandSpec] = [
+enum DumpCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .read(
             520, "dump", 2, [], .generic, since: "2.6.0",
             "Get the value of a key in Redis' serialization format", syntax: "key",
-            complexity: "O(N) where N is the size of the value.", from: KVStore.redis8Version,
+            complexity: "O(N) where N is the size of the value.", from: .redis8Commands,
             check: answersValues
-        ) { store, call throws(KVError) in
-            guard let entry = store.entry(of: call.key()) else { return .reply(.null) }
+        ) { keyspace, call throws(KVError) in
+            guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
             let payload: PayloadEncoder = try PayloadEncoder(entry, at: call.now)
-            return .inParts(in: store) { _, steps in
+            return .inParts(in: keyspace) { _, steps in
                 payload.proceed(&steps).map(KVAnswer.reply)
             } isReady: {
                 payload.isReady(for: $1, in: $0)
             } takePrefix: {
                 .bytes(payload.takeBytes())
             }
-        },
+        }.loading(.scan).withTips(.varies),
         .longWrite(
             521, "restore", -4, [.denyoom, .expands, .dangerous], .generic, since: "2.6.0",
             "Create a key from the reply of DUMP",
             syntax: "key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
             complexity: "O(N log N) where N is the number of elements.",
-            from: KVStore.redis8Version,
+            from: .redis8Commands,
             check: { call throws(KVError) in
                 for _ in 0..<3 { _ = call.next() }
                 _ = try RestoreOptions(&call)
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, ttl, payload): (Key, ByteView, ByteView) = (
                 call.key(), call.next(), call.next()
             )
             let options: RestoreOptions = try RestoreOptions(&call)
-            guard options.replaces || store.find(key) == nil else {
+            guard options.replaces || keyspace.find(key) == nil else {
                 throw KVError("BUSYKEY Target key name already exists.")
             }
-            var deadline: Int64? = try options.deadline(of: ttl, at: store.now)
+            var deadline: Int64? = try options.deadline(of: ttl, at: keyspace.now)
             // Elsewhere the largest number means "no TTL", so SET would not remove this one.
-            if deadline == .max, call.hasBoundaryFixes { deadline = .max - 1 }
+            if deadline == .max, call.semantics.has(.boundaryFixes) { deadline = .max - 1 }
             return try RestoreWork(key.bytes.bytes, deadline: deadline, payload: payload.bytes)
-        },
+        }.keyFlags(.overwrite).loading(.nothing),
     ]
 }
 

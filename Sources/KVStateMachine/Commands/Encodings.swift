@@ -2,8 +2,8 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let encodings: [CommandSpec] = [
+enum EncodingCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .read(
             180, "object", -2, [], .generic, since: "2.2.3",
             "Get the encoding that Redis would use for a key",
@@ -12,23 +12,36 @@ extension CommandSpec {
                 REFCOUNT key
                 IDLETIME key
                 """,
-            keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: 3,
+            keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: .collections,
             check: { call throws(KVError) in
                 _ = try call.question()
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let question = try call.question()
-            guard let entry = store.entry(of: call.key()) else { return .reply(.null) }
-            if question == .encoding, entry.type == .hash, store.semantics(of: call).isRedis8 {
-                return .reply(.bytes(Array(entry.fields(at: store.now).encoding.utf8)))
-            }
+            guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
             return switch question {
-            case .encoding: .reply(.bytes(Array(entry.encoding.utf8)))
+            case .encoding:
+                .reply(
+                    .bytes(
+                        Array(
+                            entry.type.descriptor.encoding(
+                                entry, keyspace, keyspace.semantics(of: call)
+                            ).utf8)))
             case .references: .reply(.integer(1))
             case .idleTime: .reply(.integer(0))
             }
-        },
+        }
+        .keyFlags(.inspect)
+        .containing(
+            .init("encoding", 3, "readonly", [.keyspace, .read], key: .inspect, tips: [.varies]),
+            .init("idletime", 3, "readonly", [.keyspace, .read], key: .inspect, tips: [.varies]),
+            .init("refcount", 3, "readonly", [.keyspace, .read], key: .inspect, tips: [.varies]),
+            .init(
+                "freq", 3, "readonly", [.keyspace, .read], key: .inspect, tips: [.varies],
+                from: .redis8Scripting),
+            .init("help", 2, "loading stale", .keyspace, from: .redis8Scripting)
+        ),
         .read(
             181, "memory", -2, [], .server, since: "4.0.0",
             "Estimate the memory of a key, or describe that of this member",
@@ -39,16 +52,35 @@ extension CommandSpec {
                 MALLOC-STATS
                 PURGE
                 """,
-            keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)", from: 4,
+            keys: KeyPositions(first: 2, last: 2, step: 1), complexity: "O(1)",
+            from: .redis7Commands,
             check: { call throws(KVError) in
                 _ = try call.measuredKey()
                 return .small
             }
-        ) { store, call throws(KVError) in
-            guard let entry = store.entry(of: try call.measuredKey()) else { return .reply(.null) }
-            let isEstimated = !call.isLogged || store.version >= KVStore.memoryUsageVersion
+        ) { keyspace, call throws(KVError) in
+            guard let entry = keyspace.entry(of: try call.measuredKey()) else {
+                return .reply(.null)
+            }
+            let isEstimated = keyspace.semantics(of: call).has(.memoryEstimates)
             return .reply(.integer(Int64(isEstimated ? entry.estimatedBytes : entry.countedBytes)))
-        },
+        }
+        .keyFlags(.inspect)
+        .loading(.nothing)
+        .containing(
+            .init("usage", -3, "readonly", .read, key: .inspect),
+            .init(
+                "stats", 2, "", [], tips: [.varies, .toAllShards, .specialResponse],
+                from: .redis8Scripting),
+            .init(
+                "doctor", 2, "", [], tips: [.varies, .toAllShards, .specialResponse],
+                from: .redis8Scripting),
+            .init("purge", 2, "", [], tips: [.toAllShards, .allSucceed], from: .redis8Scripting),
+            .init(
+                "malloc-stats", 2, "", [], tips: [.varies, .toAllShards, .specialResponse],
+                from: .redis8Scripting),
+            .init("help", 2, "loading stale", [], from: .redis8Scripting)
+        ),
     ]
 }
 
@@ -98,9 +130,7 @@ extension Entry {
         // The header and a slot in a table that is two thirds full; the deadline and its item in the heap.
         let fixed = 20 + 24 + key.count + (hasDeadline ? 12 + 24 : 0)
         guard let tree else { return (fixed + valueLength + 7) & ~7 }
-        // Lists and streams fill their pages. The others split pages at random, which leaves them 70 % full.
-        let pageBytes =
-            type == .list ? 2000 : type == .stream ? 980 : type == .sortedSet ? 850 : 1050
+        let pageBytes: Int = type.layout.typicalPageBytes
         let pages = min(tree.count + (tree.secondary?.count ?? 0), tree.byteCount / pageBytes + 1)
         return fixed + 256 + tree.byteCount + 192 * pages
     }
@@ -108,37 +138,4 @@ extension Entry {
     /// The reply of `MEMORY USAGE` in the log before machine version 10.
     fileprivate var countedBytes: Int { key.count + contentBytes + 64 + (hasDeadline ? 16 : 0) }
 
-    /// What Redis 7.0 calls the way in which it would keep such a value, had it never been larger.
-    fileprivate var encoding: String {
-        switch type {
-        case .none: return "none"
-        case .string:
-            if IntegerText.parse(value) != nil { return "int" }
-            return valueLength <= 44 ? "embstr" : "raw"
-        case .list: return "quicklist"
-        case .stream: return "stream"
-        case .hash: return isListpack ? "listpack" : "hashtable"
-        case .sortedSet: return isListpack ? "listpack" : "skiplist"
-        case .set:
-            var isIntset = true
-            var count = 0
-            elements.visit { element in
-                count += 1
-                isIntset = count <= 512 && IntegerText.parse(element.name) != nil
-                return isIntset
-            }
-            return isIntset ? "intset" : "hashtable"
-        }
-    }
-
-    private var isListpack: Bool {
-        var count = 0
-        var isSmall = true
-        elements.visit { element in
-            count += 1
-            isSmall = count <= 128 && element.name.count <= 64 && element.value.count <= 64
-            return isSmall
-        }
-        return isSmall
-    }
 }

@@ -2,47 +2,57 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let expiry: [CommandSpec] = [
+enum ExpiryCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             20, "persist", 2, .fast, .generic, since: "2.2.0", "Remove the time to live of a key",
             syntax: "key"
-        ) { $0.persist($1.key()) },
+        ) { persist($1.key(), in: &$0) }.keyFlags("RW update").loading(.metadata),
         .read(
             21, "ttl", 2, .fast, .generic, since: "1.0.0",
             "Get the time to live of a key in seconds", syntax: "key"
         ) {
-            let left = $0.timeToLive(of: $1.key(), at: $1.now)
+            let left = timeToLive(of: $1.key(), at: $1.now, in: $0)
             return .reply(.integer(left < 0 ? left : left / 1000 + (left % 1000 >= 500 ? 1 : 0)))
-        },
+        }.loading(.nothing).withTips(.varies),
         .read(
             22, "pttl", 2, .fast, .generic, since: "2.6.0",
             "Get the time to live of a key in milliseconds", syntax: "key"
-        ) { .reply(.integer($0.timeToLive(of: $1.key(), at: $1.now))) },
-        expiryTime(153, "expiretime", "Get the Unix time in seconds at which a key expires", 1000),
+        ) { .reply(.integer(timeToLive(of: $1.key(), at: $1.now, in: $0))) }.loading(.nothing)
+            .withTips(.varies),
+        expiryTime(153, "expiretime", "Get the Unix time in seconds at which a key expires", 1000)
+            .loading(.nothing),
         expiryTime(
-            154, "pexpiretime", "Get the Unix time in milliseconds at which a key expires", 1),
+            154, "pexpiretime", "Get the Unix time in milliseconds at which a key expires", 1
+        ).loading(.nothing),
         expire(
             23, "expire", .seconds, since: "1.0.0", "Set the time to live of a key in seconds",
-            syntax: "key seconds [NX | XX | GT | LT]"),
+            syntax: "key seconds [NX | XX | GT | LT]"
+        ).keyFlags("RW update").loading(.metadata),
         expire(
             24, "pexpire", .milliseconds, since: "2.6.0",
             "Set the time to live of a key in milliseconds",
-            syntax: "key milliseconds [NX | XX | GT | LT]"),
+            syntax: "key milliseconds [NX | XX | GT | LT]"
+        ).keyFlags("RW update").notifying("expire").loading(.metadata),
         expire(
             25, "expireat", .unixSeconds, since: "1.2.0",
             "Set the Unix time in seconds at which a key expires",
-            syntax: "key unix-seconds [NX | XX | GT | LT]"),
+            syntax: "key unix-seconds [NX | XX | GT | LT]"
+        ).keyFlags("RW update").notifying("expire").loading(.metadata),
         expire(
             26, "pexpireat", .unixMilliseconds, since: "2.6.0",
             "Set the Unix time in milliseconds at which a key expires",
-            syntax: "key unix-milliseconds [NX | XX | GT | LT]"),
+            syntax: "key unix-milliseconds [NX | XX | GT | LT]"
+        ).keyFlags("RW update").notifying("expire").loading(.metadata),
     ]
 
     private static func expiryTime(
         _ number: UInt16, _ name: StaticString, _ summary: StaticString, _ unit: Int64
     ) -> CommandSpec {
-        .read(number, name, 2, .fast, .generic, since: "7.0.0", summary, syntax: "key", from: 3) {
+        .read(
+            number, name, 2, .fast, .generic, since: "7.0.0", summary, syntax: "key",
+            from: .collections
+        ) {
             guard let entry = $0.entry(of: $1.key()) else { return .reply(.integer(-2)) }
             guard entry.hasDeadline else { return .reply(.integer(-1)) }
             return .reply(.integer(entry.deadline / unit + (entry.deadline % unit >= 500 ? 1 : 0)))
@@ -59,10 +69,10 @@ extension CommandSpec {
                 _ = try call.deadline(unit)
                 _ = try DeadlineCondition(&call)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, deadline) = (call.key(), try call.deadline(unit))
-            return store.expire(key, at: deadline, if: try DeadlineCondition(&call))
-        }.withOptions(from: 4)
+            return expire(key, at: deadline, if: try DeadlineCondition(&call), in: &keyspace)
+        }.withOptions(from: .redis7Commands)
     }
 }
 
@@ -101,34 +111,38 @@ private struct DeadlineCondition {
     }
 }
 
-extension KVStore {
+extension ExpiryCommands {
     /// In milliseconds; -2 if there is no key, -1 if it has no deadline.
     ///
     /// While nothing is written, the store's time stands still; a key's remaining time should not. That
     /// it has run out does not make the key disappear: only the log does.
-    fileprivate func timeToLive(of key: Key, at now: Int64) -> Int64 {
-        guard let entry = entry(of: key) else { return -2 }
+    fileprivate static func timeToLive(of key: Key, at now: Int64, in keyspace: borrowing Keyspace)
+        -> Int64
+    {
+        guard let entry = keyspace.entry(of: key) else { return -2 }
         return entry.hasDeadline ? max(0, entry.deadline - now) : -1
     }
 
     /// Redis' `expireGenericCommand`: a deadline that has passed removes the key.
-    fileprivate mutating func expire(
-        _ key: Key, at deadline: Int64, if condition: DeadlineCondition
+    fileprivate static func expire(
+        _ key: Key, at deadline: Int64, if condition: DeadlineCondition, in keyspace: inout Keyspace
     ) -> KVReply {
-        guard let position = find(key) else { return .integer(0) }
+        guard let position = keyspace.find(key) else { return .integer(0) }
         let old = position.entry.hasDeadline ? position.entry.deadline : nil
         guard condition.holds(for: old, deadline) else { return .integer(0) }
-        if deadline <= now {
-            remove(key, at: position)
+        if deadline <= keyspace.now {
+            keyspace.remove(key, at: position)
         } else {
-            setDeadline(of: key, at: position, to: deadline)
+            keyspace.setDeadline(of: key, at: position, to: deadline)
         }
         return .integer(1)
     }
 
-    fileprivate mutating func persist(_ key: Key) -> KVReply {
-        guard let position = find(key), position.entry.hasDeadline else { return .integer(0) }
-        setDeadline(of: key, at: position, to: nil)
+    fileprivate static func persist(_ key: Key, in keyspace: inout Keyspace) -> KVReply {
+        guard let position = keyspace.find(key), position.entry.hasDeadline else {
+            return .integer(0)
+        }
+        keyspace.setDeadline(of: key, at: position, to: nil)
         return .integer(1)
     }
 }

@@ -23,7 +23,7 @@ package struct GlobPattern {
     /// The same pattern, which counts its stars as work from machine version 9 on.
     func charged(by semantics: Semantics) -> GlobPattern {
         var pattern = self
-        pattern.starWork = semantics.isLegacy ? 0 : 1
+        pattern.starWork = semantics.lacks(.boundedWork) ? 0 : 1
         return pattern
     }
 

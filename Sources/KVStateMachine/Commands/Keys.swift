@@ -2,20 +2,20 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let keys: [CommandSpec] = [
+enum KeyCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             15, "del", -2, [], .generic, since: "1.0.0", "Delete keys", syntax: "key [key ...]",
             keys: .all
         ) {
-            $0.delete(&$1)
-        }.notingOwnChanges,
+            delete(&$1, in: &$0)
+        }.recordingOwnChanges.keyFlags("RM delete").loading(.nothing).withTips(.byKey, .sum),
         .write(
             16, "unlink", -2, .fast, .generic, since: "4.0.0", "Delete keys",
             syntax: "key [key ...]", keys: .all
         ) {
-            $0.delete(&$1)
-        }.notingOwnChanges,
+            delete(&$1, in: &$0)
+        }.recordingOwnChanges.keyFlags("RM delete").loading(.nothing).withTips(.byKey, .sum),
         .read(
             17, "exists", -2, .fast, .generic, since: "1.0.0", "Count how many of the keys exist",
             syntax: "key [key ...]",
@@ -24,32 +24,35 @@ extension CommandSpec {
             var count: Int64 = 0
             while !$1.isEmpty { count += $0.entry(of: $1.key()) == nil ? 0 : 1 }
             return .reply(.integer(count))
-        },
+        }.keyFlags(.inspect).loading(.nothing).withTips(.byKey, .sum),
         .read(
             18, "type", 2, .fast, .generic, since: "1.0.0", "Get the type of a key's value",
             syntax: "key"
-        ) { .reply(.type($0.entry(of: $1.key())?.type ?? .none)) },
+        ) { .reply($0.entry(of: $1.key())?.type.reply ?? .type(.none)) }.keyFlags(.inspect).loading(
+            .nothing),
         .read(
             19, "dbsize", 1, .fast, .server, since: "1.0.0", "Get the number of keys", syntax: "",
             keys: .none
-        ) { store, _ in .reply(.integer(Int64(store.chargedCount))) },
+        ) { keyspace, _ in .reply(.integer(Int64(chargedCount(of: keyspace)))) }.loading(.nothing)
+            .routed(.readsAll).withTips(.toAllShards, .sum),
         .read(
             150, "keys", 2, .dangerous, .generic, since: "1.0.0",
             "Get all keys that match a pattern", syntax: "pattern",
-            keys: .none, complexity: "O(N) where N is the number of keys that exist.", from: 3,
+            keys: .none, complexity: "O(N) where N is the number of keys that exist.",
+            from: .collections,
             check: answersValues
-        ) { store, call in
+        ) { keyspace, call in
             let pattern = call.next().bytes
             var found: [KVAnswer] = []
             var next: KeyPlace? = KeyPlace(firstOfShard: 0)
-            let semantics = store.semantics(of: call)
+            let semantics = keyspace.semantics(of: call)
             var budget = MatchBudget(semantics)
-            return .inParts(in: store) { store, steps in
+            return .inParts(in: keyspace) { keyspace, steps in
                 while let start = next, steps > 0 {
                     next = unsafe pattern.withUnsafeBytes {
-                        unsafe store.findKeys(
+                        unsafe findKeys(
                             GlobPattern(ByteView($0)).charged(by: semantics), from: start, &steps,
-                            &budget, &found)
+                            &budget, &found, in: keyspace)
                     }
                 }
                 guard !budget.isExceeded else { return .reply(.error(.patternTooLong)) }
@@ -58,44 +61,53 @@ extension CommandSpec {
                 return answer.valueBytes > KVStore.maximumReplyBytes
                     ? .reply(.error(.replyTooLarge)) : answer
             }
-        },
+        }
+        .loading(.nothing)
+        .routed(.readsAll)
+        .withTips(.toAllShards, .unordered),
         .read(
             151, "randomkey", 1, [], .generic, since: "1.0.0", "Get a random key", syntax: "",
             keys: .none,
-            complexity: "O(1)", from: 3
-        ) { store, call in store.randomKey(call) },
+            complexity: "O(1)", from: .collections
+        ) { keyspace, call in randomKey(call, in: keyspace) }
+        .loading(.nothing)
+        .routed(.readsAll)
+        .withTips(.toAllShards, .specialResponse, .varies),
         .read(
             152, "touch", -2, .fast, .generic, since: "3.2.1", "Count how many of the keys exist",
             syntax: "key [key ...]",
-            keys: .all, from: 3
+            keys: .all, from: .collections
         ) {
             var count: Int64 = 0
             while !$1.isEmpty { count += $0.entry(of: $1.key()) == nil ? 0 : 1 }
             return .reply(.integer(count))
-        },
+        }.keyFlags(.inspect).loading(.nothing).withTips(.byKey, .sum),
         .read(
             33, "scan", -2, [], .generic, since: "2.8.0",
             "Iterate over the keys with a cursor",
             syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]", keys: .none,
-            complexity: "O(N) where N is the number of keys asked for.", from: 2,
+            complexity: "O(N) where N is the number of keys asked for.", from: .scanAndGetDel,
             check: ScanOptions.check
-        ) { store, call throws(KVError) in
-            store.scan(try ScanOptions(&call).charged(by: store.semantics(of: call)))
-        },
+        ) { keyspace, call throws(KVError) in
+            try ScanOptions(&call).charged(by: keyspace.semantics(of: call)).scan(keyspace)
+        }
+        .loading(.nothing)
+        .routed(.readsAll)
+        .withTips(.varies, .specialRequest, .specialResponse),
     ]
 }
 
-extension KVStore {
+extension KeyCommands {
     /// Finds keys that fit a pattern, in the order of their places.
     /// - Parameters:
     ///   - steps: How many to look at; then how many are left over.
     /// - Returns: Where to go on, if there are more.
-    fileprivate func findKeys(
+    fileprivate static func findKeys(
         _ pattern: GlobPattern, from start: KeyPlace, _ steps: inout Int,
-        _ budget: inout MatchBudget, _ found: inout [KVAnswer]
+        _ budget: inout MatchBudget, _ found: inout [KVAnswer], in keyspace: borrowing Keyspace
     ) -> KeyPlace? {
         var (next, last): (KeyPlace?, KeyPlace?)
-        visitEntries(from: start) { place, entry in
+        keyspace.visitEntries(from: start) { place, entry in
             // Keys at the same place come together.
             if steps <= 0, place != last {
                 next = place
@@ -103,7 +115,7 @@ extension KVStore {
             }
             last = place
             var work = 0
-            if !entry.isDue(at: now), pattern.matches(entry.key, &work) {
+            if !entry.isDue(at: keyspace.now), pattern.matches(entry.key, &work) {
                 found.append(.value(entry.key))
             }
             steps -= 1 + work / 64
@@ -113,23 +125,26 @@ extension KVStore {
         return next
     }
 
-    /// ``count``, with a charge for the expired keys that are not purged yet and have to be skipped.
-    fileprivate var chargedCount: Int {
-        let count = count
-        charge(elements: ownStatistics.keys - count + shards.expiringHashes.heap.count(dueAt: now))
+    /// ``Keyspace/count``, with a charge for the expired keys that are not purged yet and have to be skipped.
+    fileprivate static func chargedCount(of keyspace: borrowing Keyspace) -> Int {
+        let count: Int = keyspace.count
+        let dueHashes: Int = keyspace.shards.expiringHashes.heap.count(dueAt: keyspace.now)
+        keyspace.charge(elements: keyspace.statistics.keys - count + dueHashes)
         return count
     }
 
     /// The first key from a random place on.
-    fileprivate func randomKey(_ call: CommandCall) -> KVAnswer {
-        var random = generator(for: call, Key(.empty))
+    fileprivate static func randomKey(_ call: CommandCall, in keyspace: borrowing Keyspace)
+        -> KVAnswer
+    {
+        var random = keyspace.generator(for: call, Key(.empty))
         // Else the next one beside the log would be the same.
-        lookups.note(isHit: chargedCount > 0)
+        keyspace.lookups.note(isHit: chargedCount(of: keyspace) > 0)
         let start = KeyPlace(rawValue: random.next())
         for first in [start, KeyPlace(rawValue: 0)] {
             var found: ByteView?
-            visitEntries(from: first) {
-                if !$1.isDue(at: now) { found = $1.key }
+            keyspace.visitEntries(from: first) {
+                if !$1.isDue(at: keyspace.now) { found = $1.key }
                 return found == nil
             }
             if let found { return .value(found) }
@@ -137,14 +152,19 @@ extension KVStore {
         return .reply(.null)
     }
 
-    fileprivate mutating func delete(_ call: inout CommandCall) -> KVReply {
+    fileprivate static func delete(_ call: inout CommandCall, in keyspace: inout Keyspace)
+        -> KVReply
+    {
         var removed: Int64 = 0
         while !call.isEmpty {
             let key = call.key()
-            guard let position = find(key) else { continue }
-            remove(key, at: position)
-            if !semantics.isLegacy {
-                news.note(.deleted, key.bytes, in: number, by: Change.Cause(call.command))
+            guard let position = keyspace.find(key) else { continue }
+            if keyspace.semantics.has(.exactChanges) {
+                keyspace.recordingChange(of: key, by: Change.Cause(call.command)) {
+                    $0.remove(key, at: position)
+                }
+            } else {
+                keyspace.remove(key, at: position)
             }
             removed += 1
         }
@@ -157,7 +177,7 @@ private struct MatchBudget {
     private var left: Int
     private(set) var isExceeded = false
 
-    init(_ semantics: Semantics) { left = semantics.isLegacy ? .max / 2 : 1 << 28 }
+    init(_ semantics: Semantics) { left = semantics.lacks(.boundedWork) ? .max / 2 : 1 << 28 }
 
     /// Every key adds what an ordinary pattern needs for it.
     mutating func spend(_ work: Int, on key: ByteView) {

@@ -2,25 +2,28 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let messages: [CommandSpec] = [
-        .write(
+enum MessageCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        .storeWrite(
             250, "publish", 3, [.pubsub, .fast], .pubsub, since: "2.0.0",
             "Send a message to the subscribers of a channel on all members",
             syntax: "channel message", keys: .none,
             complexity: "O(N+M) where N is the number of subscribers and M that of patterns.",
-            from: 2, run: publish(isSharded: false)
-        ).spanning,
-        .write(
+            from: .pubSub, run: publish(isSharded: false)
+        ).reporting(flags: "pubsub loading stale fast"),
+        .storeWrite(
             495, "spublish", 3, [.pubsub, .fast], .pubsub, since: "7.0.0",
             "Send a message to the subscribers of a shard channel on all members",
             syntax: "shardchannel message", keys: .none,
             complexity: "O(N) where N is the number of subscribers.",
-            from: KVStore.redis8Version, run: publish(isSharded: true)
-        ).spanning,
+            from: .redis8Commands, run: publish(isSharded: true)
+        )
+        .using(.at(1, .channel))
+        .routed(.firstArgument)
+        .reporting(flags: "pubsub loading stale fast"),
     ]
 
-    private static func publish(isSharded: Bool) -> Write {
+    private static func publish(isSharded: Bool) -> CommandSpec.StoreWrite {
         { store, call throws(KVError) in
             let (channel, text) = (call.next(), call.next())
             guard

@@ -11,8 +11,8 @@ struct ScanOptions {
     private(set) var count = 10
     /// How many to find at most.
     private(set) var limit = mostKeys
-    /// What keys are to have, if not anything: ``KVType/none`` for what there is not.
-    private(set) var type: KVType?
+    /// The number of the type that keys must have: 0 for an unknown type, nil for any.
+    private(set) var typeNumber: UInt8?
     /// False if `HSCAN` is to return only the names of the fields.
     private(set) var hasValues: Bool = true
 
@@ -64,13 +64,15 @@ struct ScanOptions {
     ) throws(KVError) {
         guard let cursor = UInt64(call.next().text) else { throw .invalidCursor }
         self.cursor = cursor
-        if call.isRedis8 { scoreForm = .text }
+        if call.semantics.has(.redis8Options) { scoreForm = .text }
         while !call.isEmpty {
             if allowsNoValues, call.take("NOVALUES") {
                 hasValues = false
                 continue
             }
-            if call.isRedis8, call.command.spec.group == .sortedSet, call.take("NOSCORES") {
+            if call.semantics.has(.redis8Options), call.command.spec.group == .sortedSet,
+                call.take("NOSCORES")
+            {
                 scoreForm = .omitted
                 continue
             }
@@ -84,7 +86,7 @@ struct ScanOptions {
                 limit = try Self.number(&call)
             } else if ofKeys, option.matches("TYPE") {
                 let name = call.next().text.lowercased()
-                type = KVType.allCases.first { $0.name == name } ?? KVType.none
+                typeNumber = DataType.descriptors.first { $0.name == name }?.type.number ?? 0
             } else {
                 throw .syntax
             }
@@ -105,42 +107,43 @@ struct ScanOptions {
     }
 }
 
-extension KVStore {
+extension ScanOptions {
     /// Some of the keys in the order of their places, which is that of the cursors: who goes on until the cursor is 0
     /// gets every key that was there all the while, whatever else came and went.
-    func scan(_ options: ScanOptions) -> KVAnswer {
-        var left = options.count
+    func scan(_ keyspace: borrowing Keyspace) -> KVAnswer {
+        var left = count
         var found: [KVAnswer] = []
         var bytes = 0
         var work = 0
-        let next: UInt64 = visitKeys(from: options.cursor) { entry in
+        let next: UInt64 = visitKeys(of: keyspace) { entry in
             left -= 1
-            guard !entry.isDue(at: now), options.type.map({ $0 == entry.type }) ?? true,
-                options.pattern?.matches(entry.key, &work) ?? true
+            guard !entry.isDue(at: keyspace.now),
+                typeNumber.map({ $0 == entry.type.number }) ?? true,
+                pattern?.matches(entry.key, &work) ?? true
             else {
                 return left > 0 && work < Self.longestComparison
             }
             found.append(.value(entry.key))
             bytes += entry.key.count
-            return left > 0 && found.count < options.limit && bytes < Self.longestScan
+            return left > 0 && found.count < limit && bytes < Self.longestScan
                 && work < Self.longestComparison
         }
-        lookups.pass(options.count)
-        lookups.pass(bytes: work)
+        keyspace.lookups.pass(count)
+        keyspace.lookups.pass(bytes: work)
         guard work <= GlobPattern.mostWork else { return .reply(.error(.patternTooLong)) }
         return .array([.reply(.bytes(Array(String(next).utf8))), .array(found)])
     }
 
     /// Visits keys from a cursor on, until `body` has returned false and the next key has another cursor.
     /// - Returns: The cursor from which to continue; 0 at the end.
-    private func visitKeys(from cursor: UInt64, _ body: (Entry) -> Bool) -> UInt64 {
-        if sharding != nil {
-            return SlotCursor(rawValue: cursor).map { visitSlots(from: $0, body) } ?? 0
+    private func visitKeys(of keyspace: borrowing Keyspace, _ body: (Entry) -> Bool) -> UInt64 {
+        if keyspace.sharding != nil {
+            return SlotCursor(rawValue: cursor).map { $0.visitKeys(of: keyspace, body) } ?? 0
         }
         var (next, wantsMore): (UInt64, Bool) = (0, true)
         var last: KeyPlace?
         let start = KeyPlace(rawValue: cursor)
-        visitEntries(from: start) { place, entry in
+        keyspace.visitEntries(from: start) { place, entry in
             // A cursor can't tell keys at the same place apart: they come together.
             if !wantsMore, place != last {
                 next = place.rawValue
@@ -154,32 +157,32 @@ extension KVStore {
     }
 
     /// Some of the elements of a collection with names, by the hashes of these; all if they are few.
-    func scan(_ elements: Elements, _ options: ScanOptions) -> KVAnswer {
+    func scan(_ elements: Elements, in keyspace: borrowing Keyspace) -> KVAnswer {
         var found: [KVAnswer] = []
         var next: UInt64 = 0
         var work = 0
         func add(_ element: Element) {
-            guard options.pattern?.matches(element.name, &work) ?? true else { return }
+            guard pattern?.matches(element.name, &work) ?? true else { return }
             found.append(.value(element.name))
-            switch elements.type {
-            case .hash: if options.hasValues { found.append(.value(element.value)) }
-            case .sortedSet:
-                switch options.scoreForm {
+            switch elements.type.layout {
+            case .fields: if hasValues { found.append(.value(element.value)) }
+            case .scores:
+                switch scoreForm {
                 case .text:
                     found.append(.reply(.bytes(Array(DoubleText.text(of: element.score).utf8))))
                 case .number: found.append(.reply(.double(element.score)))
                 case .omitted: break
                 }
-            case .set, .list, .stream, .string, .none: break
+            case .names, .sequence, .orderedPairs, .bytes: break
             }
         }
         if let ordered = elements.byHash {
-            var left = options.count
+            var left = count
             var last: UInt32?
             // One more than the hash, as 0 is the beginning and the end.
-            let start = UInt32(exactly: max(1, options.cursor) - 1).map(ElementKey.init(firstOf:))
+            let start = UInt32(exactly: max(1, cursor) - 1).map(ElementKey.init(firstOf:))
             let place = start.map { ordered.search($0).place } ?? ordered.count
-            lookups.pass(options.count)
+            keyspace.lookups.pass(count)
             ordered.visit(place..<Int.max) { element in
                 if left <= 0, element.hash != last {
                     next = UInt64(element.hash) + 1
@@ -197,7 +200,7 @@ extension KVStore {
                 return true
             }
         }
-        lookups.pass(bytes: work)
+        keyspace.lookups.pass(bytes: work)
         guard work <= GlobPattern.mostWork else { return .reply(.error(.patternTooLong)) }
         return .array([.reply(.bytes(Array(String(next).utf8))), .array(found)])
     }

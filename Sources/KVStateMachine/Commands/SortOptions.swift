@@ -78,18 +78,18 @@ enum SortPattern {
         return before.count + element.count + after.count + (field?.count ?? 0)
     }
 
-    func value(for element: ByteView, in store: borrowing KVStore) -> ByteView? {
+    func value(for element: ByteView, in keyspace: borrowing Keyspace) -> ByteView? {
         switch self {
         case .element: return element
         case .constant: return nil
         case .key(let before, let after, let field):
             let key = before + element.bytes + after
-            let entry = unsafe key.withUnsafeBytes { unsafe store.entry(of: Key(ByteView($0))) }
+            let entry = unsafe key.withUnsafeBytes { unsafe keyspace.entry(of: Key(ByteView($0))) }
             guard let entry else { return nil }
             guard let field else { return entry.isString ? entry.value : nil }
             guard entry.type == .hash else { return nil }
             return unsafe field.withUnsafeBytes {
-                unsafe entry.fields(at: store.now).find(ByteView($0))?.value
+                unsafe entry.fields(at: keyspace.now).find(ByteView($0))?.value
             }
         }
     }

@@ -35,37 +35,37 @@ struct SortedElements {
 
     /// - Parameter isTrial: True if it only tells a probe what the command will use.
     init(
-        of key: Key, _ options: SortOptions, for call: CommandCall, in store: borrowing KVStore,
+        of key: Key, _ options: SortOptions, for call: CommandCall, in keyspace: borrowing Keyspace,
         isTrial: Bool = false
     ) throws(KVError) {
-        let type = store.entry(of: key)?.type ?? .list
-        guard type == .list || type == .set || type == .sortedSet else { throw .wrongType }
-        elements = try store.elements(of: key, type)
-        weightAllowance = try store.sortLimit.admit(elements.count, of: elements)
+        let type = keyspace.entry(of: key)?.type ?? .list
+        guard type.descriptor.isSortable else { throw .wrongType }
+        elements = try keyspace.elements(of: key, type)
+        weightAllowance = try keyspace.sortLimit.admit(elements.count, of: elements)
         self.options = options
-        semantics = store.semantics(of: call)
+        semantics = keyspace.semantics(of: call)
         // As Redis: where the order of a set would be lasting, it is that of the bytes.
         let hasConstantWeight =
             if case .key = options.weight { false } else { options.weight != nil }
         let isByBytes =
-            hasConstantWeight && type == .set && (call.turn > 0 || options.target != nil)
+            hasConstantWeight && type.layout == .names && (call.turn > 0 || options.target != nil)
         isSorted = !hasConstantWeight || isByBytes
         isAlphabetic = options.isAlphabetic || isByBytes
         weight = isByBytes ? nil : options.weight
-        let arena: ScratchArena? = isTrial ? nil : ScratchArena(in: store.allocator)
+        let arena: ScratchArena? = isTrial ? nil : ScratchArena(in: keyspace.allocator)
         (self.arena, isLogged) = (arena, call.isLogged)
-        sliceBytes = isTrial || call.turn > 0 ? nil : store.allocator.cache?.commandBytes
+        sliceBytes = isTrial || call.turn > 0 ? nil : keyspace.allocator.cache?.commandBytes
         arena?.count(2 * elements.count * MemoryLayout<Item>.stride)
         sort.items.reserveCapacity(elements.count)
-        if !isSorted, semantics.isRedis8, let integers = IntegerSet(elements) {
-            store.lookups.pass(4 * integers.members.count)
+        if !isSorted, semantics.has(.sortedIntegerSets), let integers = IntegerSet(elements) {
+            keyspace.lookups.pass(4 * integers.members.count)
             sort.items = integers.members.map { Item(element: arena?.copy($0) ?? $0) }
         }
     }
 
     /// Without an order of its own, a sorted set is read from its end.
     private var isReadBackwards: Bool {
-        !isSorted && options.isReversed && elements.type == .sortedSet
+        !isSorted && options.isReversed && elements.type.layout == .scores
     }
 
     private func nextPlaces(_ count: Int) -> Range<Int> {
@@ -77,14 +77,14 @@ struct SortedElements {
     mutating func takeResults() -> [KVAnswer] { exchange(&results, with: []) }
 
     /// - Parameter list: Where the results are stored.
-    func isReady(for steps: Int, in store: borrowing KVStore, storingIn list: PackedTree? = nil)
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace, storingIn list: PackedTree? = nil)
         -> Bool
     {
-        store.prepareSlice(keeping: arena?.pinned(reading: elements) ?? .all) {
+        keyspace.prepareSlice(keeping: arena?.pinned(reading: elements) ?? .all) {
             list?.elements.probeChange()
             var left: Int = steps
             func probe(_ pattern: SortPattern, for element: ByteView) -> Bool {
-                _ = pattern.value(for: element, in: store)
+                _ = pattern.value(for: element, in: keyspace)
                 left -= 1 + Semantics.current.steps(forBytes: 4 * pattern.byteCount(for: element))
                 return left > 0
             }
@@ -106,8 +106,10 @@ struct SortedElements {
 
     /// - Returns: Whether all is done.
     /// - Throws: If there is no order.
-    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) -> Bool {
-        try gather(&steps, in: store)
+    mutating func proceed(_ steps: inout Int, in keyspace: borrowing Keyspace) throws(KVError)
+        -> Bool
+    {
+        try gather(&steps, in: keyspace)
         guard steps > 0 else { return false }
         let (isReversed, semantics) = (options.isReversed, semantics)
         let isInOrder =
@@ -122,10 +124,12 @@ struct SortedElements {
         guard isInOrder else { return false }
         let sliceBytes: Int? = steps < 1 << 32 ? sliceBytes : nil
         if !exchange(&isOrdered, with: true), sliceBytes != nil, options.namesKeys { return false }
-        return try answer(&steps, until: sliceBytes.map { resultBytes + $0 } ?? .max, in: store)
+        return try answer(&steps, until: sliceBytes.map { resultBytes + $0 } ?? .max, in: keyspace)
     }
 
-    private mutating func gather(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) {
+    private mutating func gather(_ steps: inout Int, in keyspace: borrowing Keyspace)
+        throws(KVError)
+    {
         let all = 0..<elements.count
         while sort.items.count < all.count {
             guard steps > 0 else { return }
@@ -139,24 +143,24 @@ struct SortedElements {
             var left = steps
             for element in found where left > 0 {
                 left -= 1
-                sort.items.append(try item(element, &left, in: store))
-                if !semantics.isLegacy { steps = left }
+                sort.items.append(try item(element, &left, in: keyspace))
+                if semantics.has(.boundedWork) { steps = left }
             }
             steps = left
         }
     }
 
     private mutating func item(
-        _ element: ByteView, _ steps: inout Int, in store: borrowing KVStore
+        _ element: ByteView, _ steps: inout Int, in keyspace: borrowing Keyspace
     ) throws(KVError) -> Item {
         var item = Item(element: arena?.copy(element) ?? element)
         guard isSorted else { return item }
         var value: ByteView? = item.element
         if let weight {
-            value = try look(up: weight, for: element, &steps, in: store)
+            value = try look(up: weight, for: element, &steps, in: keyspace)
             processedBytes += value?.count ?? 0
             weightAllowance -= value?.count ?? 0
-            guard weightAllowance >= 0 else { throw store.sortLimit.refusal }
+            guard weightAllowance >= 0 else { throw keyspace.sortLimit.refusal }
         }
         if isAlphabetic {
             item.text = weight == nil ? value : value.map { arena?.copy($0) ?? $0 }
@@ -171,21 +175,22 @@ struct SortedElements {
 
     private mutating func look(
         up pattern: SortPattern, for element: ByteView, _ steps: inout Int,
-        in store: borrowing KVStore
+        in keyspace: borrowing Keyspace
     ) throws(KVError) -> ByteView? {
         let bytes = pattern.byteCount(for: element)
         steps -= semantics.steps(forBytes: 4 * bytes)
         processedBytes += bytes
-        guard semantics.isLegacy || processedBytes <= KVStore.maximumProcessedBytes else {
+        guard semantics.lacks(.boundedWork) || processedBytes <= KVStore.maximumProcessedBytes
+        else {
             throw .inputsTooLarge
         }
-        return pattern.value(for: element, in: store)
+        return pattern.value(for: element, in: keyspace)
     }
 
     /// - Parameter limit: The size of all results at which to pause.
     /// - Returns: Whether all results are there.
     private mutating func answer(
-        _ steps: inout Int, until limit: Int, in store: borrowing KVStore
+        _ steps: inout Int, until limit: Int, in keyspace: borrowing Keyspace
     ) throws(KVError) -> Bool {
         let (places, patterns) = (options.places(of: sort.items.count), options.results)
         // Each pattern adds as many results as there are elements, and those without bytes take room, too.
@@ -193,12 +198,13 @@ struct SortedElements {
         else { throw .replyTooLarge }
         while resultCount < places.count * patterns.count {
             let (row, column) = resultCount.quotientAndRemainder(dividingBy: patterns.count)
-            guard steps > 0 || semantics.isLegacy && column > 0, resultBytes < limit else {
+            guard steps > 0 || semantics.lacks(.boundedWork) && column > 0, resultBytes < limit
+            else {
                 return false
             }
             steps -= 1
             let element = sort.items[places.lowerBound + row].element
-            let value = try look(up: patterns[column], for: element, &steps, in: store)
+            let value = try look(up: patterns[column], for: element, &steps, in: keyspace)
             resultBytes += value?.count ?? 0
             results.append(value.map(result) ?? .reply(.null))
             resultCount += 1

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftSlots
 
-extension CommandSpec {
-    static let sorting: [CommandSpec] = [
+enum SortCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .longWrite(
             182, "sort", -2, [.denyoom, .expands], .generic, since: "1.0.0",
             "Sort the elements of a list, a set or a sorted set, and get or store them",
@@ -11,27 +12,35 @@ extension CommandSpec {
                 key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] \
                 [STORE destination]
                 """,
-            complexity: cost, from: 4, check: check(storing: true)
-        ) { store, call throws(KVError) in
+            complexity: cost, from: .redis7Commands, check: check(storing: true)
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let options = try SortOptions(&call, storing: true)
             return SortedReply(
-                try SortedElements(of: key, options, for: call, in: store), call.command,
-                in: store.allocator)
-        }.notingOwnChanges,
+                try SortedElements(of: key, options, for: call, in: keyspace), call.command,
+                in: keyspace.allocator)
+        }.recordingOwnChanges
+            .using(
+                .at(1, .read), KeySpec(.unknown(), .read),
+                KeySpec(.unknown(after: "STORE"), .overwrite)
+            )
+            .inCategory([.set, .sortedSet, .list, .dangerous])
+            .notifying("sortstore", as: .lists)
+            .loading(.sort)
+            .routed(.sort),
         .read(
             183, "sort_ro", -2, [], .generic, since: "7.0.0",
             "Sort the elements of a list, a set or a sorted set",
             syntax: "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]",
-            complexity: cost, from: 4,
+            complexity: cost, from: .redis7Commands,
             check: check(storing: false)
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let options = try SortOptions(&call, storing: false)
-            var sorted = try SortedElements(of: key, options, for: call, in: store)
-            return .inParts(in: store) { store, steps in
+            var sorted = try SortedElements(of: key, options, for: call, in: keyspace)
+            return .inParts(in: keyspace) { keyspace, steps in
                 do throws(KVError) {
-                    guard try sorted.proceed(&steps, in: store) else { return nil }
+                    guard try sorted.proceed(&steps, in: keyspace) else { return nil }
                     return .array(sorted.results)
                 } catch {
                     return .reply(.error(error))
@@ -41,7 +50,11 @@ extension CommandSpec {
             } takePrefix: {
                 .items(sorted.takeResults())
             }
-        },
+        }
+        .using(.at(1, .read), KeySpec(.unknown(), .read))
+        .inCategory([.set, .sortedSet, .list, .dangerous])
+        .loading(.sort)
+        .routed(.sort),
     ]
 
     private static let cost: StaticString =
@@ -55,15 +68,16 @@ extension CommandSpec {
     }
 }
 
-extension KVStore {
+extension SortCommands {
     /// Reaches, during a probe, for the values that the patterns of a `SORT` name. The sorted key must be in memory.
-    func probePatterns(ofSort call: CommandCall) {
+    static func probePatterns(ofSort call: CommandCall, in keyspace: borrowing Keyspace) {
         var rest: CommandCall = call
         rest.position = 0
         let key: Key = rest.key()
-        guard let cache = allocator.cache, let options = try? SortOptions(&rest, storing: true),
-            let type = peek(key, at: now)?.type, [.list, .set, .sortedSet].contains(type),
-            let elements = try? elements(of: key, type), options.namesKeys
+        guard let cache = keyspace.allocator.cache,
+            let options = try? SortOptions(&rest, storing: true),
+            let type = keyspace.peek(key)?.type, type.descriptor.isSortable,
+            let elements = try? keyspace.elements(of: key, type), options.namesKeys
         else { return }
         guard !cache.probe.isPartial, !cache.probe.hasLoadedEnough,
             elements.count * options.results.count <= CollectionPlan.maximumLookups,
@@ -71,15 +85,15 @@ extension KVStore {
             elements.byteCount + elements.count * call.arguments.count <= 4 << 20
         else { return cache.probe.isPartial = true }
         elements.visit(0..<elements.count) {
-            _ = options.weight?.value(for: $0.name, in: self)
+            _ = options.weight?.value(for: $0.name, in: keyspace)
             return true
         }
         // Which results are needed depends on the order.
         guard cache.probe.missCount == 0 else { return }
         var steps: Int = 64 * CollectionPlan.maximumLookups
         var sorted: SortedElements? = try? SortedElements(
-            of: key, options, for: call, in: self, isTrial: true)
-        _ = try? sorted?.proceed(&steps, in: self)
+            of: key, options, for: call, in: keyspace, isTrial: true)
+        _ = try? sorted?.proceed(&steps, in: keyspace)
     }
 }
 
@@ -101,8 +115,8 @@ private struct SortedReply: LongWork {
         self.command = command
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        sorted.isReady(for: steps, in: store, storingIn: list)
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        sorted.isReady(for: steps, in: keyspace, storingIn: list)
     }
 
     private mutating func storeResults() {
@@ -112,21 +126,21 @@ private struct SortedReply: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         if let reply { return reply.proceed(&steps) }
         if chargedCount == 0 {
             do throws(KVError) {
-                let isDone: Bool = try sorted.proceed(&steps, in: store)
-                if store.isTiered, sorted.options.target != nil { storeResults() }
+                let isDone: Bool = try sorted.proceed(&steps, in: keyspace)
+                if keyspace.isTiered, sorted.options.target != nil { storeResults() }
                 guard isDone else { return nil }
             } catch {
-                if !list.isEmpty { store.shards.removedNodes.add(list.takeAll()) }
+                if !list.isEmpty { keyspace.shards.removedNodes.add(list.takeAll()) }
                 return .error(error)
             }
         }
         let (results, semantics) = (sorted.results, sorted.semantics)
         guard let target = sorted.options.target else {
-            if semantics.isLegacy { return KVReply(.array(results)) }
+            if semantics.lacks(.boundedWork) { return KVReply(.array(results)) }
             reply = ReplyBuilder(.answer(.array(results)), semantics)
             return reply?.proceed(&steps)
         }
@@ -139,9 +153,9 @@ private struct SortedReply: LongWork {
         }
         unsafe target.withUnsafeBytes {
             let key = unsafe Key(ByteView($0))
-            let before = store.mark(of: key, in: 0)
-            store.replace(key, with: list)
-            store.note(key, in: 0, since: before, by: Change.Cause(command))
+            keyspace.recordingChange(of: key, by: Change.Cause(command)) {
+                $0.replace(key, with: list)
+            }
         }
         return .integer(Int64(sorted.resultCount))
     }
@@ -151,5 +165,29 @@ extension KVAnswer {
     /// What `STORE` makes of a result.
     fileprivate var storedBytes: ByteView {
         if case .value(let bytes) = self { bytes } else { .empty }
+    }
+}
+
+extension LoadPlan {
+    /// `SORT` goes through one key slice by slice, and uses the keys that its patterns name.
+    fileprivate static let sort: LoadPlan = .sources { call, keyspace, cache in
+        keyspace.visitKeys(of: call, skippingTargets: true) { $0.requireStart() }
+        if cache.probe.missCount == 0 { SortCommands.probePatterns(ofSort: call, in: keyspace) }
+    }
+}
+
+extension SlotUse.Rule {
+    /// Each pattern of `SORT` must name no keys, or have a hash tag of the sorted key's slot before its `*`.
+    fileprivate static let sort: SlotUse.Rule = .checked { arguments, use in
+        guard case .slot(let slot) = use else { return nil }
+        let staysInSlot: Bool = zip(arguments, arguments.dropFirst()).dropFirst().allSatisfy {
+            option, pattern in
+            guard option.matches("BY") || option.matches("GET"),
+                let star = pattern.bytes.firstIndex(of: UInt8(ascii: "*"))
+            else { return true }
+            let prefix: ByteView = pattern[0..<star]
+            return unsafe KeySlot.tag(in: prefix.buffer) != nil && prefix.slot == slot
+        }
+        return staysInSlot ? nil : .sortPattern
     }
 }

@@ -9,7 +9,8 @@ extension KVStore {
     public borrowing func withValue<Result: ~Copyable, Failure: Error>(
         of key: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer?) throws(Failure) -> Result
     ) throws(Failure) -> Result {
-        guard let entry = entry(of: unsafe Key(ByteView(key))), entry.isString else {
+        guard let entry = databases.first.entry(of: unsafe Key(ByteView(key))), entry.isString
+        else {
             return try body(nil)
         }
         return try unsafe body(entry.value.buffer)
@@ -17,7 +18,9 @@ extension KVStore {
 
     /// The TTL of a key in database 0.
     public borrowing func timeToLive(of key: UnsafeRawBufferPointer) -> KVTimeToLive {
-        guard let entry = entry(of: unsafe Key(ByteView(key))) else { return .noKey }
+        guard let entry = databases.first.entry(of: unsafe Key(ByteView(key))) else {
+            return .noKey
+        }
         return entry.hasDeadline ? .milliseconds(entry.deadline - now) : .forever
     }
 }

@@ -2,20 +2,21 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let eviction: [CommandSpec] = [
-        .write(
+enum EvictionCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        .storeWrite(
             550, "kv.evict", -5, [.admin, .noscript], .server, since: "1.0.0",
             "Evict keys that have not changed: ANY|VOLATILE (database key revision)...",
-            syntax: "", keys: .none, from: KVStore.redis8Version,
+            syntax: "", keys: .none, from: .eviction,
             check: { call throws(KVError) in
                 _ = try EvictionRequest(&call)
                 return .small
             },
             run: { store, call throws(KVError) in
-                .integer(store.evict(try EvictionRequest(&call), by: call.command))
+                .integer(
+                    evict(try EvictionRequest(&call), by: call.command, from: &store.databases))
             }
-        ).spanning.ofMembers.notingOwnChanges
+        ).ofMembers.notifying("evicted", as: .evicted, onRemoval: .event)
     ]
 }
 
@@ -39,23 +40,30 @@ private struct EvictionRequest {
     }
 }
 
-extension KVStore {
+extension EvictionCommands {
     /// Removes the keys that have not changed since a member chose them.
     /// - Returns: How many it has removed.
-    fileprivate mutating func evict(_ request: EvictionRequest, by command: CommandID) -> Int64 {
+    private static func evict(
+        _ request: EvictionRequest, by command: CommandID, from databases: inout Databases
+    ) -> Int64 {
+        let lookups: Lookups = databases.first.lookups
         var count: Int64 = 0
         for (database, key, chosenAt) in request.victims {
             lookups.pass(bytes: 16 + key.bytes.count)
-            guard chosenAt > 0, revision(of: key, in: database) == chosenAt else { continue }
+            guard chosenAt > 0, databases.read(database, { $0.revision(of: key) }) == chosenAt
+            else { continue }
             // The copy of a frozen key would come back.
-            if let sharding, database != 0 || !sharding.slots.serves(key.bytes.slot) { continue }
-            changeDatabase(database) { store in
+            if let sharding = databases.first.sharding,
+                database != 0 || !sharding.slots.serves(key.bytes.slot)
+            {
+                continue
+            }
+            databases.change(database) { keyspace in
                 // A later command of the same entry can remove the TTL without changing the revision.
-                guard let position = store.find(key),
+                guard let position = keyspace.find(key),
                     position.entry.hasDeadline || !request.isVolatileOnly
                 else { return }
-                store.remove(key, at: position)
-                store.news.note(.deleted, key.bytes, in: database, by: Change.Cause(command))
+                keyspace.remove(key, at: position, .eviction(by: command))
                 count += 1
             }
         }

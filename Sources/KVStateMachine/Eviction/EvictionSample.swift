@@ -29,7 +29,7 @@ package struct EvictionSample {
         freeing bytes: Int, from store: borrowing KVStore, by policy: EvictionPolicy,
         using random: inout SplitMix64
     ) -> (command: KVCommand, freedBytes: Int)? {
-        let total: KVStore.Statistics = store.visibleData
+        let total: KVStore.Statistics = store.databases.visibleData
         let population = policy == .allKeysLRU ? total.keys : total.keysWithDeadline
         guard policy != .noEviction, population > 0 else { return nil }
         let needed = bytes / (total.datasetBytes / total.keys) + 1
@@ -37,12 +37,12 @@ package struct EvictionSample {
         let size = min(population, victims * samplesPerVictim)
 
         var sample = EvictionSample(policy: policy)
-        for number in store.visibleDatabases {
-            store.withDatabase(number) { database in
+        for number in store.databases.visible {
+            store.databases.read(number) { database in
                 for shard in database.shards.indices {
                     sample.add(
                         share: (size, population), ofShard: shard, of: database, number,
-                        now: store.revision, &random)
+                        now: database.revision, &random)
                 }
             }
         }
@@ -51,12 +51,12 @@ package struct EvictionSample {
 
     /// Adds a share of the shard's evictable keys, rounded up.
     private mutating func add(
-        share: (size: Int, population: Int), ofShard shard: Int, of store: borrowing KVStore,
+        share: (size: Int, population: Int), ofShard shard: Int, of keyspace: borrowing Keyspace,
         _ database: UInt8, now: UInt32, _ random: inout SplitMix64
     ) {
         let count =
             policy == .allKeysLRU
-            ? store.shards[shard].table.count : store.shards[shard].deadlines.count
+            ? keyspace.shards[shard].table.count : keyspace.shards[shard].deadlines.count
         guard count > 0 else { return }
         let quota = (count * share.size + share.population - 1) / share.population
         var entries: [Entry] = []
@@ -64,25 +64,25 @@ package struct EvictionSample {
         case .noEviction: return
         case .volatileTTL:
             // The top levels of the heap hold the earliest deadlines.
-            for position in 0..<quota { entries.append(store.shards[shard].deadlines[position]) }
+            for position in 0..<quota { entries.append(keyspace.shards[shard].deadlines[position]) }
         case .volatileLRU:
             let start = Int(random.next(below: UInt64(count)))
             for step in 0..<quota {
                 let position = (start + step * count / quota) % count
-                entries.append(store.shards[shard].deadlines[position])
+                entries.append(keyspace.shards[shard].deadlines[position])
             }
         case .allKeysLRU:
             let first = KeyPlace(firstOfShard: shard)
             let offset = random.next() >> UInt64(KeyHash.shardBits)
             for start in [KeyPlace(rawValue: first.rawValue | offset), first]
             where entries.count < quota {
-                store.shards[shard].visit(from: start) { _, entry in
+                keyspace.shards[shard].visit(from: start) { _, entry in
                     entries.append(entry)
                     return entries.count < quota
                 }
             }
         }
-        let recency = store.lookups.recency
+        let recency = keyspace.lookups.recency
         for entry in entries {
             let rank =
                 policy == .volatileTTL

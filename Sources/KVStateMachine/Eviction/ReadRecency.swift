@@ -39,6 +39,6 @@ extension KVStore {
         lookups.recordsReads = isOn
         guard isOn else { return lookups.recency = nil }
         if lookups.recency == nil { lookups.recency = ReadRecency() }
-        lookups.recency?.advance(to: revision, keyCount: statistics.keys)
+        lookups.recency?.advance(to: databases.first.revision, keyCount: statistics.keys)
     }
 }

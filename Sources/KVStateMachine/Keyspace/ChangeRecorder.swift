@@ -2,177 +2,153 @@
 
 internal import Raft
 
-/// Long work that notes in the end what has become of its keys, which are those of the database that it is done on.
-struct NotedWork: LongWork {
-    private var work: any LongWork
-    private let command: CommandID
-    private let keys: [(bytes: [UInt8], before: UInt64?)]
-
-    init(_ work: any LongWork, of command: CommandID, on keys: [(key: Key, before: UInt64?)]) {
-        self.work = work
-        self.command = command
-        self.keys = keys.map { unsafe (Array($0.key.bytes.buffer), $0.before) }
+/// Turns the writes of the ``WriteHook`` into the ``Change`` records that watchers, notifications and tracking read.
+///
+/// A command may write a key many times, and yields one record for it. Watchers resume by the number of a record within its
+/// entry, so all members have to produce the same records in the same order.
+struct ChangeRecorder {
+    private struct Location: Hashable {
+        let database: UInt8
+        let key: [UInt8]
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        work.isReady(for: steps, in: store)
+    private let news: News
+    /// For each key that the current command has written, its earlier state digest, or nil if it did not exist.
+    private var written: [Location: UInt64?] = [:]
+    private var isTracking: Bool = false
+
+    init(_ news: News) { self.news = news }
+
+    var isWatched: Bool { unsafe news.isWatched }
+
+    /// - Returns: Whether ``didChange(_:to:in:_:)`` has to follow.
+    mutating func willChange(
+        _ key: Key, from entry: Entry?, in database: UInt8, _ cause: WriteCause
+    )
+        -> Bool
+    {
+        switch cause {
+        case .command:
+            guard isTracking else { break }
+            let location: Location = Location(database: database, key: key.bytes.bytes)
+            if written[location] == nil { written[location] = .some(entry?.stateDigest(key.hash)) }
+        case .expiry: news.note(.expired, key.bytes, in: database)
+        case .fieldExpiry(removesKey: true):
+            news.note(.expired, key.bytes, in: database, by: .fieldExpiry)
+        case .eviction(let command):
+            news.note(.deleted, key.bytes, in: database, by: Change.Cause(command))
+        case .fieldExpiry(removesKey: false), .slotArrival: return isWatched
+        // The key lives on in another group.
+        case .slotDeparture: break
+        }
+        return false
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        guard let reply = work.proceed(&steps, on: &store) else { return nil }
-        for (bytes, before) in keys {
-            unsafe bytes.withUnsafeBytes {
-                store.note(
-                    unsafe Key(ByteView($0)), in: 0, since: before, by: Change.Cause(command))
+    func didChange(_ key: Key, to entry: Entry?, in database: UInt8, _ cause: WriteCause) {
+        switch cause {
+        case .fieldExpiry(removesKey: false):
+            news.note(.set, key.bytes, entry, in: database, by: .fieldExpiry)
+        // A watcher's initial sync may have come too late for the source and too early for this group.
+        case .slotArrival: if let entry { news.note(.set, key.bytes, entry, in: database) }
+        case .command, .expiry, .fieldExpiry(removesKey: true), .eviction, .slotDeparture: break
+        }
+    }
+
+    func didReplaceKeys(in database: UInt8) { news.note(.replaced, in: database) }
+
+    mutating func beginTracking() {
+        written.removeAll()
+        isTracking = true
+    }
+
+    mutating func endTracking(
+        _ keys: NamedKeys, in keyspace: borrowing Keyspace,
+        by cause: (_ isFirst: Bool) -> Change.Cause
+    ) {
+        for (index, name) in keys.names.enumerated() where !written.isEmpty {
+            let location: Location = Location(database: keyspace.number, key: name)
+            let found: UInt64?? =
+                keys.mayRepeat ? written[location] : written.removeValue(forKey: location)
+            guard let before = found else { continue }
+            name.withView { bytes in
+                let key: Key = Key(bytes)
+                let entry: Entry? = keyspace.peek(key)
+                guard entry?.stateDigest(key.hash) != before else { return }
+                news.note(
+                    entry == nil ? .deleted : .set, bytes, entry, in: keyspace.number,
+                    by: cause(index == 0))
             }
         }
-        return reply
+        written.removeAll()
+        isTracking = false
     }
 }
 
-extension KVStore {
-    /// Carries out a command that writes, and notes what becomes of its keys: so no command has to know that somebody
-    /// watches.
-    @inline(__always)
-    mutating func carryOut(
-        _ call: inout CommandCall, noting write: CommandSpec.Write
-    ) throws(KVError) -> KVReply {
-        guard call.command.database == 0, call.command.spec.keys.isOne else {
-            return try carryOut(&call, notingAll: write)
-        }
-        return try change(call.firstKey(), notedAs: call.command) { store throws(KVError) in
-            try write(&store, &call)
-        }
-    }
+/// The keys whose changes are recorded when a command ends, in the order of its arguments.
+struct NamedKeys {
+    private(set) var names: [[UInt8]] = []
+    /// Whether a key that is named twice is recorded twice.
+    let mayRepeat: Bool
 
-    /// Calls `body`, which changes one key at most, and notes what becomes of that.
-    @inline(__always)
-    mutating func change(
-        _ key: Key, notedAs command: CommandID,
-        _ body: (inout KVStore) throws(KVError) -> KVReply
-    ) throws(KVError) -> KVReply {
-        // The sum over a shard's keys tells whether the one has changed.
-        let (digest, expired) = (shards[key.hash].digest, expiredHere)
-        let reply = try body(&self)
-        guard shards[key.hash].digest != digest else { return reply }
-        if let entry = shards[key.hash].entry(ofChanged: key, at: now) {
-            news.note(.set, key.bytes, entry, in: number, by: Change.Cause(command))
-        } else if expiredHere == expired {
-            news.note(.deleted, key.bytes, in: number, by: Change.Cause(command))
-        }
-        return reply
-    }
-
-    /// The same for any command: its keys are looked up once more before and behind it.
-    private mutating func carryOut(
-        _ call: inout CommandCall, notingAll write: CommandSpec.Write
-    ) throws(KVError) -> KVReply {
-        let keys = marks(of: call)
-        let reply = try write(&self, &call)
-        for (place, (key, before)) in keys.enumerated() {
-            let cause = Change.Cause(call.command, isFirst: place == 0)
-            note(key, in: call.command.database, since: before, by: cause)
-        }
-        return reply
-    }
-
-    /// The keys of a command, and what tells their present states from others.
-    func marks(of call: CommandCall) -> [(key: Key, before: UInt64?)] {
-        // Watchers resume by the number of a change within its entry, so all members have to note the same changes.
-        guard !semantics.isLegacy else { return marksOfArguments(call) }
-        let spec = call.command.spec
-        if spec.notesOwnChanges { return [] }
-        let marks = marksOfArguments(call)
-        // A list that is rotated is popped and pushed. Any other key changes once, however often it is named.
-        guard marks.count > 1, spec.group != .list || spec.keys.last != 2 else { return marks }
-        var seen: Set<[UInt8]> = []
-        return marks.filter { seen.insert($0.key.bytes.bytes).inserted }
-    }
-
-    private func marksOfArguments(_ call: CommandCall) -> [(key: Key, before: UInt64?)] {
-        let positions = call.command.spec.keys
-        var rest = call
-        var keys: [(key: Key, before: UInt64?)] = []
+    init(of call: CommandCall) {
+        let (positions, isExact): (KeyPositions, Bool) = (
+            call.command.spec.keys, call.semantics.has(.exactChanges)
+        )
+        // A list that is rotated is popped and pushed.
+        mayRepeat = !isExact || positions.last == 2 && call.command.spec.group == .list
+        if positions.areNotedApart || isExact && call.command.spec.recordsOwnChanges { return }
+        var rest: CommandCall = call
+        rest.position = 0
         if positions.areInStreams, let request = try? StreamRequest(&rest) {
-            return request.streams.map { stream in
-                let key = Key(stream.key)
-                return (key, mark(of: key, in: call.command.database))
-            }
+            names = request.streams.map(\.key.bytes)
         }
-        if positions.areNotedApart { return [] }
-        var place = 0
-        while positions.step > 0, !rest.isEmpty {
-            place += 1
-            let argument = rest.next()
-            guard positions.contains(place) else { continue }
-            let key = Key(argument)
-            keys.append((key, mark(of: key, in: call.command.database)))
-        }
-        return keys
-    }
-
-    /// What tells the present state of a key from others; nil if it has none.
-    func mark(of key: Key, in database: UInt8) -> UInt64? {
-        withDatabase(database) {
-            $0.peek(key, at: now)?.stateDigest(key.hash)
-        }
-    }
-
-    /// Notes what has become of a key, if it has another state.
-    func note(_ key: Key, in database: UInt8, since before: UInt64?, by cause: Change.Cause) {
-        withDatabase(database) { store in
-            let entry = store.peek(key, at: now)
-            guard entry?.stateDigest(key.hash) != before else { return }
-            news.note(
-                entry == nil ? .deleted : .set, key.bytes, entry, in: store.number, by: cause)
-        }
-    }
-
-    /// Shows keys as they are, in the order of their places, until `body` has seen enough.
-    /// - Parameters:
-    ///   - start: The beginning, or what the last part has returned.
-    ///   - prefix: Only the keys that begin with it come with their values.
-    /// - Returns: Where to go on; nil if that was all.
-    package borrowing func showKeys(
-        from start: KeyCursor, in database: UInt8, prefix: [UInt8] = [], _ body: (Change) -> Bool
-    ) -> KeyCursor? {
-        withDatabase(database) { store in
-            let start = start.place
-            var next: KeyCursor?
-            var last: KeyPlace?
-            var isEnough = false
-            store.visitEntries(from: start) { place, entry in
-                // Keys at the same place come together.
-                if isEnough, place != last {
-                    next = KeyCursor(place: place, secret: secret)
-                    return false
-                }
-                last = place
-                guard !entry.isDue(at: now) else { return true }
-                let hasValue: Bool = unsafe entry.key.buffer.starts(with: prefix)
-                isEnough = !body(Change(entry, in: database, hasValue: hasValue))
-                return true
-            }
-            return next
+        var index: Int = 0
+        while positions.step > 0, !rest.isEmpty, positions.last < 0 || index < positions.last {
+            index += 1
+            let argument: ByteView = rest.next()
+            if positions.contains(index) { names.append(argument.bytes) }
         }
     }
 }
 
-/// How far ``KVStore/showKeys(from:in:_:)`` has come.
-package struct KeyCursor {
-    fileprivate var place = KeyPlace(rawValue: 0)
-    fileprivate var secret = PlaceSecret.none
-
-    fileprivate init(place: KeyPlace, secret: PlaceSecret) {
-        self.place = place
-        self.secret = secret
+extension Keyspace {
+    /// Executes a write that needs no pause, and records its changes, so that no command has to know of watchers.
+    @inline(__always)
+    mutating func execute(_ write: CommandSpec.Write, _ call: inout CommandCall) throws(KVError)
+        -> KVReply
+    {
+        guard unsafe news.isWatched else { return try write(&self, &call) }
+        guard call.command.spec.keys.isOne else { return try executeTracking(write, &call) }
+        return try recordingChange(of: call.firstKey(), by: Change.Cause(call.command)) {
+            keyspace throws(KVError) in try write(&keyspace, &call)
+        }
     }
 
-    /// Before all keys.
-    package init() {}
+    @inline(never)
+    private mutating func executeTracking(_ write: CommandSpec.Write, _ call: inout CommandCall)
+        throws(KVError) -> KVReply
+    {
+        let (keys, command): (NamedKeys?, CommandID) = (hook.beginCommand(call), call.command)
+        defer { hook.endCommand(keys, in: self) { Change.Cause(command, isFirst: $0) } }
+        return try write(&self, &call)
+    }
 
-    /// Whether a key comes before what is still to be shown.
-    package func hasPassed(_ key: [UInt8]) -> Bool {
-        unsafe key.withUnsafeBytes { unsafe secret.place(of: Key(ByteView($0))) } < place
+    /// Calls `body`, which changes no other key, and records what becomes of this one.
+    ///
+    /// The digest of the key's shard tells whether it has changed, which costs less than tracking its writes.
+    @inline(__always)
+    mutating func recordingChange<Result, Failure>(
+        of key: Key, by cause: Change.Cause,
+        _ body: (inout Keyspace) throws(Failure) -> Result
+    ) throws(Failure) -> Result {
+        let (digest, expiredKeys): (UInt64, Int) = (shards[key.hash].digest, expired.keys)
+        let result: Result = try body(&self)
+        guard shards[key.hash].digest != digest, unsafe news.isWatched else { return result }
+        if let entry = shards[key.hash].entry(ofChanged: key, at: now) {
+            news.note(.set, key.bytes, entry, in: number, by: cause)
+        } else if expired.keys == expiredKeys {
+            news.note(.deleted, key.bytes, in: number, by: cause)
+        }
+        return result
     }
 }

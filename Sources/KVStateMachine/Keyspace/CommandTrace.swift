@@ -85,7 +85,7 @@ extension CommandID {
     ///   - count: The number of words, including the name.
     ///   - argument: Returns the word at an index. It is called once for each index from 1 on, in order.
     package func keyIndexes(count: Int, argument: (Int) -> UnsafeRawBufferPointer) -> [Int] {
-        KeyUse.all(of: self, (1..<max(1, count)).map { unsafe ByteView(argument($0)) }).map(\.place)
+        keyUses(in: (1..<max(1, count)).map { unsafe ByteView(argument($0)) }).map(\.place)
     }
 }
 

@@ -3,38 +3,41 @@
 public import Raft
 
 extension KVStore {
-    /// How many keys are fetched ahead at most: about as many as the processor's nearest cache holds.
-    private static var prefetchedKeys: Int { 128 }
-
     /// Has the slots of the next commands' keys fetched side by side, and then their entries.
     ///
     /// In a large store, waiting for these two, one after the other, is most of what a `SET` takes. Group prefetching: Chen,
     /// Ailamaki, Gibbons & Mowry, "Improving hash join performance through prefetching", 2004.
     public func prefetch(for commands: UpcomingCommands) {
-        prefetch { visit in
-            unsafe commands.forEach { Self.visitKeys(of: unsafe ByteView($0), visit) }
+        KeyPrefetcher.prefetch(in: databases.first) { visit in
+            unsafe commands.forEach { KeyPrefetcher.visitKeys(of: unsafe ByteView($0), visit) }
         }
     }
 
     /// Whether there are too many keys for the processor's caches, so that prefetching for reads pays.
-    package var prefetchesReads: Bool { shards[0].table.count > 1024 }
+    package var prefetchesReads: Bool { databases.first.shards[0].table.count > 1024 }
 
     /// Does what ``prefetch(for:)`` does for some reads.
     /// - Parameter read: Returns the command and the arguments at an index, if there is a command.
     package func prefetch(
         reads indices: Range<Int>, _ read: (Int) -> (CommandID, UnsafeRawBufferPointer)?
     ) {
-        prefetch { visit in
+        KeyPrefetcher.prefetch(in: databases.first) { visit in
             for index in indices {
                 guard let (command, arguments) = unsafe read(index) else { continue }
-                Self.visitKeys(of: command, in: unsafe ByteView(arguments), from: 0, visit)
+                KeyPrefetcher.visitKeys(of: command, in: unsafe ByteView(arguments), from: 0, visit)
             }
         }
     }
+}
+
+/// Finds the keys of upcoming commands, and has the processor fetch their entries.
+private enum KeyPrefetcher {
+    /// How many keys are fetched ahead at most: about as many as the processor's nearest cache holds.
+    private static var prefetchedKeys: Int { 128 }
 
     /// - Parameter keys: Passes each key to its argument, which returns false when it wants no more.
     @inline(__always)
-    private func prefetch(keys: ((ByteView) -> Bool) -> Void) {
+    static func prefetch(in keyspace: borrowing Keyspace, keys: ((ByteView) -> Bool) -> Void) {
         let capacity = Self.prefetchedKeys
         unsafe withUnsafeTemporaryAllocation(of: KeyPlace.self, capacity: capacity) { places in
             var count = 0
@@ -43,21 +46,21 @@ extension KVStore {
                 guard count < capacity else { return false }
                 if key == last { return true }
                 last = key
-                let place = secret.place(of: Key(key))
-                shards[place.shard].table.prefetchSlots(at: place)
+                let place = keyspace.secret.place(of: Key(key))
+                keyspace.shards[place.shard].table.prefetchSlots(at: place)
                 unsafe places.initializeElement(at: count, to: place)
                 count += 1
                 return true
             }
             for index in 0..<count {
                 let place = unsafe places[index]
-                shards[place.shard].table.likelyEntry(at: place)?.prefetch()
+                keyspace.shards[place.shard].table.likelyEntry(at: place)?.prefetch()
             }
-            guard isTiered else { return }
+            guard keyspace.isTiered else { return }
             // A value that can be evicted is not in its entry, which makes it a third cache miss.
             for index in 0..<count {
                 let place: KeyPlace = unsafe places[index]
-                guard let entry = shards[place.shard].table.likelyEntry(at: place),
+                guard let entry = keyspace.shards[place.shard].table.likelyEntry(at: place),
                     entry.isEvictable, !entry.cell.isCold
                 else { continue }
                 entry.cell.prefetch(bytes: 64)
@@ -68,7 +71,7 @@ extension KVStore {
     /// Visits the short keys that a command for database 0 begins with, until `body` wants no more.
     /// - Parameter bytes: Any: nobody has checked them yet.
     @inline(__always)
-    private static func visitKeys(of bytes: ByteView, _ body: (ByteView) -> Bool) {
+    static func visitKeys(of bytes: ByteView, _ body: (ByteView) -> Bool) {
         let offset = KVCommand.numberBytes
         var bytes: ByteView = bytes
         if bytes.count > 16, bytes.load(UInt16.self, at: 0) == SlotEnvelope.number {
@@ -84,7 +87,7 @@ extension KVStore {
 
     /// - Parameter start: The offset of the first argument.
     @inline(__always)
-    private static func visitKeys(
+    static func visitKeys(
         of command: CommandID, in bytes: ByteView, from start: Int, _ body: (ByteView) -> Bool
     ) {
         guard command.database == 0 else { return }

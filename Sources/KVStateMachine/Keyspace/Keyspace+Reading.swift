@@ -1,68 +1,138 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 
-/// What commands about collections are made of.
-extension KVStore {
-    /// The machine version that knows of streams.
-    package static let streamVersion: MachineVersion = 5
+extension Keyspace {
+    /// The cluster time in milliseconds.
+    @inline(__always)
+    var now: Int64 { clock.time.milliseconds }
 
-    /// What a change of a collection counts as towards the next pause, besides the nodes that it copies.
-    private static var bytesPerChange: Int { 256 }
+    /// The revision of the keys that are changed now.
+    @inline(__always)
+    var revision: UInt32 { UInt32(truncatingIfNeeded: clock.index.rawValue) }
 
-    /// The elements of a key that has a collection of this type, to be read; none if there is no such key.
-    func elements(of key: Key, _ type: KVType) throws(KVError) -> Elements {
-        guard let entry = entry(of: key) else { return Elements(type, page: .empty) }
-        guard entry.type == type else { throw .wrongType }
-        return entry.elements
+    /// The rules for commands in the log.
+    @inline(__always)
+    var semantics: Semantics { Semantics(clock.version) }
+
+    /// The rules for a call. A read that bypasses the log is not replicated, so it always follows the current ones.
+    func semantics(of call: CommandCall) -> Semantics { call.isLogged ? semantics : .current }
+
+    /// Charges work that is done in one piece, and that is free without ``StoreFeature/boundedWork``.
+    func charge(elements: Int = 0, bytes: Int = 0) {
+        guard semantics.has(.boundedWork) else { return }
+        lookups.pass(elements)
+        lookups.pass(bytes: bytes)
     }
 
-    /// Notes that a command goes through the elements of a key.
+    /// Charges for going through the elements of a key.
     func pass(_ key: Key) {
-        guard let entry = peek(key, at: now), !entry.isString else { return }
+        guard let entry = peek(key), !entry.isString else { return }
         lookups.pass(entry.elements.count)
     }
 
-    /// Calls `body` with the collection of a key, to be changed: an empty one if there is no such key. A key that is left
-    /// with an empty one is removed.
-    mutating func change<Result>(
-        _ key: Key, _ type: KVType, _ body: (PackedTree) throws(KVError) -> Result
-    ) throws(KVError) -> Result {
-        let position = find(key)
-        let tree: PackedTree
-        if let entry = position?.entry {
-            guard entry.type == type else { throw .wrongType }
-            tree = entry.openCollection(in: shards[key.hash].epoch, allocator)
-        } else {
-            tree = PackedTree(type, in: allocator)
-        }
-        defer {
-            if tree.isChanged {
-                lookups.handledBytes &+= Self.bytesPerChange + Int(tree.copiedBytes)
-                shards[key.hash].store(tree, key, at: position, revision: revision)
-            }
-        }
-        return try body(tree)
+    @inline(__always)
+    func answer(_ read: CommandSpec.Read, _ call: inout CommandCall) -> KVAnswer {
+        do throws(KVError) { return try read(self, &call) } catch { return .reply(.error(error)) }
     }
 
-    /// Goes on with a collection that was there when the work on it began.
-    mutating func changeAgain<Result>(
-        _ key: [UInt8], _ type: KVType, _ body: (PackedTree) -> Result
-    ) -> Result {
-        unsafe key.withUnsafeBytes { key in
-            do throws(KVError) {
-                return try change(unsafe Key(ByteView(key)), type) { tree throws(KVError) in
-                    body(tree)
-                }
-            } catch {
-                preconditionFailure("a \(type.name) has become something else: \(error.message)")
+    /// The entry of a key that exists, to be read.
+    @inline(__always)
+    func entry(of key: Key) -> Entry? {
+        let entry: Entry? = peek(key)
+        lookups.note(isHit: entry != nil)
+        if lookups.recordsReads, entry != nil { lookups.noteRead(key.hash) }
+        return entry
+    }
+
+    /// The same without counting a keyspace hit or miss.
+    @inline(__always)
+    func peek(_ key: Key) -> Entry? { shards[key.hash].entry(of: key, at: now) }
+
+    /// The same for a key that may be due.
+    func storedEntry(_ key: Key) -> Entry? { shards[key.hash].table.find(key)?.entry }
+
+    /// The elements of a key that has a collection of a type, to be read; none if the key does not exist.
+    func elements(of key: Key, _ type: DataType) throws(KVError) -> Elements {
+        guard let entry = entry(of: key) else { return Elements(type, page: .empty) }
+        guard entry.hasType(type) else { throw .wrongType }
+        return entry.elements(of: type)
+    }
+
+    /// A copy of a string, as a reply.
+    static func reply(_ entry: Entry?) -> KVReply {
+        guard let entry else { return .null }
+        return .bytes(entry.value.bytes)
+    }
+
+    /// Visits the keys from a place on, due or not, until `body` returns false.
+    func visitEntries(from start: KeyPlace, _ body: (KeyPlace, Entry) -> Bool) {
+        var wantsMore: Bool = true
+        for shard in start.shard..<Shards.count where wantsMore {
+            shards[shard].visit(from: max(start, KeyPlace(firstOfShard: shard))) { place, entry in
+                wantsMore = body(place, entry)
+                return wantsMore
             }
         }
     }
 
-    /// Gives a key a new collection in the place of what it has, without a deadline; an empty one leaves no key.
-    mutating func replace(_ key: Key, with tree: PackedTree) {
-        if let position = find(key) { remove(key, at: position) }
-        shards[key.hash].store(tree, key, at: nil, revision: revision)
+    /// The index of the entry that last changed a key; 0 if the key does not exist.
+    ///
+    /// A key stores the low 32 bits of that index. So a key that stays unchanged for 2³² entries gets another revision, but
+    /// two states of a key never have the same.
+    func revision(of key: Key) -> UInt64 {
+        guard let entry = peek(key) else { return 0 }
+        let index: UInt64 = clock.index.rawValue
+        // A field that is due but not purged yet has changed the hash without changing its entry.
+        if entry.hasExpiringFields, entry.fieldExpiry.earliest <= now { return index }
+        return max(index &- UInt64(revision &- entry.revision), swappedAt.rawValue)
+    }
+
+    /// When the next key or field expires; now, if one is due.
+    var nextDeadline: ClusterTime? {
+        var next: Int64? = shards.nextExpiry?.deadline
+        if let field = shards.expiringHashes.nextDeadline { next = min(next ?? field, field) }
+        return next.map { ClusterTime(milliseconds: max($0, now)) }
+    }
+
+    /// The number of keys, without those that are due.
+    /// - Complexity: O(1), and O(n) while n keys are due.
+    var count: Int {
+        var count: Int = 0
+        for shard in shards.indices {
+            count += shards[shard].table.count - shards[shard].deadlines.count(dueAt: now)
+        }
+        return count - shards.expiringHashes.emptiedCount(at: now)
+    }
+
+    /// The number and the size of the keys, including those that are due.
+    var statistics: KVStore.Statistics {
+        var sum: KVStore.Statistics = KVStore.Statistics()
+        for shard in shards.indices {
+            sum.keys += shards[shard].table.count
+            sum.keysWithDeadline += shards[shard].deadlines.count
+            sum.payloadBytes += shards[shard].payloadBytes
+            sum.allocatedBytes +=
+                shards[shard].entryBytes + shards[shard].table.allocatedBytes
+                + shards[shard].deadlines.allocatedBytes + shards[shard].keptBytes
+        }
+        return sum
+    }
+
+    /// The contribution to the state hash.
+    var digest: UInt64 {
+        // Odd factors, which differ, tell databases apart.
+        (swappedAt.rawValue &* 0xA24B_AED4_963E_E407 &+ shards.digest) &* UInt64(2 * number + 1)
+    }
+
+    /// Stops the process if anything that is kept up to date differs from a recount.
+    func checkInvariants() {
+        for shard in shards.indices {
+            shards[shard].checkInvariants(number: shard)
+            precondition(
+                shards.place != nil || shards[shard].olderCount == 0,
+                "shard \(shard) is older than a snapshot that is over")
+        }
+        shards.checkExpiringHashes()
     }
 }

@@ -2,111 +2,208 @@
 
 internal import Raft
 
-/// How commands reach keys. They read values through the ``Entry``, wherever those are: see ``ValueCache``.
-extension KVStore {
-    /// The entry of a key that exists, to be read.
-    @inline(__always)
-    func entry(of key: Key) -> Entry? {
-        let entry = shards[key.hash].entry(of: key, at: now)
-        lookups.note(isHit: entry != nil)
-        if lookups.recordsReads, entry != nil { lookups.noteRead(key.hash) }
-        return entry
+/// One database: its keys, their values and their TTLs.
+///
+/// Only this file can change the keys, and each change passes the ``WriteHook``. Commands read values through the ``Entry``,
+/// wherever those are: see ``ValueCache``.
+package struct Keyspace: ~Copyable {
+    let number: UInt8
+    private(set) var shards: Shards
+    /// Decides where keys are in their shards.
+    private(set) var secret: PlaceSecret
+    /// The newest entry that has given this database the keys of another one.
+    private(set) var swappedAt: LogIndex = .zero
+    /// How many keys and fields have expired since this process created the store. It is not part of the state.
+    private(set) var expired: (keys: Int, fields: Int) = (0, 0)
+    /// Set for database 0 of a sharded store.
+    private(set) var sharding: ShardState?
+    /// What a write has left to do in slices. The store takes it when the write returns.
+    var unfinished: (any LongWork)? { didSet { hasUnfinished = unfinished != nil } }
+    /// Checked after every write. Looking at the work itself would copy it.
+    private(set) var hasUnfinished: Bool = false
+
+    // All databases of a store share these.
+    let clock: LogClock
+    let allocator: SlabAllocator
+    let lookups: Lookups
+    let news: News
+    let hook: WriteHook
+    let sortLimit: SortLimit
+
+    /// What a change of a collection counts as towards the next pause, besides the nodes that it copies.
+    private static var bytesPerChange: Int { 256 }
+
+    /// Creates database 0 of a new store.
+    init() {
+        (number, secret, clock) = (0, .none, LogClock())
+        (allocator, lookups, sortLimit) = (SlabAllocator(), Lookups(), SortLimit())
+        news = News()
+        hook = WriteHook(news)
+        shards = Shards(secret, in: allocator)
     }
 
-    /// The same without counting a keyspace hit or miss.
-    @inline(__always)
-    func peek(_ key: Key, at now: Int64) -> Entry? { shards[key.hash].entry(of: key, at: now) }
+    /// Creates another keyspace of a store.
+    /// - Parameter isVisible: False for staged keys, whose changes nobody is told of.
+    init(_ number: UInt8, beside first: borrowing Keyspace, isVisible: Bool = true) {
+        self.number = number
+        secret = first.secret
+        clock = first.clock
+        allocator = first.allocator
+        lookups = first.lookups
+        sortLimit = first.sortLimit
+        news = isVisible ? first.news : News()
+        hook = isVisible ? first.hook : WriteHook(news)
+        shards = first.makeShards()
+    }
 
-    /// Visits the keys from a place on, due or not, until `body` returns false.
-    func visitEntries(from start: KeyPlace, _ body: (KeyPlace, Entry) -> Bool) {
-        var wantsMore: Bool = true
-        for shard in start.shard..<Shards.count where wantsMore {
-            shards[shard].visit(from: max(start, KeyPlace(firstOfShard: shard))) { place, entry in
-                wantsMore = body(place, entry)
-                return wantsMore
+    /// Empty shards that can take the place of these.
+    func makeShards() -> Shards {
+        var shards: Shards = Shards(secret, in: allocator)
+        if sharding != nil { shards.startSlotIndex() }
+        return shards
+    }
+
+    /// Changes one key.
+    @inline(__always)
+    private mutating func write<Result>(
+        _ key: Key, _ cause: WriteCause = .command, _ body: (inout Shard) -> Result
+    ) -> Result {
+        let pending: WriteHook.PendingWrite? = announce(key, cause)
+        let result: Result = body(&shards[key.hash])
+        if let pending { hook.didChange(pending, in: self) }
+        return result
+    }
+
+    @inline(__always)
+    private func announce(_ key: Key, _ cause: WriteCause) -> WriteHook.PendingWrite? {
+        if case .command = cause, !hook.isListening { return nil }
+        return hook.willChange(key, in: self, cause)
+    }
+
+    // MARK: Keys
+
+    /// Finds a key in order to change it. One that is due is purged, and not found.
+    mutating func find(_ key: Key) -> KeyTable.Position? {
+        guard let position = shards[key.hash].find(key) else { return nil }
+        // Any change copies a value that a snapshot or a client needs as it is.
+        lookups.handledBytes &+= position.entry.valueLength
+        guard position.entry.isDue(at: now) else { return position }
+        purge(key, at: position)
+        return nil
+    }
+
+    @inline(never)
+    private mutating func purge(_ key: Key, at position: KeyTable.Position) {
+        let isOfFields: Bool = position.entry.deadline > now
+        if isOfFields { expired.fields += position.entry.fieldExpiry.count }
+        remove(key, at: position, isOfFields ? .fieldExpiry(removesKey: true) : .expiry)
+        expired.keys += 1
+    }
+
+    /// Purges the keys that are due, in the order of (deadline, key), so that a limit leaves the same keys on every member.
+    /// - Complexity: O(p log n) for p purged of n keys with a deadline.
+    mutating func purgeKeys(atMost limit: Int) {
+        var left: Int = limit
+        while left > 0, let due = shards.nextExpiry, due.deadline <= now {
+            let key: Key = Key(due.entry.key)
+            guard let position = shards[due.shard].find(key) else {
+                preconditionFailure("an entry of shard \(due.shard)'s heap is not in its table")
             }
+            purge(key, at: position)
+            left -= 1
         }
     }
 
+    mutating func countExpiredFields(_ count: Int) { expired.fields += count }
+
     @inline(__always)
-    mutating func remove(_ key: Key, at position: KeyTable.Position) {
-        shards[key.hash].remove(at: position, key.hash)
+    mutating func remove(
+        _ key: Key, at position: KeyTable.Position, _ cause: WriteCause = .command
+    ) {
+        write(key, cause) { $0.remove(at: position, key.hash) }
+    }
+
+    /// Removes a key, if it exists.
+    mutating func remove(_ key: Key) {
+        if let position = find(key) { remove(key, at: position) }
+    }
+
+    /// Removes a key without freeing its entry, so that another keyspace can adopt it.
+    mutating func take(_ key: Key, at position: KeyTable.Position) -> (
+        entry: Entry, deadline: Int64?
+    ) {
+        let deadline: Int64? = position.entry.hasDeadline ? position.entry.deadline : nil
+        return (write(key) { $0.take(at: position, key.hash) }, deadline)
+    }
+
+    /// Adds a finished entry for a key that does not exist.
+    mutating func adopt(_ entry: Entry, as key: Key, deadline: Int64?) {
+        let revision: UInt32 = revision
+        write(key) { $0.adopt(entry, key.hash, deadline: deadline, revision: revision) }
     }
 
     /// Gives a key a deadline, or takes it away.
     mutating func setDeadline(of key: Key, at position: KeyTable.Position, to deadline: Int64?) {
-        let entry: Entry = shards[key.hash].changeableEntry(
-            at: position, key.hash, canExpire: deadline != nil)
-        shards[key.hash].setDeadline(of: entry, key.hash, to: deadline, revision: revision)
-    }
-
-    /// How many keys there are; those that are due but not purged yet do not count.
-    /// - Complexity: O(1), and O(n) while n keys are due: they are counted in the heaps.
-    public var count: Int {
-        var count = 0
-        for shard in shards.indices {
-            count += shards[shard].table.count - shards[shard].deadlines.count(dueAt: now)
+        let revision: UInt32 = revision
+        write(key) { shard in
+            let entry: Entry = shard.changeableEntry(
+                at: position, key.hash, canExpire: deadline != nil)
+            shard.setDeadline(of: entry, key.hash, to: deadline, revision: revision)
         }
-        return count - emptiedHashCount
     }
 
-    /// Finds a key in order to change it; one that is due is purged and not found.
-    mutating func find(_ key: Key) -> KeyTable.Position? {
-        guard let position = shards[key.hash].find(key) else { return nil }
-        // Any change copies a value that a capture or a client needs as it is.
-        lookups.handledBytes &+= position.entry.valueLength
-        guard position.entry.isDue(at: now) else { return position }
-        let cause: Change.Cause = countExpiredFields(of: position.entry)
-        news.note(.expired, key.bytes, in: number, by: cause)
-        shards[key.hash].remove(at: position, key.hash)
-        expiredHere += 1
-        return nil
-    }
+    // MARK: Strings
 
-    /// Notes that a value is written that takes longer than the command.
+    /// Counts the writing of a value that takes longer than the command itself.
     @inline(__always)
     private func passLong(_ value: ByteView) {
         if value.count > 4096 { lookups.pass(bytes: value.count) }
     }
 
-    /// Gives a key a value, and takes its deadline away or gives it another; one that has passed leaves no key.
+    /// Gives a key a string, and a deadline or none. A deadline that has passed leaves no key.
     mutating func store(
         _ key: Key, at position: KeyTable.Position?, _ value: ByteView, deadline: Int64?
     ) {
         passLong(value)
         if let deadline, deadline <= now {
-            if let position { shards[key.hash].remove(at: position, key.hash) }
+            if let position { remove(key, at: position) }
             return
         }
-        guard let position else {
-            shards[key.hash].insert(key, value: value, deadline: deadline, revision: revision)
-            return
-        }
-        let entry = shards[key.hash].overwrite(
-            at: position, key.hash, value, revision: revision, canExpire: deadline != nil)
-        if entry.deadline != deadline ?? .max {
-            shards[key.hash].setDeadline(of: entry, key.hash, to: deadline, revision: revision)
+        let revision: UInt32 = revision
+        write(key) { shard in
+            guard let position else {
+                return shard.insert(key, value: value, deadline: deadline, revision: revision)
+            }
+            let entry: Entry = shard.overwrite(
+                at: position, key.hash, value, revision: revision, canExpire: deadline != nil)
+            if entry.deadline != deadline ?? .max {
+                shard.setDeadline(of: entry, key.hash, to: deadline, revision: revision)
+            }
         }
     }
 
-    /// Gives a key a value; a deadline that it has stays.
+    /// Gives a key a string, and keeps its deadline.
     mutating func store(_ key: Key, at position: KeyTable.Position?, _ value: ByteView) {
         passLong(value)
-        if let position {
-            shards[key.hash].overwrite(at: position, key.hash, value, revision: revision)
-        } else {
-            shards[key.hash].insert(key, value: value, deadline: nil, revision: revision)
+        let revision: UInt32 = revision
+        write(key) { shard in
+            guard let position else {
+                return shard.insert(key, value: value, deadline: nil, revision: revision)
+            }
+            shard.overwrite(at: position, key.hash, value, revision: revision)
         }
     }
 
-    /// Adds bytes behind a key's string; a missing key has an empty one.
+    /// Appends bytes to a key's string. A missing key counts as empty.
     mutating func continueValue(
         of key: Key, at position: KeyTable.Position?, with bytes: ByteView
     ) {
-        if let position {
-            shards[key.hash].append(at: position, key.hash, bytes, revision: revision)
-        } else {
-            shards[key.hash].insert(key, value: bytes, deadline: nil, revision: revision)
+        let revision: UInt32 = revision
+        write(key) { shard in
+            guard let position else {
+                return shard.insert(key, value: bytes, deadline: nil, revision: revision)
+            }
+            shard.append(at: position, key.hash, bytes, revision: revision)
         }
     }
 
@@ -114,17 +211,101 @@ extension KVStore {
     mutating func overwriteValue(
         of key: Key, at position: KeyTable.Position, from offset: Int, with bytes: ByteView
     ) {
-        shards[key.hash].overwrite(at: position, key.hash, from: offset, bytes, revision: revision)
+        let revision: UInt32 = revision
+        write(key) { $0.overwrite(at: position, key.hash, from: offset, bytes, revision: revision) }
     }
 
-    /// Adds a finished entry for a key that does not exist.
-    mutating func adopt(_ entry: Entry, as key: Key, deadline: Int64?) {
-        shards[key.hash].adopt(entry, key.hash, deadline: deadline, revision: revision)
+    // MARK: Collections
+
+    /// Calls `body` to change the collection of a key, which is empty if the key does not exist. An empty result leaves no key.
+    mutating func change<Result>(
+        _ key: Key, _ type: DataType, cause: WriteCause = .command,
+        _ body: (PackedTree) throws(KVError) -> Result
+    ) throws(KVError) -> Result {
+        let position: KeyTable.Position? = find(key)
+        guard position?.entry.hasType(type) ?? true else { throw .wrongType }
+        let pending: WriteHook.PendingWrite? = announce(key, cause)
+        let tree: PackedTree =
+            position?.entry.openCollection(type, in: shards[key.hash].epoch, allocator)
+            ?? PackedTree(type, in: allocator)
+        defer {
+            if tree.isChanged {
+                lookups.handledBytes &+= Self.bytesPerChange + Int(tree.copiedBytes)
+                let revision: UInt32 = revision
+                shards[key.hash].store(tree, key, at: position, revision: revision)
+            }
+            if let pending { hook.didChange(pending, in: self) }
+        }
+        return try body(tree)
     }
 
-    /// The value of an entry as an answer that lasts.
-    static func reply(_ entry: Entry?) -> KVReply {
-        guard let entry else { return .null }
-        return .bytes(entry.value.bytes)
+    /// Continues to change a collection whose type has been checked.
+    mutating func changeAgain<Result>(
+        _ key: [UInt8], _ type: DataType, _ body: (PackedTree) -> Result
+    ) -> Result {
+        key.withView { key in
+            do throws(KVError) {
+                return try change(Key(key), type) { tree throws(KVError) in body(tree) }
+            } catch {
+                preconditionFailure("a \(type.name) has changed its type: \(error.message)")
+            }
+        }
+    }
+
+    /// Replaces the value and the deadline of a key. An empty collection leaves no key.
+    mutating func replace(_ key: Key, with tree: PackedTree, deadline: Int64? = nil) {
+        remove(key)
+        let revision: UInt32 = revision
+        write(key) { $0.store(tree, key, at: nil, deadline: deadline, revision: revision) }
+    }
+
+    // MARK: All keys
+
+    /// Exchanges all keys for others. The caller tells the hook, because a swap takes several exchanges.
+    mutating func exchangeKeys(with other: inout Shards) { swap(&shards, &other) }
+
+    /// Raises the revisions of all keys, so that none is taken for a key of the same name from before a swap.
+    mutating func noteSwap() { swappedAt = clock.index }
+
+    /// Replaces the secret of a keyspace that has no keys.
+    mutating func replaceSecret(by secret: PlaceSecret) {
+        self.secret = secret
+        shards = Shards(secret, in: allocator)
+    }
+
+    /// Gives access to the storage for work that no client can observe: snapshots, restoring, compaction and staging.
+    mutating func withStorage<Result, Failure>(_ body: (inout Shards) throws(Failure) -> Result)
+        throws(Failure) -> Result
+    {
+        try body(&shards)
+    }
+
+    /// Takes over the keys of a snapshot.
+    mutating func restore(_ shards: consuming Shards, swappedAt: LogIndex) {
+        self.shards = shards
+        self.swappedAt = swappedAt
+    }
+
+    // MARK: Slots
+
+    /// - Returns: An empty index, to which the caller adds the existing keys.
+    @discardableResult
+    mutating func startSharding(_ state: ShardState) -> SlotIndex {
+        sharding = state
+        return shards.startSlotIndex()
+    }
+
+    /// Adds a key whose slot has arrived. It keeps its revision.
+    mutating func adoptArrived(_ entry: Entry, as key: Key, deadline: Int64?) {
+        // The lookup lets a growing table take its next step. It finds only a key that was routed wrongly.
+        if let stray = shards[key.hash].find(key) { remove(key, at: stray, .slotArrival) }
+        write(key, .slotArrival) {
+            $0.adopt(entry, key.hash, deadline: deadline, revision: entry.revision)
+        }
+    }
+
+    /// The last key of a slot, due or not; nil if the slot is empty.
+    mutating func findLast(in slot: UInt16) -> (key: Key, position: KeyTable.Position)? {
+        shards.findLast(in: slot).map { (Key(bytes: $0.at.entry.key, hash: $0.hash), $0.at) }
     }
 }

@@ -71,35 +71,3 @@ struct Compaction {
         return found
     }
 }
-
-extension KVStore {
-    /// Whether there is memory to return to the system, directly or by compaction.
-    var hasMemoryToReturn: Bool { allocator.hasSurplusSlabs || wantsCompaction }
-
-    /// Compaction waits while a snapshot is written, because the nodes that the snapshot shares cannot move.
-    private var wantsCompaction: Bool {
-        (compaction != nil || allocator.mayBeFragmented) && captureInParts == nil
-    }
-
-    /// Does one slice of the work that returns memory to the system.
-    mutating func returnMemory(_ steps: Int) {
-        allocator.discardSurplusSlabs(steps)
-        // A paused command may point into entries and pages. Deferred frees may empty the slabs by themselves.
-        guard wantsCompaction, begun == nil, deferredBytes == 0,
-            var pass = compaction.take() ?? (allocator.planCompaction() ? Compaction() : nil)
-        else { return }
-        var left = steps
-        while pass.database < max(1, databases.count) {
-            let isDone =
-                if pass.database == 0 {
-                    pass.proceed(in: &shards, &left)
-                } else if let other = databases[pass.database] {
-                    pass.proceed(in: &other.store.shards, &left)
-                } else {
-                    true
-                }
-            guard isDone else { return compaction = pass }
-            pass.goToNextDatabase()
-        }
-    }
-}

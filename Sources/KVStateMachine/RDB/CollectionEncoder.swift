@@ -26,7 +26,7 @@ enum EncoderNeed: Equatable {
 
 /// The type of a collection and the size of its elements, as a snapshot stores them one after the other.
 struct CollectionLayout {
-    let type: KVType
+    let type: DataType
     let mainBytes: Int
     /// The bytes of a hash's ``ExpiringFields``, which come last.
     let expiringBytes: Int
@@ -38,15 +38,9 @@ struct CollectionLayout {
     }
 
     /// - Parameter key: nil for a payload.
-    func encoder(of key: RDBKey?, at now: Int64) -> any CollectionEncoder {
-        switch type {
-        case .list: return SequenceEncoder(.list, of: key, byteCount: byteCount)
-        case .set: return SequenceEncoder(.set, of: key, byteCount: byteCount)
-        case .sortedSet: return SequenceEncoder(.sortedSet2, of: key, byteCount: byteCount)
-        case .hash: return HashEncoder(of: key, self, at: now)
-        case .stream: return StreamEncoder(of: key, byteCount: byteCount, at: now)
-        case .none, .string: preconditionFailure("a collection of type '\(type.name)'")
-        }
+    func encoder(of key: RDBKey?, at now: Int64) throws(KVError) -> any CollectionEncoder {
+        guard let codec = type.descriptor.rdb else { throw .noRDBFormat(type) }
+        return codec.encoder(key, self, now)
     }
 }
 

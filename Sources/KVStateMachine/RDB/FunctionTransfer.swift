@@ -6,7 +6,7 @@ internal import SwiftRaftRDB
 /// Runs `FUNCTION DUMP` and `FUNCTION RESTORE`.
 enum FunctionTransfer {
     /// - Returns: nil for the other subcommands of `FUNCTION`.
-    static func work(for call: CommandCall) throws(KVError) -> (any LongWork)? {
+    static func work(for call: CommandCall) throws(KVError) -> (any StoreWork)? {
         var call: CommandCall = call
         if call.take("DUMP") {
             guard call.isEmpty else { throw wrongArity("dump") }
@@ -35,7 +35,7 @@ enum FunctionTransfer {
     }
 }
 
-private struct FunctionDump: LongWork {
+private struct FunctionDump: StoreWork {
     private var output: RDBOutput = RDBOutput(.redis)
     private var payload: [UInt8] = []
     private var isEncoded: Bool = false
@@ -43,11 +43,11 @@ private struct FunctionDump: LongWork {
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         if !isEncoded {
             do throws(KVError) {
-                try store.chargeAsScript(microseconds: 100 + store.libraries.size / 64)
+                try store.scripting.charge(microseconds: 100 + store.scripting.libraries.size / 64)
             } catch {
                 return .error(error)
             }
-            for library in store.libraries.all { output.write(library: library.text) }
+            for library in store.scripting.libraries.all { output.write(library: library.text) }
             output.endPayload()
             isEncoded = true
         }
@@ -56,7 +56,7 @@ private struct FunctionDump: LongWork {
 }
 
 /// Compiles one library per slice, and replaces the store's libraries only when all have been accepted.
-private final class FunctionRestore: LongWork {
+private final class FunctionRestore: StoreWork {
     enum Policy { case append, replace, flush }
 
     /// The next thing to do. An index counts the payload's libraries.
@@ -98,19 +98,19 @@ private final class FunctionRestore: LongWork {
     private func advance(_ steps: inout Int, on store: inout KVStore) throws(KVError) -> Bool {
         switch stage {
         case .decode:
-            try store.chargeAsScript(microseconds: 100 + payload.count / 64)
+            try store.scripting.charge(microseconds: 100 + payload.count / 64)
             steps -= 256 + payload.count / Semantics.bytesPerStep
             texts = try decode()
-            if policy != .flush { result = store.libraries }
+            if policy != .flush { result = store.scripting.libraries }
             stage = .compile(0)
         case .compile(texts.count): stage = .removeOld(0)
         case .compile(let index):
             let microseconds: Int = FunctionLibraries.Library.microseconds(toLoad: texts[index])
-            try store.chargeAsScript(microseconds: microseconds)
+            try store.scripting.charge(microseconds: microseconds)
             steps -= microseconds
             let library: FunctionLibraries.Library = try FunctionLibraries.Library(
-                texts[index], for: &store)
-            try compiled.add(library, mayReplace: false, in: store.luaRevision)
+                texts[index], in: &store.scripting)
+            try compiled.add(library, mayReplace: false, in: store.scripting.revision)
             stage = .compile(index + 1)
         case .removeOld(texts.count): stage = .add(0)
         case .removeOld(let index):
@@ -122,11 +122,11 @@ private final class FunctionRestore: LongWork {
             }
             stage = .removeOld(index + 1)
         case .add(texts.count):
-            store.libraries = result
+            store.scripting.libraries = result
             return true
         case .add(let index):
             steps -= 1 + result.all.count / 16 + compiled.all[index].compiled.functions.count
-            try result.add(compiled.all[index], mayReplace: false, in: store.luaRevision)
+            try result.add(compiled.all[index], mayReplace: false, in: store.scripting.revision)
             stage = .add(index + 1)
         }
         return false

@@ -26,17 +26,17 @@ final class PayloadEncoder {
         let layout: CollectionLayout = CollectionLayout(
             type: entry.type, mainBytes: elements.byteCount,
             expiringBytes: elements.expiringFields?.elements.byteCount ?? 0)
-        collection = (layout.encoder(of: nil, at: now), elements)
+        collection = (try layout.encoder(of: nil, at: now), elements)
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         guard let (encoder, elements) = collection, case .element(let next) = encoder.need else {
             return true
         }
-        guard contentBytes > store.allocator.cache?.wholeCollectionBytes ?? 0 else {
-            return store.prepareSlice(keeping: .all) { elements.requireAll() }
+        guard contentBytes > keyspace.allocator.cache?.wholeCollectionBytes ?? 0 else {
+            return keyspace.prepareSlice(keeping: .all) { elements.requireAll() }
         }
-        return store.prepareSlice(keeping: .nothing) {
+        return keyspace.prepareSlice(keeping: .nothing) {
             func require(_ part: Elements, from first: Int) -> Bool {
                 let count: Int = part.require(first..<first + steps, from: .first, steps: 2 * steps)
                 return first + count >= part.count
@@ -87,7 +87,8 @@ final class PayloadEncoder {
             encoder.take(element, to: &output)
             next.move(past: element)
             // The fields of a stream entry are copied one by one.
-            let bytesPerStep: Int = elements.type == .stream ? 64 : Semantics.bytesPerStep
+            let bytesPerStep: Int =
+                elements.type.layout == .orderedPairs ? 64 : Semantics.bytesPerStep
             steps -= 1 + element.bytes.count / bytesPerStep
             return steps > 0 && encoder.need == .element(next)
                 && byteCount <= KVStore.maximumReplyBytes

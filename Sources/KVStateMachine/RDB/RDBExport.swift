@@ -60,7 +60,7 @@ package final class RDBExport {
         partBytes = 64 << 10
         output = RDBOutput(.redis)
         output.beginFile(version: 10)
-        for library in store.libraries.all { output.write(library: library.text) }
+        for library in store.scripting.libraries.all { output.write(library: library.text) }
         output.endFile()
         measuredBytes = output.count + 8
     }

@@ -11,8 +11,7 @@ final class RestoreWork: LongWork {
     private let deadline: Int64?
     private var decoder: RDBPayloadDecoder
     private var string: [UInt8]?
-    private var tree: PackedTree?
-    private var stream: StreamRestorer?
+    private var restorer: (any CollectionRestorer)?
     /// The bytes of the elements so far, each with ``elementBytes`` more.
     private var restoredBytes: Int = 0
 
@@ -32,45 +31,44 @@ final class RestoreWork: LongWork {
         }
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        // The pending entries of a stream come in no useful order.
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         let pinned: PinnedValues =
-            stream?.hasGroups == true
-            ? .all : store.pinned(whileBuilding: tree, otherwise: .nothing)
-        return store.prepareSlice(keeping: pinned) {
-            guard let tree, tree.hasColdRuns else { return }
-            let elements: Elements = tree.elements
+            restorer?.allowsEviction == false
+            ? .all : keyspace.pinned(whileBuilding: restorer?.tree, otherwise: .nothing)
+        return keyspace.prepareSlice(keeping: pinned) {
+            guard let restorer, restorer.tree.hasColdRuns else { return }
+            let elements: Elements = restorer.tree.elements
             elements.probeChange()
-            if elements.type == .hash { elements.probeHash(at: store.now) }
-            guard elements.type != .list, elements.type != .stream else { return }
+            if elements.type.layout == .fields { elements.probeHash(at: keyspace.now) }
+            guard restorer.searches else { return }
             var (trial, left): (RDBPayloadDecoder, Int) = (decoder, steps)
             while left > 0, let element = try? trial.next() {
                 left -= element.steps + element.byteCount / 1024
-                element.probe(in: elements)
+                restorer.probe(element)
             }
         }
     }
 
-    func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         do throws(KVError) {
             while steps > 0 {
                 let before: Int = decoder.work + restoredBytes
-                guard let element = try nextElement() else { return try finish(in: &store) }
+                guard let element = try nextElement() else { return try finish(in: &keyspace) }
                 restoredBytes += element.byteCount + Self.elementBytes * element.stringCount
-                if case .stream(let part) = element {
-                    restoredBytes += stream?.extraBytes(for: part) ?? 0
-                }
+                restoredBytes += restorer?.extraBytes(for: element) ?? 0
                 steps -= element.steps + (decoder.work + restoredBytes - before) / 1024
                 guard max(restoredBytes, decoder.work) <= Self.maximumBytes else {
                     throw KVError(
                         "TOOLARGE the restored value exceeds the limit of \(Self.maximumBytes) bytes; write it in parts"
                     )
                 }
-                try add(element, in: store)
+                try add(element, in: keyspace)
             }
             return nil
         } catch {
-            store.shards.removedNodes.add((tree?.takeAll() ?? []) + (stream?.takeScratch() ?? []))
+            if let restorer {
+                keyspace.shards.removedNodes.add(restorer.tree.takeAll() + restorer.takeScratch())
+            }
             return .error(error)
         }
     }
@@ -79,62 +77,34 @@ final class RestoreWork: LongWork {
         do throws(RDBError) { return try decoder.next() } catch { throw KVError(error) }
     }
 
-    private func add(_ element: RDBElement, in store: borrowing KVStore) throws(KVError) {
-        let isNew: Bool
+    private func add(_ element: RDBElement, in keyspace: borrowing Keyspace) throws(KVError) {
         switch element {
-        case .progress: return
+        case .progress: break
         case .unsupported(let reason): throw KVError("ERR Bad data format: \(reason)")
-        case .string(let bytes): return string = bytes
-        case .listItem(let item):
-            let list: PackedTree = tree(.list, in: store.allocator)
-            return item.withView { item in
-                ElementKey(inOrder: item).withElement(.list) { list.insert($0, at: list.count) }
+        case .string(let bytes): string = bytes
+        case .listItem, .setMember, .scoredMember, .field, .stream:
+            for descriptor in DataType.descriptors where restorer == nil {
+                restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
             }
-        case .setMember(let member):
-            let set: PackedTree = tree(.set, in: store.allocator)
-            isNew = member.withView { set.put($0) }
-        case .scoredMember(let member, let score):
-            let set: PackedTree = tree(.sortedSet, in: store.allocator)
-            isNew = member.withView { member in
-                guard set.elements.score(of: member) == nil else { return false }
-                set.setScore(of: member, from: nil, to: score)
-                return true
-            }
-        case .field(let name, let value, let expiry):
-            let hash: HashEditor = HashEditor(tree(.hash, in: store.allocator), now: store.now)
-            isNew = name.withView { name in value.withView { hash.set(name, $0, deadline: expiry) }
-            }
-        case .stream(let part):
-            let stream: StreamRestorer =
-                stream ?? StreamRestorer(tree(.stream, in: store.allocator))
-            self.stream = stream
-            return try stream.add(part)
+            try restorer?.add(element, at: keyspace.now)
         }
-        guard isNew else { throw .badPayload }
     }
 
-    private func tree(_ type: KVType, in allocator: SlabAllocator) -> PackedTree {
-        let tree: PackedTree = tree ?? PackedTree(type, in: allocator)
-        self.tree = tree
-        return tree
-    }
-
-    private func finish(in store: inout KVStore) throws(KVError) -> KVReply {
+    private func finish(in keyspace: inout Keyspace) throws(KVError) -> KVReply {
         // A collection without elements is invalid. A hash whose fields have all expired is valid, and leaves no key.
-        guard string != nil || tree != nil else { throw .badPayload }
-        try stream?.endGroup()
+        guard string != nil || restorer != nil else { throw .badPayload }
+        try restorer?.finish()
+        let tree: PackedTree? = restorer?.tree
         key.withView { bytes in
             let key: Key = Key(bytes)
-            if let position = store.find(key) {
-                store.remove(key, at: position)
-            }
-            if let deadline, deadline <= store.now {
-                store.shards.removedNodes.add(tree?.takeAll() ?? [])
+            if let deadline, deadline <= keyspace.now {
+                keyspace.remove(key)
+                keyspace.shards.removedNodes.add(tree?.takeAll() ?? [])
             } else if let tree {
-                store.shards[key.hash].store(
-                    tree, key, at: nil, deadline: deadline, revision: store.revision)
+                keyspace.replace(key, with: tree, deadline: deadline)
             } else {
-                string?.withView { store.store(key, at: nil, $0, deadline: deadline) }
+                keyspace.remove(key)
+                string?.withView { keyspace.store(key, at: nil, $0, deadline: deadline) }
             }
         }
         return .ok
@@ -151,18 +121,6 @@ extension RDBElement {
         case .field(let name, let value, _): name.count + value.count
         case .stream(.entry(_, let fields)): fields.reduce(0) { $0 + $1.count }
         case .stream, .unsupported, .progress: 0
-        }
-    }
-
-    /// Reaches for the place of the element in a set, a sorted set or a hash.
-    fileprivate func probe(in elements: Elements) {
-        switch self {
-        case .setMember(let member): _ = member.withView { elements.find($0) != nil }
-        case .scoredMember(let member, let score):
-            member.withView { elements.probeMember($0) { _ in score } }
-        case .field(let name, _, let expiry):
-            name.withView { elements.probeField($0, expiringAt: expiry) }
-        case .string, .listItem, .stream, .unsupported, .progress: break
         }
     }
 

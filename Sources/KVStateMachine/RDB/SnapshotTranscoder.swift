@@ -34,6 +34,7 @@ struct SnapshotTranscoder {
     private struct OpenCollection {
         let encoder: any CollectionEncoder
         let layout: CollectionLayout
+        let isValid: (@Sendable (Element) -> Bool)?
         let start: Int
     }
 
@@ -45,6 +46,8 @@ struct SnapshotTranscoder {
     private var preamble: SnapshotPreamble = SnapshotPreamble()
     private var section: Section = .preamble
     private var collection: OpenCollection?
+    /// Set at a key whose type the RDB format cannot hold.
+    private var refusal: KVError?
     /// The optional sections that the snapshot has, as in its first byte.
     private var parts: UInt8 = 0
     /// The snapshot's cluster time. Keys and fields that are due then are left out.
@@ -56,7 +59,7 @@ struct SnapshotTranscoder {
     /// The numbers of keys in database 0 and in the others.
     private var keyCounts: (first: UInt64, others: UInt64) = (0, 0)
 
-    private var isSharded: Bool { parts & KVStore.shardingInFormat != 0 }
+    private var isSharded: Bool { parts & SnapshotCodec.shardingInFormat != 0 }
 
     private static var damaged: KVError {
         KVError("ERR the snapshot for the export cannot be read; try another member")
@@ -96,6 +99,7 @@ struct SnapshotTranscoder {
                 do throws(DecodingFailure) { try read(from: &reader, to: &output) } catch {
                     return try more()
                 }
+                if let refusal { throw refusal }
                 window.position += reader.position - start
             }
         }
@@ -116,11 +120,11 @@ struct SnapshotTranscoder {
     ) throws(KVError) -> Bool {
         window.position = collection.start + position.offset
         let layout: CollectionLayout = collection.layout
-        let type: KVType = layout.isExpiring(position) ? .stream : layout.type
+        let type: DataType = layout.isExpiring(position) ? .orderedIndex : layout.type
         let isValid: Bool? = window.withBytes { bytes in
             guard bytes.hasWholeElement(at: 0, type) else { return nil }
             let element: Element = bytes.element(at: 0, type)
-            guard layout.type != .stream || element.isSoundInStream else { return false }
+            guard collection.isValid?(element) ?? true else { return false }
             collection.encoder.take(element, to: &output)
             return true
         }
@@ -158,13 +162,14 @@ struct SnapshotTranscoder {
         case .databaseCount:
             let left: UInt8 = if let databasesLeft { databasesLeft } else { try reader.read() }
             (section, databasesLeft) = left > 0 ? (.database(nil), left - 1) : (.scriptCount, 0)
-        case .scriptCount: section = .scripts(try count(of: KVStore.scriptsInFormat, in: &reader))
+        case .scriptCount:
+            section = .scripts(try count(of: SnapshotCodec.scriptsInFormat, in: &reader))
         case .scripts(0): section = .userCount
         case .scripts(let count):
             _ = try reader.skip(8)
             _ = try reader.readCountedRange()
             section = .scripts(count - 1)
-        case .userCount: section = .users(try count(of: KVStore.usersInFormat, in: &reader))
+        case .userCount: section = .users(try count(of: SnapshotCodec.usersInFormat, in: &reader))
         case .users(0): section = .libraryCount
         case .users(let count):
             _ = try reader.readCountedRange()
@@ -172,7 +177,7 @@ struct SnapshotTranscoder {
             for _ in 0..<(try reader.read(UInt32.self)) { _ = try reader.readCountedRange() }
             section = .users(count - 1)
         case .libraryCount:
-            section = .libraries(try count(of: KVStore.librariesInFormat, in: &reader))
+            section = .libraries(try count(of: SnapshotCodec.librariesInFormat, in: &reader))
         case .libraries(0): section = selection == .outline ? .outline : .rest
         case .libraries(let count):
             let code: [UInt8] = try reader.readCounted()
@@ -188,8 +193,10 @@ struct SnapshotTranscoder {
     private func readOutline(from reader: inout ByteReader) throws(DecodingFailure)
         -> SnapshotOutline
     {
-        if parts & KVStore.limitInFormat != 0 { _ = try reader.skip(8) }
-        if parts & KVStore.memberLimitsInFormat != 0 { _ = try MemberLimits(restoring: &reader) }
+        if parts & SnapshotCodec.limitInFormat != 0 { _ = try reader.skip(8) }
+        if parts & SnapshotCodec.memberLimitsInFormat != 0 {
+            _ = try MemberLimits(restoring: &reader)
+        }
         _ = try reader.skip(8)
         let (slots, map) = try ShardState.readSlotsAndMap(from: &reader)
         return SnapshotOutline(
@@ -206,9 +213,9 @@ struct SnapshotTranscoder {
     private mutating func readHeader(from reader: inout ByteReader, to output: inout RDBOutput)
         throws(DecodingFailure)
     {
-        let parts: UInt8 = try reader.read(UInt8.self) &- KVStore.format
+        let parts: UInt8 = try reader.read(UInt8.self) &- SnapshotCodec.format
         let now: Int64 = try reader.read()
-        _ = try reader.skip(parts & KVStore.secretInFormat == 0 ? 8 : 16)
+        _ = try reader.skip(parts & SnapshotCodec.secretInFormat == 0 ? 8 : 16)
         (self.parts, self.now, section) = (parts, now, .database(0))
         if selection == .outline, !isSharded { section = .end }
         guard selection == .keysAndFunctions else { return }
@@ -235,15 +242,20 @@ struct SnapshotTranscoder {
         let mainBytes: UInt64 = try reader.read()
         let expiringBytes: UInt64 =
             HashFlags(rawValue: flags).contains(.expiringFields) ? try reader.read() : 0
-        guard let type = KVType(rawValue: (flags & ~HashFlags.all.rawValue) >> 1),
-            type != .none, type != .string, max(mainBytes, expiringBytes) < 1 << 48,
-            type == .hash || expiringBytes == 0
+        guard let type = DataType.numbered((flags & ~HashFlags.all.rawValue) >> 1),
+            type != .string, max(mainBytes, expiringBytes) < 1 << 48,
+            type.layout == .fields || expiringBytes == 0
         else { throw DecodingFailure("a collection", at: start) }
         let layout: CollectionLayout = CollectionLayout(
             type: type, mainBytes: Int(mainBytes), expiringBytes: Int(expiringBytes))
         guard !isSkipped else { return window.position += layout.byteCount }
-        collection = OpenCollection(
-            encoder: layout.encoder(of: key, at: now), layout: layout,
-            start: window.position + reader.position - start)
+        do throws(KVError) {
+            collection = OpenCollection(
+                encoder: try layout.encoder(of: key, at: now), layout: layout,
+                isValid: type.descriptor.isValid,
+                start: window.position + reader.position - start)
+        } catch {
+            refusal = error
+        }
     }
 }

@@ -126,7 +126,7 @@ package final class ElementAnswer {
             if part != .value { body(.value(element.name)) }
             if part != .name {
                 body(
-                    elements.type == .sortedSet
+                    elements.type.layout == .scores
                         ? .reply(.double(element.score)) : .value(element.value))
             }
             return true

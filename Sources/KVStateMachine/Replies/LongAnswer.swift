@@ -2,8 +2,16 @@
 
 /// An answer that takes long to find: worked on in parts, while the store stays as it is.
 package final class LongAnswer {
-    typealias Part = (borrowing KVStore, inout Int) -> KVAnswer?
-    typealias Preparation = (borrowing KVStore, _ steps: Int) -> Bool
+    typealias Part = (borrowing Keyspace, inout Int) -> KVAnswer?
+    typealias Preparation = (borrowing Keyspace, _ steps: Int) -> Bool
+    typealias StorePart = (borrowing KVStore, inout Int) -> KVAnswer?
+    typealias StorePreparation = (borrowing KVStore, _ steps: Int) -> Bool
+
+    fileprivate enum Work {
+        case keyspace(Part, Preparation?)
+        /// A transaction, which may read any database.
+        case store(StorePart, StorePreparation)
+    }
 
     /// The start of an answer that is a list or a string.
     package enum Prefix {
@@ -13,25 +21,25 @@ package final class LongAnswer {
         case bytes([UInt8])
     }
 
-    private let part: Part
-    private let preparation: Preparation?
+    private let work: Work
     private let prefix: (() -> Prefix)?
-    /// Whose keys it is about.
+    /// The database that it reads.
     var database: UInt8 = 0
 
-    fileprivate init(_ part: @escaping Part, _ preparation: Preparation?, _ prefix: (() -> Prefix)?)
-    {
-        self.part = part
-        self.prefix = prefix
-        self.preparation = preparation
+    fileprivate init(_ work: Work, _ prefix: (() -> Prefix)?) {
+        (self.work, self.prefix) = (work, prefix)
     }
 
     /// False if all of its values have to be loaded before it begins.
-    var preparesSlices: Bool { preparation != nil }
+    var preparesSlices: Bool { if case .keyspace(_, nil) = work { false } else { true } }
 
     /// See ``LongWork/isReady(for:in:)``.
     package func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.withDatabase(database) { preparation?($0, steps) ?? true }
+        switch work {
+        case .keyspace(_, let prepare):
+            store.databases.read(database) { prepare?($0, steps) ?? true }
+        case .store(_, let prepare): prepare(store, steps)
+        }
     }
 
     /// Removes what is known of the answer so far. It is valid until the next slice is prepared.
@@ -44,7 +52,10 @@ package final class LongAnswer {
     /// - Parameter steps: About how much; then how much of that is left over.
     /// - Returns: The answer, when all is done.
     package func proceed(_ steps: inout Int, in store: borrowing KVStore) -> KVAnswer? {
-        store.withDatabase(database) { part($0, &steps) }
+        switch work {
+        case .keyspace(let part, _): store.databases.read(database) { part($0, &steps) }
+        case .store(let part, _): part(store, &steps)
+        }
     }
 }
 
@@ -55,17 +66,36 @@ extension KVAnswer {
     ///   - isReady: Prepares each later slice: see ``LongWork/isReady(for:in:)``.
     ///   - takePrefix: See ``LongAnswer/takePrefix()``.
     static func inParts(
-        in store: borrowing KVStore, firstSteps: Int? = nil, _ part: @escaping LongAnswer.Part,
+        in keyspace: borrowing Keyspace, firstSteps: Int? = nil, _ part: @escaping LongAnswer.Part,
         isReady: LongAnswer.Preparation? = nil, takePrefix: (() -> LongAnswer.Prefix)? = nil
     ) -> KVAnswer {
-        if store.isTiered, isReady != nil, store.allocator.cache?.probe.defersFirstSlice == true {
-            return .later(LongAnswer(part, isReady, takePrefix))
+        firstSlice(in: keyspace, steps: firstSteps, mayWait: isReady != nil) { part(keyspace, &$0) }
+            ?? .later(LongAnswer(.keyspace(part, isReady), takePrefix))
+    }
+
+    /// The same for work that reads the whole store.
+    static func inParts(
+        ofStore store: borrowing KVStore, _ part: @escaping LongAnswer.StorePart,
+        isReady: @escaping LongAnswer.StorePreparation,
+        takePrefix: @escaping () -> LongAnswer.Prefix
+    ) -> KVAnswer {
+        firstSlice(in: store.databases.first, steps: nil, mayWait: true) { part(store, &$0) }
+            ?? .later(LongAnswer(.store(part, isReady), takePrefix))
+    }
+
+    /// - Returns: nil if more slices have to follow.
+    private static func firstSlice(
+        in keyspace: borrowing Keyspace, steps firstSteps: Int?, mayWait: Bool,
+        _ part: (inout Int) -> KVAnswer?
+    ) -> KVAnswer? {
+        if keyspace.isTiered, mayWait, keyspace.allocator.cache?.probe.defersFirstSlice == true {
+            return nil
         }
-        let stepsAtOnce = min(store.lookups.stepsAtOnce, firstSteps ?? .max)
-        var steps = stepsAtOnce
-        let answer = part(store, &steps)
-        store.lookups.pass(stepsAtOnce - steps)
-        return answer ?? .later(LongAnswer(part, isReady, takePrefix))
+        let stepsAtOnce: Int = min(keyspace.lookups.stepsAtOnce, firstSteps ?? .max)
+        var steps: Int = stepsAtOnce
+        let answer: KVAnswer? = part(&steps)
+        keyspace.lookups.pass(stepsAtOnce - steps)
+        return answer
     }
 
     /// The list of what `body` makes of elements one after the other.
@@ -75,14 +105,14 @@ extension KVAnswer {
     ///   - finish: Makes the answer of the list.
     static func list(
         _ elements: Elements, _ places: Range<Int>, most: Int = .max, stepsEach: Int = 1,
-        in store: borrowing KVStore, _ semantics: Semantics,
+        in keyspace: borrowing Keyspace, _ semantics: Semantics,
         _ finish: @escaping ([KVReply]) -> KVReply = { .array($0) },
         _ body: @escaping (Element) -> KVReply?
     ) -> KVAnswer {
         var found: [KVReply] = []
         var left = places
         var room = KVStore.maximumReplyBytes
-        return .inParts(in: store) { _, steps in
+        return .inParts(in: keyspace) { _, steps in
             while !left.isEmpty, found.count < most {
                 guard steps > 0 else { return nil }
                 let end = left.lowerBound + min(max(1, steps / stepsEach), left.count)
@@ -102,8 +132,8 @@ extension KVAnswer {
                 left = next..<left.upperBound
             }
             return .reply(finish(found))
-        } isReady: { store, steps in
-            store.prepareSlice(reading: elements) {
+        } isReady: { keyspace, steps in
+            keyspace.prepareSlice(reading: elements) {
                 let next: Range<Int> = left.prefix(steps / stepsEach + 1)
                 elements.require(next)
                 guard elements.isCertain else { return }
@@ -127,14 +157,14 @@ extension KVAnswer {
 }
 
 /// An answer on its way through the log.
-struct LoggedAnswer: LongWork {
+struct LoggedAnswer: StoreWork {
     private enum Progress {
         case finding(LongAnswer)
         case copying(ReplyBuilder)
     }
 
     private var progress: Progress
-    /// See ``KVStore/carryOut(_:isInTransaction:steps:)``.
+    /// See ``KVStore/execute(_:isInTransaction:steps:)``.
     private let isInTransaction: Bool
     private let semantics: Semantics
 
@@ -143,11 +173,11 @@ struct LoggedAnswer: LongWork {
         switch answer {
         case .value, .reply: return nil
         case .later(let more): progress = .finding(more)
-        case .elements(let elements) where semantics.isLegacy:
+        case .elements(let elements) where semantics.lacks(.boundedWork):
             guard elements.count > 1024 else { return nil }
             progress = .copying(ReplyBuilder(.answer(answer), semantics))
         case .elements, .array, .streams:
-            guard !semantics.isLegacy, answer.valueBytes > Self.bytesCopiedAtOnce else {
+            guard semantics.has(.boundedWork), answer.valueBytes > Self.bytesCopiedAtOnce else {
                 return nil
             }
             progress = .copying(ReplyBuilder(.answer(answer), semantics))
@@ -161,7 +191,7 @@ struct LoggedAnswer: LongWork {
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
         switch progress {
         case .finding(let answer): answer.isReady(for: steps, in: store)
-        case .copying(let builder): builder.isReady(for: steps, in: store)
+        case .copying(let builder): builder.isReady(for: steps, in: store.databases.first)
         }
     }
 
@@ -174,7 +204,7 @@ struct LoggedAnswer: LongWork {
             }
             switch found {
             case .elements: break
-            case .array, .streams: if semantics.isLegacy { return KVReply(found) }
+            case .array, .streams: if semantics.lacks(.boundedWork) { return KVReply(found) }
             case .value, .reply, .later: return KVReply(found)
             }
             progress = .copying(ReplyBuilder(.answer(found), semantics))

@@ -48,9 +48,9 @@ final class ReplyBuilder {
     }
 
     /// See ``LongWork/isReady(for:in:)``.
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         guard case .pages = pinned else { return true }
-        return store.prepareSlice(keeping: pinned) {
+        return keyspace.prepareSlice(keeping: pinned) {
             var left: Int = steps
             _ = ReplyBuilder(probing: self).proceed(&left)
         }
@@ -77,7 +77,7 @@ final class ReplyBuilder {
                 steps -= 1 + semantics.steps(forBytes: begin(item(next)))
                 continue
             case .elements(let elements):
-                let weight = semantics.isLegacy ? 1 : elements.partsEach
+                let weight = semantics.lacks(.boundedWork) ? 1 : elements.partsEach
                 let wanted = max(1, min(steps, 1 << 40) * 8 / weight)
                 let slice = elements.slice(wanted, from: next, steps: steps, semantics)
                 if isProbe {

@@ -15,9 +15,9 @@ struct FunctionLibraries {
         static func microseconds(toLoad text: [UInt8]) -> Int { 1000 + text.count / 4 }
 
         /// Loads a library for a command that has been charged ``microseconds(toLoad:)``.
-        init(_ text: [UInt8], for store: inout KVStore) throws(KVError) {
-            let machine: ScriptMachine = store.machineForScripts()
-            self = try store.compile(prepaid: Self.microseconds(toLoad: text)) {
+        init(_ text: [UInt8], in engine: inout ScriptEngine) throws(KVError) {
+            let machine: ScriptMachine = engine.preparedMachine()
+            self = try engine.compile(prepaid: Self.microseconds(toLoad: text)) {
                 meter throws(KVError) in
                 try Library(text, on: machine, meter: &meter)
             }
@@ -44,14 +44,14 @@ struct FunctionLibraries {
         /// A snapshot does not say which revision accepted a library. The original one accepts more work.
         fileprivate init(restoring text: [UInt8], on machine: ScriptMachine) throws(KVError) {
             var meter: CompileMeter = CompileMeter()
-            for isRedis8 in [true, false] {
-                machine.use(.boundedCompilation, isRedis8: isRedis8)
+            for hasLibraries in [true, false] {
+                machine.use(.boundedCompilation, hasRedis8Libraries: hasLibraries)
                 if let library = try? Library(text, on: machine, meter: &meter) {
                     self = library
                     return
                 }
             }
-            machine.use(.original, isRedis8: false)
+            machine.use(.original, hasRedis8Libraries: false)
             self = try Library(text, on: machine, meter: &meter)
         }
     }

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 internal import SwiftRaftLua
 
-extension CommandSpec {
-    static let functions: [CommandSpec] = [
-        run(
+enum FunctionCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        ScriptCommands.run(
             305, "fcall", since: "7.0.0", "Call a function",
             syntax: "function key-count [key ...] [argument ...]",
-            from: KVStore.functionVersion, registered),
-        run(
+            from: .functions, registered),
+        ScriptCommands.run(
             306, "fcall_ro", mayWrite: false, since: "7.0.0",
             "Call a function that has the flag no-writes",
-            syntax: "function key-count [key ...] [argument ...]", from: KVStore.functionVersion,
+            syntax: "function key-count [key ...] [argument ...]", from: .functions,
             registered
         ),
-        .longWrite(
+        .longStoreWrite(
             307, "function", -2, .noscript, .scripting, since: "7.0.0",
             "Manage function libraries",
             syntax: """
@@ -29,34 +29,52 @@ extension CommandSpec {
                 """,
             keys: .none,
             complexity: "O(N) where N is the length of the text or the number of functions.",
-            from: KVStore.functionVersion,
+            from: .functions,
             check: { call throws(KVError) in
                 if try FunctionTransfer.work(for: call) == nil { _ = try FunctionRequest(&call) }
                 return .values
             }
         ) { store, call throws(KVError) in
-            if store.semantics.isRedis8, let work = try FunctionTransfer.work(for: call) {
+            if store.semantics.has(.redis8Commands), let work = try FunctionTransfer.work(for: call)
+            {
                 return work
             }
             return FunctionWork(request: try FunctionRequest(&call))
-        }.spanning,
+        }
+        .containing(
+            .init("help", 2, "loading stale", .scripting, from: .redis8Scripting),
+            .init(
+                "load", -3, "write denyoom noscript", [.scripting, .write],
+                tips: [.toAllShards, .allSucceed]),
+            .init(
+                "delete", 3, "write noscript", [.scripting, .write],
+                tips: [.toAllShards, .allSucceed]),
+            .init(
+                "flush", -2, "write noscript", [.scripting, .write],
+                tips: [.toAllShards, .allSucceed]),
+            .init(
+                "restore", -3, "write denyoom noscript", [.scripting, .write],
+                tips: [.toAllShards, .allSucceed], from: .redis8Scripting),
+            .init("list", -2, "noscript", .scripting, tips: [.unordered]),
+            .init(
+                "stats", 2, "noscript allow_busy", .scripting,
+                tips: [.varies, .toAllShards, .specialResponse]),
+            .init(
+                "kill", 2, "noscript allow_busy", .scripting, tips: [.toAllShards, .oneSucceeds]),
+            .init("dump", 2, "noscript", .scripting, from: .redis8Scripting)
+        ),
     ]
 
-    private static let registered: Find = { store, name throws(KVError) in
-        guard let (function, library) = store.libraries.function(named: name.text) else {
+    private static let registered: ScriptCommands.Find = { store, name throws(KVError) in
+        guard let (function, library) = store.scripting.libraries.function(named: name.text) else {
             throw KVError("ERR Function not found")
         }
         return .function(function, of: library)
     }
 }
 
-extension KVStore {
-    /// The machine version that knows of functions.
-    package static let functionVersion: MachineVersion = 7
-}
-
 /// Few words can be a millisecond's work here: so each request has a part to itself, and counts like a script.
-private struct FunctionWork: LongWork {
+private struct FunctionWork: StoreWork {
     let request: FunctionRequest
     var hasWaited = false
 
@@ -67,7 +85,8 @@ private struct FunctionWork: LongWork {
             return nil
         }
         do throws(KVError) {
-            try store.chargeAsScript(microseconds: request.microseconds(with: store.libraries))
+            try store.scripting.charge(
+                microseconds: request.microseconds(with: store.scripting.libraries))
             return try request.carryOut(on: &store)
         } catch {
             return .error(error)
@@ -128,31 +147,33 @@ private enum FunctionRequest {
     func carryOut(on store: inout KVStore) throws(KVError) -> KVReply {
         switch self {
         case .load(let text, let mayReplace):
-            let library = try FunctionLibraries.Library(text, for: &store)
+            let library = try FunctionLibraries.Library(text, in: &store.scripting)
             // Cluster clients send the command to every node.
-            let isRepeat: Bool = store.isSharded && store.libraries.all.contains { $0.text == text }
-            try store.libraries.add(
-                library, mayReplace: mayReplace || isRepeat, in: store.luaRevision)
+            let isRepeat: Bool =
+                store.isSharded && store.scripting.libraries.all.contains { $0.text == text }
+            try store.scripting.libraries.add(
+                library, mayReplace: mayReplace || isRepeat, in: store.scripting.revision)
             return .bytes(Array(library.compiled.name.utf8))
         case .delete(let name):
-            guard store.libraries.remove(name) || store.isSharded else {
+            guard store.scripting.libraries.remove(name) || store.isSharded else {
                 throw KVError("ERR Library not found")
             }
             return .ok
         case .flush:
-            store.libraries = FunctionLibraries()
+            store.scripting.libraries = FunctionLibraries()
             return .ok
         case .list(let pattern, let withCode):
             return .array(
                 try Self.choose(
-                    store.libraries.all, by: pattern ?? Array("*".utf8), in: store.luaRevision
+                    store.scripting.libraries.all, by: pattern ?? Array("*".utf8),
+                    in: store.scripting.revision
                 ).map {
                     Self.describe($0, withCode: withCode)
                 })
         case .statistics:
             let counts = KVReply.fields([
-                ("libraries_count", .integer(Int64(store.libraries.all.count))),
-                ("functions_count", .integer(Int64(store.libraries.functionCount))),
+                ("libraries_count", .integer(Int64(store.scripting.libraries.all.count))),
+                ("functions_count", .integer(Int64(store.scripting.libraries.functionCount))),
             ])
             return .fields([("running_script", .null), ("engines", .fields([("LUA", counts)]))])
         }

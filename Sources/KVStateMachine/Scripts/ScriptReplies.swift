@@ -76,7 +76,7 @@ extension KVReply {
 extension Double {
     /// The number as clients get it who speak RESP2.
     fileprivate func replyText(_ semantics: Semantics) -> [UInt8] {
-        if semantics.isRedis8 { return Array(DoubleText.text(of: self).utf8) }
+        if semantics.has(.redis8Scripting) { return Array(DoubleText.text(of: self).utf8) }
         if isInfinite { return Array((self < 0 ? "-inf" : "inf").utf8) }
         if abs(self) < 1e17, let whole = Int64(exactly: self) { return Array("\(whole)".utf8) }
         return Array("\(self)".utf8)

@@ -37,13 +37,13 @@ final class ScriptMachine {
         self.limits = limits
         var random = SplitMix64(seed: ~secret.rawValue)
         hashSeed = random.next()
-        lua = LuaMachine(limits: limits, seed: hashSeed, isRedis8: true)
+        lua = LuaMachine(limits: limits, seed: hashSeed, hasRedis8Libraries: true)
     }
 
     /// Selects the rules and the libraries for the scripts that start from now on.
-    func use(_ revision: LuaRevision, isRedis8: Bool) {
-        if lua.isRedis8 != isRedis8 {
-            lua = LuaMachine(limits: limits, seed: hashSeed, isRedis8: isRedis8)
+    func use(_ revision: LuaRevision, hasRedis8Libraries: Bool) {
+        if lua.hasRedis8Libraries != hasRedis8Libraries {
+            lua = LuaMachine(limits: limits, seed: hashSeed, hasRedis8Libraries: hasRedis8Libraries)
         }
         lua.revision = revision
     }
@@ -80,7 +80,7 @@ final class ScriptMachine {
 }
 
 /// A script on its way from one command to the next.
-struct ScriptRun: LongWork {
+struct ScriptRun: StoreWork {
     private let machine: ScriptMachine
     /// How many steps it had when it began.
     private let steps: Int
@@ -92,7 +92,7 @@ struct ScriptRun: LongWork {
     private var hasWritten = false
     private var callCount: UInt32 = 0
     /// What the command has left to do that the script waits for.
-    private var work: (any LongWork)?
+    private var work: (any StoreWork)?
     private var isReading = false
     /// The command that the script has called, while it waits for its values.
     private var waiting: KVCommand?
@@ -101,15 +101,6 @@ struct ScriptRun: LongWork {
     // same on all members: else scripts could take any time.
     static let stepsOfMicrosecond = 200
     private static let stepsOfCommand = 300
-    /// For one that writes, by what it writes to.
-    private static func stepsOfWrite(to group: CommandSpec.Group) -> Int {
-        switch group {
-        case .stream: 4000
-        case .sortedSet: 1500
-        case .hash, .set, .list, .pubsub: 800
-        case .string, .generic, .transactions, .connection, .server, .cluster, .scripting: 400
-        }
-    }
     /// For one part of a command that takes long, in its own steps.
     private static let stepsOfPart = 256
     private static let stepsOfLongRead = 10
@@ -168,7 +159,7 @@ struct ScriptRun: LongWork {
         while steps > 0 {
             if let command = waiting.take() {
                 let before: Int = machine.lua.stepsLeft
-                let reply: KVReply? = carryOut(command, isRead: isReading, on: &store)
+                let reply: KVReply? = execute(command, isRead: isReading, on: &store)
                 if let reply {
                     answer(reply, store.semantics)
                 } else if waiting != nil {
@@ -207,8 +198,8 @@ struct ScriptRun: LongWork {
             case .log, .paused: continue
             case .finished(let reply):
                 let taken = self.steps - machine.lua.stepsLeft
-                store.scriptSteps? += taken
-                machine.ended(after: store.scriptSteps ?? taken)
+                store.scripting.transactionSteps? += taken
+                machine.ended(after: store.scripting.transactionSteps ?? taken)
                 return KVReply(reply)
             }
         }
@@ -225,20 +216,20 @@ struct ScriptRun: LongWork {
 
     /// What `redis.acl_check_cmd` answers.
     private func permission(for words: [[UInt8]], in store: borrowing KVStore) -> LuaReply {
-        guard store.version >= KVStore.functionVersion else { return .boolean(true) }
+        guard store.semantics.has(.functions) else { return .boolean(true) }
         charge(for: words)
         let invalid: String = "Invalid command passed to"
         func error(_ text: String) -> LuaReply {
             .error(Array("ERR \(text) redis.acl_check_cmd()".utf8))
         }
-        guard let command = CommandID(named: words[0]), store.knows(command) else {
+        guard let command = CommandID(named: words[0]), store.scripting.knows(command) else {
             return error(invalid)
         }
-        guard store.accepts(command, wordCount: words.count) else {
-            return error(store.semantics.isRedis8 ? "Wrong number of args for" : invalid)
+        guard store.scripting.accepts(command, wordCount: words.count) else {
+            return error(
+                store.semantics.has(.redis8Scripting) ? "Wrong number of args for" : invalid)
         }
-        let isRedis8 = store.semantics.isRedis8
-        return .boolean(caller?.refusal(of: command, words, isRedis8: isRedis8) == nil)
+        return .boolean(caller?.refusal(of: command, words, store.semantics) == nil)
     }
 
     private func charge(for words: [[UInt8]]) {
@@ -254,30 +245,30 @@ struct ScriptRun: LongWork {
     ) throws(KVError) -> KVReply? {
         callCount &+= 1
         charge(for: words)
-        guard var command = CommandID(named: words[0]), store.knows(command) else {
+        guard var command = CommandID(named: words[0]), store.scripting.knows(command) else {
             throw KVError("ERR Unknown Redis command called from script")
         }
-        let spec = command.spec
-        guard store.accepts(command, wordCount: words.count) else {
+        guard store.scripting.accepts(command, wordCount: words.count) else {
             throw KVError("ERR Wrong number of args calling Redis command from script")
         }
-        guard !spec.flags.contains(.noscript) else { throw .notInScript }
-        if let refusal = caller?.refusal(of: command, words, isRedis8: store.semantics.isRedis8),
+        guard !command.spec.flags.contains(.noscript) else { throw .notInScript }
+        if let refusal = caller?.refusal(of: command, words, store.semantics),
             let caller
         {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
         }
-        let isRedis8: Bool = store.semantics.isRedis8
-        if isRedis8, let stored = try RadiusStore.rewritten(command, words) {
+        if store.semantics.has(.redis8Commands),
+            let stored = try RadiusStore.rewritten(command, words)
+        {
             return try call(stored, on: &store)
         }
         store.news.operations.note(scriptCall: words, in: database)
-        switch spec.action {
+        switch command.spec.action {
         case .gateway(let own): return try answer(own, words, at: store.now)
         case .transaction: throw .notInScript
         case .read: store.news.noteScriptRead(command, words)
-        case .write, .longWrite:
+        case .write, .longWrite, .storeWrite, .longStoreWrite:
             guard rights.mayWrite else {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")
             }
@@ -287,20 +278,20 @@ struct ScriptRun: LongWork {
                     "OOM command not allowed when used memory > 'maxmemory', or disks are full")
             }
             hasWritten = true
-            machine.lua.charge(Self.stepsOfWrite(to: spec.group))
+            machine.lua.charge(command.spec.group.writeSteps)
         }
-        if !store.semantics.isLegacy {
+        if store.semantics.has(.boundedWork) {
             // Each further word may be a key or an element, however short it is.
-            let each = spec.kind == .read ? Self.stepsOfCommand : Self.stepsOfWrite(to: spec.group)
+            let each = command.kind == .read ? Self.stepsOfCommand : command.spec.group.writeSteps
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
         command.database = database
         let encoded: KVCommand = try KVCommand(command, words, version: store.version)
-        try store.checkSlot(ofScriptCall: encoded)
-        return carryOut(encoded, isRead: spec.kind == .read, on: &store)
+        try store.sharding?.checkSlot(ofScriptCall: encoded)
+        return execute(encoded, isRead: command.kind == .read, on: &store)
     }
 
-    private mutating func carryOut(
+    private mutating func execute(
         _ command: KVCommand, isRead: Bool, on store: inout KVStore
     ) -> KVReply? {
         let passed = store.lookups.passed
@@ -314,7 +305,7 @@ struct ScriptRun: LongWork {
                 return .null
             }
             // What takes long is only begun: how much is done of it at once must not differ between members.
-            guard isRead else { return store.carryOut(&call, isInTransaction: true, steps: 0) }
+            guard isRead else { return store.execute(&call, isInTransaction: true, steps: 0) }
             let answer = store.answer(&call)
             guard !answer.isFound || answer.byteCount <= Self.longestAnswer else {
                 return .error(.replyTooLarge)

@@ -39,7 +39,7 @@ package struct ClusterMap: Codable, Equatable, Sendable {
         package var invitation: [UInt8]
         package var state: State = .planned
         /// True once the group's leader has reported that the member votes. Until then it is false
-        /// for a member that was added at ``KVStore/selfHealingVersion``, and otherwise nil.
+        /// for a member that was added at ``StoreFeature/selfHealing``, and otherwise nil.
         var hasVote: Bool?
 
         /// False if the member may still be catching up as a learner.

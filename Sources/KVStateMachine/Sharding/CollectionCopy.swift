@@ -105,34 +105,37 @@ final class CollectionCopy {
     }
 
     /// Applies what ``writeEdit(byteCount:to:)`` has written to a staged collection.
-    static func applyEdit(from reader: inout ByteReader, to store: inout KVStore)
+    static func applyEdit(from reader: inout ByteReader, to shards: inout Shards)
         throws(DecodingFailure)
     {
         let failure: DecodingFailure = DecodingFailure(
             "an edit of a staged collection", at: reader.position)
+        let allocator: SlabAllocator = shards[0].allocator
         let name: [UInt8] = try reader.readCounted()
         let (revision, deadline): (UInt32, Int64) = (try reader.read(), try reader.read())
         let (start, count): (UInt64, UInt64) = (try reader.read(), try reader.read())
         let bytes: Range<Int> = try reader.skip(reader.remaining)
         let isApplied: Bool = unsafe name.withUnsafeBytes { name in
             let key: Key = unsafe Key(ByteView(name))
-            guard let position = store.shards[key.hash].find(key), !position.entry.isString,
+            guard let position = shards[key.hash].find(key), !position.entry.isString,
                 !position.entry.hasExpiringFields
             else { return false }
-            let (type, total): (KVType, Int) = (position.entry.type, position.entry.elements.count)
+            let (type, total): (DataType, Int) = (
+                position.entry.type, position.entry.elements.count
+            )
             var loader: ElementLoader = ElementLoader(
-                type, byteCount: bytes.count, in: store.allocator)
+                type, byteCount: bytes.count, in: allocator)
             guard count < total, start <= UInt64(total) - count,
                 let added = loader.load(bytes, from: reader)
             else { return false }
             let tree: PackedTree = position.entry.openCollection(
-                in: store.shards[key.hash].epoch, store.allocator)
+                type, in: shards[key.hash].epoch, allocator)
             tree.replace(Int(start)..<Int(start + count), with: Elements(added, secondary: nil))
-            store.shards[key.hash].store(tree, key, at: position, revision: revision)
-            guard let stored = store.shards[key.hash].find(key) else { return false }
-            let entry: Entry = store.shards[key.hash].changeableEntry(
+            shards[key.hash].store(tree, key, at: position, revision: revision)
+            guard let stored = shards[key.hash].find(key) else { return false }
+            let entry: Entry = shards[key.hash].changeableEntry(
                 at: stored, key.hash, canExpire: deadline != .max)
-            store.shards[key.hash].setDeadline(
+            shards[key.hash].setDeadline(
                 of: entry, key.hash, to: deadline == .max ? nil : deadline, revision: revision)
             return true
         }
@@ -177,10 +180,12 @@ extension Part {
 
 extension PackedTree {
     fileprivate func replace(_ range: Range<Int>, with elements: Elements) {
-        if !range.isEmpty { if type == .sortedSet { removeMembers(range) } else { remove(range) } }
+        if !range.isEmpty {
+            if type.layout == .scores { removeMembers(range) } else { remove(range) }
+        }
         var index: Int = range.lowerBound
         elements.visit { element in
-            if type == .sortedSet {
+            if type.layout == .scores {
                 setScore(of: element.name, from: nil, to: element.score)
             } else {
                 insert(element.bytes, at: index)

@@ -22,20 +22,20 @@ package final class Definitions: Sendable {
     package init(of store: borrowing KVStore, at index: LogIndex) {
         self.index = index
         version = store.definitionsVersion
-        secret = store.secret.rawValue
+        secret = store.databases.first.secret.rawValue
         var writer: ByteWriter = ByteWriter()
         writer.write(version)
         writer.write(store.sharding?.scriptFlushes ?? 0)
-        store.libraries.write(to: &writer)
+        store.scripting.libraries.write(to: &writer)
         if !store.users.isEmpty { store.users.write(to: &writer) }
         encoded = writer.bytes
-        scripts = store.scripts.texts
+        scripts = store.scripting.scripts.texts
         texts = Set(scripts.values)  // unordered: a set
-        scriptsDigest = store.scripts.textsDigest
+        scriptsDigest = store.scripting.scripts.textsDigest
     }
 
     package func isCurrent(in store: borrowing KVStore) -> Bool {
-        version == store.definitionsVersion && scriptsDigest == store.scripts.textsDigest
+        version == store.definitionsVersion && scriptsDigest == store.scripting.scripts.textsDigest
     }
 
     package func hasScript(withText text: [UInt8]) -> Bool { texts.contains(text) }
@@ -74,10 +74,11 @@ package final class Definitions: Sendable {
             let (version, flushes): (UInt64, UInt64) = (try reader.read(), try reader.read())
             guard version > state.definitionsVersion else { return }
             let libraries = try FunctionLibraries(
-                restoring: &reader, secret: store.secret, reusing: store.libraries.all)
+                restoring: &reader, secret: store.databases.first.secret,
+                reusing: store.scripting.libraries.all)
             store.users = reader.remaining == 0 ? .empty : try UserTable(restoring: &reader)
-            store.libraries = libraries
-            if flushes != state.scriptFlushes { store.scripts = ScriptCache() }
+            store.scripting.libraries = libraries
+            if flushes != state.scriptFlushes { store.scripting.scripts = ScriptCache() }
             (state.definitionsVersion, state.scriptFlushes) = (version, flushes)
         } catch {
             throw .syntax
@@ -109,18 +110,19 @@ extension KVStore {
     /// The version of the users and functions in a sharded store.
     package var definitionsVersion: UInt64 { sharding?.definitionsVersion ?? 0 }
 
-    package func hasScript(named name: String) -> Bool { scripts.contains(name) }
+    package func hasScript(named name: String) -> Bool { scripting.scripts.contains(name) }
 
-    var definitionsDigest: UInt64 {
-        users.digest &+ libraries.digest &* 3 &+ (sharding?.scriptFlushes ?? 0)
+}
+
+extension ShardState {
+    func digest(ofDefinitionsIn store: borrowing KVStore) -> UInt64 {
+        store.users.digest &+ store.scripting.libraries.digest &* 3 &+ scriptFlushes
     }
 
     /// Raises the directory's version if the last command has changed its definitions.
-    func noteDefinitions(in state: ShardState) {
-        guard state.slots.group == .directory, state.definitionsDigest != definitionsDigest else {
-            return
-        }
-        state.definitionsDigest = definitionsDigest
-        state.definitionsVersion += 1
+    func noteDefinitions(of store: borrowing KVStore) {
+        guard slots.group == .directory else { return }
+        let current: UInt64 = digest(ofDefinitionsIn: store)
+        if exchange(&definitionsDigest, with: current) != current { definitionsVersion += 1 }
     }
 }

@@ -35,8 +35,8 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
         switch self {
         case .enable, .restore, .node, .nodeRemoved, .plan, .replicaAdded, .replicaState,
             .replicaRemoved, .leader, .groupRemoved, .startMove, .finishMove, .pause:
-            KVStore.shardingVersion
-        case .replicaVotes, .nodeOffline, .repair: KVStore.selfHealingVersion
+            StoreFeature.sharding.version
+        case .replicaVotes, .nodeOffline, .repair: StoreFeature.selfHealing.version
         }
     }
 }

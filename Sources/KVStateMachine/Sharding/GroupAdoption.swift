@@ -15,7 +15,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
     /// The directory's time at the repair.
     package var time: Int64 = 0
 
-    func apply(to store: inout KVStore, _ state: ShardState) throws(KVError) -> any LongWork {
+    func apply(to store: inout KVStore, _ state: ShardState) throws(KVError) -> any StoreWork {
         let old: GroupSlots = state.slots
         guard epoch > old.adoptedAt ?? 0, state.map == nil else { throw .outdatedStep }
         let new: GroupSlots = record(after: old)
@@ -23,14 +23,14 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
             time < 1 << 53
         else { throw .syntax }
         state.slots = new
-        store.clusterTime = max(store.clusterTime, ClusterTime(milliseconds: time))
+        store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
         let (floor, current): (UInt64, UInt64) = (
             UInt64(generation) << 8, store.index.rawValue >> 32
         )
         let raise: UInt64 = (max(floor, current + 1) - current) << 32
         store.revisionOffset &+= raise
-        store.index = LogIndex(store.index.rawValue &+ raise)
+        store.clock.index = LogIndex(store.index.rawValue &+ raise)
 
         var cleanup: Cleanup = Cleanup(
             keepsStagedKeys: old.incoming?.id == new.incoming?.id && old.incoming?.stage == .ready)
@@ -76,7 +76,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
     }
 
     /// Makes the keys agree with the new slots.
-    private struct Cleanup: LongWork {
+    private struct Cleanup: StoreWork {
         let keepsStagedKeys: Bool
         var deletions: [SlotDeletion] = []
         var arrivals: [SlotAdoption] = []
@@ -91,7 +91,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         }
 
         private static func finish(
-            _ work: inout [some LongWork], _ steps: inout Int, _ store: inout KVStore
+            _ work: inout [some StoreWork], _ steps: inout Int, _ store: inout KVStore
         ) -> Bool {
             while let last = work.indices.last {
                 guard work[last].proceed(&steps, on: &store) != nil else { return false }

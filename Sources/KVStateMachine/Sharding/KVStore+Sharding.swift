@@ -4,17 +4,6 @@ public import Raft
 
 // How a sharded store admits commands. `MoveStep` and `DirectoryChange` have the commands that change its slots.
 extension KVStore {
-    /// The machine version that adds sharding.
-    package static let shardingVersion: MachineVersion = 12
-
-    /// The machine version that adds the repair of a group, backup barriers, stamped routes, and the votes of replicas.
-    ///
-    /// Once the directory has it, all nodes also understand the messages of node protocol 2.
-    package static let selfHealingVersion: MachineVersion = 15
-
-    /// The database in which the keys of an incoming move wait. Nothing expires there, and no client can reach it.
-    static var stagingDatabase: UInt8 { 1 }
-
     /// The group's slots and moves; nil unless the store is sharded.
     package var slots: GroupSlots? { sharding?.slots }
 
@@ -34,10 +23,13 @@ extension KVStore {
     /// The newest entry with a command. Unlike ``index``, it is not raised when slots arrive.
     var logIndex: LogIndex { LogIndex(index.rawValue &- revisionOffset) }
 
+    /// How many keys an incoming move has staged.
+    package var stagedKeyCount: Int { databases.read(Databases.staging) { $0.statistics.keys } }
+
     /// The parts of ``datasetBytes`` and ``keyBytes`` that an incoming move has staged.
     package var stagedBytes: (data: Int, keys: Int) {
         guard sharding?.slots.incoming?.isOpen == true else { return (0, 0) }
-        return withDatabase(Self.stagingDatabase) { ($0.shards.datasetBytes, $0.shards.keyBytes) }
+        return databases.read(Databases.staging) { ($0.shards.datasetBytes, $0.shards.keyBytes) }
     }
 
     /// True if a read with this route may be answered from this state.
@@ -63,72 +55,63 @@ extension KVStore {
         sharding?.retries.adopt(outputs, at: now, except: .error(.notRouted))
     }
 
-    /// ``begin(_:_:)`` in a sharded store.
-    @inline(never)
-    mutating func begin(_ command: KVCommand, _ context: ApplyContext, in state: ShardState)
-        -> KVReply?
-    {
-        arrive(at: context)
-        var command: KVCommand = command
-        if let reply = admit(&command, context, in: state) { return reply }
-        guard let reply = beginAdmitted(command, context) else { return nil }
-        finish(with: reply, in: state)
-        return reply
-    }
+}
 
+extension ShardState {
     /// Takes a command out of its envelope.
     /// - Returns: The reply if the command must not run: it is misrouted, or a retry.
     @inline(__always)
-    func admit(_ command: inout KVCommand, _ context: ApplyContext, in state: ShardState)
-        -> KVReply?
-    {
-        state.term = context.term
+    func admit(_ command: inout KVCommand, in term: Term, at now: Int64) -> KVReply? {
+        self.term = term
         if let envelope = command.envelope {
-            guard state.serves(envelope.route) else { return .redirect }
+            guard serves(envelope.route) else { return .redirect }
             command = KVCommand(checked: envelope.contents)
             var digest: UInt64 = 0
             if case .token = envelope.identity { digest = command.digest }
-            if let reply = state.retries.check(envelope.identity, at: now, command: digest) {
+            if let reply = retries.check(envelope.identity, at: now, command: digest) {
                 return reply
             }
-            state.running = (envelope.route, envelope.identity, digest)
+            running = (envelope.route, envelope.identity, digest)
         } else if command.withCall(at: now, { SlotUse(of: $0) }) != .none {
             return .error(.notRouted)
         }
         return nil
     }
 
+    /// Keeps the reply of an admitted command for its retries.
     @inline(never)
-    func finish(with reply: KVReply, in state: ShardState) {
+    func finish(with reply: KVReply, in store: borrowing KVStore) {
         // After every command, because a restored store assumes that the version is current.
-        noteDefinitions(in: state)
-        guard let (route, identity, digest) = state.running.take() else { return }
+        noteDefinitions(of: store)
+        guard let (route, identity, digest) = running.take() else { return }
         if case .none = identity { return }
-        state.retries.keep(
-            reply, of: identity, command: digest, slot: route.slot, index: index.rawValue, at: now)
+        retries.keep(
+            reply, of: identity, command: digest, slot: route.slot, index: store.index.rawValue,
+            at: store.now)
     }
 
     /// Refuses a command of a script that would leave the slot of the script's keys.
     func checkSlot(ofScriptCall command: KVCommand) throws(KVError) {
-        guard let sharding else { return }
-        switch command.withCall(at: now, { SlotUse(of: $0) }) {
+        switch command.withCall(at: 0, { SlotUse(of: $0) }) {
         case .none: break
-        case .slot(let slot): if slot != sharding.running?.route.slot { throw .foreignKeyInScript }
-        case .readsAll: if sharding.running == nil { throw .foreignKeyInScript }
+        case .slot(let slot): if slot != running?.route.slot { throw .foreignKeyInScript }
+        case .readsAll: if running == nil { throw .foreignKeyInScript }
         case .flushes: throw .flushInScript
         case .refused(let error): throw error
         }
     }
 
-    /// Indexes the keys of a sharded store that has been restored.
-    mutating func finishRestoring(_ state: ShardState) {
-        sharding = state
-        state.definitionsDigest = definitionsDigest
-        for number in 0..<UInt8(max(1, databases.count)) {
-            changeDatabase(number) { store in
-                let index: SlotIndex = store.shards.startSlotIndex()
-                for shard in store.shards.indices {
-                    store.shards[shard].table.forEach { index.insert($1.key, at: $0) }
+    /// Makes a restored store sharded, and indexes its keys.
+    func resume(in store: inout KVStore) {
+        store.databases.first.startSharding(self)
+        definitionsDigest = digest(ofDefinitionsIn: store)
+        for position in store.databases.positions where store.databases.exists(position) {
+            store.databases.change(position) { keyspace in
+                keyspace.withStorage { shards in
+                    let index: SlotIndex = shards.startSlotIndex()
+                    for shard in shards.indices {
+                        shards[shard].table.forEach { index.insert($1.key, at: $0) }
+                    }
                 }
             }
         }

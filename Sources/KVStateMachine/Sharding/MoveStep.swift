@@ -38,20 +38,20 @@ package enum MoveStep: Codable, Equatable, Sendable {
     var version: MachineVersion {
         switch self {
         case .initialize, .begin, .freeze, .release, .abort, .copy, .verify, .own, .discard:
-            KVStore.shardingVersion
-        case .hold, .resume, .adopt: KVStore.selfHealingVersion
+            StoreFeature.sharding.version
+        case .hold, .resume, .adopt: StoreFeature.selfHealing.version
         }
     }
 
-    func apply(with chunk: ByteView, to store: inout KVStore) throws(KVError) -> any LongWork {
-        guard version <= max(store.version, KVStore.shardingVersion) else { throw .syntax }
+    func apply(with chunk: ByteView, to store: inout KVStore) throws(KVError) -> any StoreWork {
+        guard version <= max(store.version, StoreFeature.sharding.version) else { throw .syntax }
         if case .initialize(let group, let secret) = self, store.sharding == nil {
             guard store.statistics.keys == 0, group != .directory, group != .elsewhere else {
                 throw .outdatedStep
             }
             store.replaceSecret(by: PlaceSecret(secret))
-            store.shards.startSlotIndex()
-            store.sharding = ShardState(GroupSlots(group: group, owners: SlotOwners(.elsewhere)))
+            store.databases.first.startSharding(
+                ShardState(GroupSlots(group: group, owners: SlotOwners(.elsewhere))))
             return FinishedWork(reply: .ok)
         }
         guard let state = store.sharding else { throw .outdatedStep }
@@ -101,7 +101,7 @@ private struct MoveSource {
         state.slots.outgoing?.stage = .frozen
     }
 
-    func release(_ id: UInt32, from store: borrowing KVStore) throws(KVError) -> any LongWork {
+    func release(_ id: UInt32, from store: borrowing KVStore) throws(KVError) -> any StoreWork {
         guard let move = state.slots.outgoing, move.id == id, move.stage == .frozen else {
             throw .outdatedStep
         }
@@ -132,18 +132,18 @@ private struct MoveSource {
 }
 
 /// Deletes the keys of released slots. Watchers are not told, because the keys live on in another group.
-struct SlotDeletion: LongWork {
+struct SlotDeletion: StoreWork {
     var slots: Slice<SlotRange>
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         while let slot = slots.first {
             guard steps > 0 else { return nil }
-            guard let (position, hash) = store.shards.findLast(in: slot) else {
+            guard let (key, position) = store.databases.first.findLast(in: slot) else {
                 slots.removeFirst()
                 continue
             }
             steps -= 1 + position.entry.allocatedBytes / Shard.bytesFreedPerStep
-            store.shards[hash].remove(at: position, hash)
+            store.databases.first.remove(key, at: position, .slotDeparture)
         }
         return .ok
     }

@@ -33,7 +33,7 @@ struct MoveTarget {
     {
         guard let move = state.slots.incoming, move.id == id, move.isOpen, move.chunkCount == chunks
         else { throw .outdatedStep }
-        let staged: UInt64 = store.withDatabase(KVStore.stagingDatabase) { $0.shards.digest }
+        let staged: UInt64 = store.databases.read(Databases.staging) { $0.shards.digest }
         guard staged == digest, state.partialRecord.isEmpty else {
             throw KVError("ERR the copied keys differ from those of the source")
         }
@@ -41,7 +41,7 @@ struct MoveTarget {
     }
 
     func own(_ id: UInt32, _ handover: Handover, in store: inout KVStore) throws(KVError)
-        -> any LongWork
+        -> any StoreWork
     {
         guard let move = state.slots.incoming, move.id == id,
             move.stage == .ready || move.stage == .owned
@@ -52,10 +52,10 @@ struct MoveTarget {
         else { throw KVError("ERR the handover has invalid slots, or an invalid revision or time") }
         state.slots.incoming?.stage = .owned
         state.slots.owners.assign(handover.slots, to: state.slots.group, epoch: id)
-        store.clusterTime = max(store.clusterTime, ClusterTime(milliseconds: handover.time))
+        store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: handover.time))
         if store.index.rawValue <= handover.revision {
             store.revisionOffset += handover.revision + 1 - store.index.rawValue
-            store.index = LogIndex(handover.revision + 1)
+            store.clock.index = LogIndex(handover.revision + 1)
         }
         var retries: ByteReader = ByteReader(state.incomingRetries)
         try? state.retries.merge(from: &retries)
@@ -73,7 +73,7 @@ struct MoveTarget {
     }
 
     func clear(_ store: inout KVStore) {
-        store.removeAll(in: KVStore.stagingDatabase)
+        store.databases.flush(Databases.staging)
         state.partialRecord = []
         state.incomingRetries = []
     }
@@ -91,67 +91,52 @@ struct MoveTarget {
             guard length <= header.remaining else { return }
             end = header.position + Int(length)
             var record: ByteReader = ByteReader(state.partialRecord, in: header.position..<end)
-            switch SlotExport.RecordKind(rawValue: kind) {
-            case .key:
-                try store.changeDatabase(KVStore.stagingDatabase) { staging in
-                    Result { () throws(DecodingFailure) in try staging.stageKey(from: &record) }
-                }.get()
-            case .edit:
-                try store.changeDatabase(KVStore.stagingDatabase) { staging in
-                    Result { () throws(DecodingFailure) in
-                        try CollectionCopy.applyEdit(from: &record, to: &staging)
-                    }
-                }.get()
-            case .removal:
-                let (slot, position): (UInt16, UInt64) = (try record.read(), try record.read())
-                store.changeDatabase(KVStore.stagingDatabase) { staging in
-                    while let (at, hash) = staging.shards.find(in: slot, at: position) {
-                        staging.shards[hash].remove(at: at, hash)
-                    }
+            guard let kind = SlotExport.RecordKind(rawValue: kind) else {
+                throw DecodingFailure("a kind of record, not \(kind)", at: header.position)
+            }
+            try store.databases.change(Databases.staging) { staging throws(DecodingFailure) in
+                try staging.withStorage { shards throws(DecodingFailure) in
+                    try stage(kind, from: &record, into: &shards)
                 }
-            case .retries: state.incomingRetries = try record.read(count: record.remaining)
-            case nil: throw DecodingFailure("a kind of record, not \(kind)", at: header.position)
             }
             try record.finish()
         }
     }
-}
 
-extension Shards {
-    /// The sum of the keys' digests.
-    fileprivate var digest: UInt64 {
-        var sum: UInt64 = 0
-        for shard in indices { sum &+= self[shard].digest }
-        return sum
+    private func stage(
+        _ kind: SlotExport.RecordKind, from record: inout ByteReader, into shards: inout Shards
+    ) throws(DecodingFailure) {
+        switch kind {
+        case .key: try SnapshotCodec.stageKey(from: &record, into: &shards)
+        case .edit: try CollectionCopy.applyEdit(from: &record, to: &shards)
+        case .removal:
+            let (slot, position): (UInt16, UInt64) = (try record.read(), try record.read())
+            while let (at, hash) = shards.find(in: slot, at: position) {
+                shards[hash].remove(at: at, hash)
+            }
+        case .retries: state.incomingRetries = try record.read(count: record.remaining)
+        }
     }
 }
 
 /// Moves the staged keys into database 0. Each keeps its revision and its expiry time.
-struct SlotAdoption: LongWork {
+struct SlotAdoption: StoreWork {
     var slots: Slice<SlotRange>
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         while let slot = slots.first {
             guard steps > 0 else { return nil }
-            let taken: (entry: Entry, hash: KeyHash, deadline: Int64?)? = store.changeDatabase(
-                KVStore.stagingDatabase
-            ) { staging in
-                guard let (position, hash) = staging.shards.findLast(in: slot) else { return nil }
-                let deadline: Int64? = position.entry.hasDeadline ? position.entry.deadline : nil
-                return (staging.shards[hash].take(at: position, hash), hash, deadline)
+            let taken: (entry: Entry, deadline: Int64?)? = store.databases.change(Databases.staging)
+            { staging in
+                guard let (key, position) = staging.findLast(in: slot) else { return nil }
+                return staging.take(key, at: position)
             }
-            guard let (entry, hash, deadline) = taken else {
+            guard let (entry, deadline) = taken else {
                 slots.removeFirst()
                 continue
             }
             steps -= 1
-            // The lookup lets a growing table take its next step. It finds only a key that was routed wrongly.
-            if let stray = store.shards[hash].find(Key(bytes: entry.key, hash: hash)) {
-                store.shards[hash].remove(at: stray, hash)
-            }
-            store.shards[hash].adopt(entry, hash, deadline: deadline, revision: entry.revision)
-            // A watcher's initial sync may have come too late for the source and too early for this group.
-            store.news.note(.set, entry.key, entry, in: 0)
+            store.databases.first.adoptArrived(entry, as: Key(entry.key), deadline: deadline)
         }
         return .ok
     }

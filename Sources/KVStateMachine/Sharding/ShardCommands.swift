@@ -2,58 +2,58 @@
 
 internal import Raft
 
-extension CommandSpec {
-    /// The log commands of a sharded cluster. Their first argument is a value in CBOR.
-    static let sharding: [CommandSpec] = [
-        .write(
+/// The log commands of a sharded cluster. Their first argument is a value in CBOR.
+enum ShardCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        .storeWrite(
             SlotEnvelope.number, "kv.slot", 3, [.admin, .noscript], .cluster, since: "1.0.0",
             "Execute a command if the group serves its slot", syntax: "", keys: .none,
-            from: KVStore.shardingVersion
+            from: .sharding
         ) { _, _ in
             // A sharded store opens the envelope before it gets here.
             .redirect
-        }.spanning.ofMembers,
-        .longWrite(
+        }.ofMembers,
+        .longStoreWrite(
             561, "kv.directory", 2, [.admin, .noscript], .cluster, since: "1.0.0",
             "Change the cluster map", syntax: "", keys: .none,
-            complexity: "O(N) where N is the size of the map.", from: KVStore.shardingVersion
+            complexity: "O(N) where N is the size of the map.", from: .sharding
         ) { store, call throws(KVError) in
             let bytes: ByteView = call.next()
-            let work: any LongWork = try store.apply(try bytes.decoded() as DirectoryChange)
+            let work: any StoreWork = try apply(try bytes.decoded(), to: &store)
             store.sharding?.record(bytes)
             return work
-        }.spanning.ofMembers.notingOwnChanges,
-        .longWrite(
+        }.ofMembers,
+        .longStoreWrite(
             562, "kv.move", 3, [.admin, .noscript], .cluster, since: "1.0.0",
             "Take one step of moving slots", syntax: "", keys: .none,
             complexity: "O(N) where N is the number of keys that move.",
-            from: KVStore.shardingVersion
+            from: .sharding
         ) { store, call throws(KVError) in
             let bytes: ByteView = call.next()
-            let work: any LongWork = try (try bytes.decoded() as MoveStep).apply(
+            let work: any StoreWork = try (try bytes.decoded() as MoveStep).apply(
                 with: call.next(), to: &store)
             store.sharding?.record(bytes)
             return work
-        }.spanning.ofMembers.notingOwnChanges,
-        .write(
+        }.ofMembers,
+        .storeWrite(
             563, "kv.define", 2, [.admin, .noscript], .cluster, since: "1.0.0",
             "Copy the directory's users and functions", syntax: "", keys: .none,
-            from: KVStore.shardingVersion
+            from: .sharding
         ) { store, call throws(KVError) in
             try Definitions.apply(call.next().bytes, to: &store)
             return .ok
-        }.spanning.ofMembers,
+        }.ofMembers,
         .read(
             564, "kv.slotkeys", 3, [.admin, .noscript], .cluster, since: "1.0.0",
             "Count the keys of a slot, or list some of them: slot COUNT|number", syntax: "",
-            keys: .none, from: KVStore.shardingVersion, check: answersValues
-        ) { store, call throws(KVError) in
+            keys: .none, from: .sharding, check: answersValues
+        ) { keyspace, call throws(KVError) in
             guard let slot = UInt16(exactly: try call.integer()), slot < 16_384 else {
                 throw .syntax
             }
             return call.take("COUNT")
-                ? .reply(.integer(Int64(store.shards.slotIndex?.count(in: slot) ?? 0)))
-                : store.keys(in: slot, atMost: Int(clamping: try call.integer()))
+                ? .reply(.integer(Int64(keyspace.shards.slotIndex?.count(in: slot) ?? 0)))
+                : keys(in: slot, of: keyspace, atMost: Int(clamping: try call.integer()))
         }.ofMembers,
     ]
 }
@@ -89,26 +89,35 @@ extension KVError {
     )
 }
 
-extension KVStore {
-    fileprivate mutating func apply(_ change: DirectoryChange) throws(KVError) -> any LongWork {
-        guard change.version <= max(version, Self.shardingVersion) else { throw .syntax }
-        if case .enable(let groups, let replicas, let cluster) = change, sharding == nil {
-            guard keyspace.allSatisfy({ $0.database == 0 }) else { throw .otherDatabasesInUse }
+extension ShardCommands {
+    private static func apply(_ change: DirectoryChange, to store: inout KVStore) throws(KVError)
+        -> any StoreWork
+    {
+        guard change.version <= max(store.version, StoreFeature.sharding.version) else {
+            throw .syntax
+        }
+        if case .enable(let groups, let replicas, let cluster) = change, store.sharding == nil {
+            guard store.keyspace.allSatisfy({ $0.database == 0 }) else {
+                throw .otherDatabasesInUse
+            }
             guard 1...ClusterMap.maximumGroups ~= groups, replicas > 0 else { throw .syntax }
             // They may still hold keys that are due.
-            for number in 1..<UInt8(Self.databaseCount) { removeAll(in: number) }
+            for number in store.databases.visible.dropFirst() { store.databases.flush(number) }
             let state = ShardState(GroupSlots(group: .directory, owners: SlotOwners(.directory)))
             state.map = ClusterMap(replicaCount: replicas, initialGroupCount: groups)
             state.map?.cluster = cluster
             state.awaitsCachedOutputs = true
             state.mapChanges = 1
-            sharding = state
+            let index: SlotIndex = store.databases.first.startSharding(state)
             // Now, because the command may finish before the store looks at its sharding state.
-            noteDefinitions(in: state)
-            return SlotIndexing(index: shards.startSlotIndex())
+            state.noteDefinitions(of: store)
+            return SlotIndexing(index: index)
         }
-        if case .startMove = change, now < sharding?.map?.pausedUntil ?? 0 { throw .outdatedStep }
-        guard let sharding, sharding.map?.apply(change, at: now) == true else {
+        if case .startMove = change, store.now < store.sharding?.map?.pausedUntil ?? 0 {
+            throw .outdatedStep
+        }
+        guard let sharding = store.sharding, sharding.map?.apply(change, at: store.now) == true
+        else {
             throw .outdatedStep
         }
         // A group's snapshot in the backup may have later definitions than the directory's. These must replace them.
@@ -119,14 +128,16 @@ extension KVStore {
 }
 
 /// Adds the existing keys to a new ``SlotIndex``.
-private struct SlotIndexing: LongWork {
+private struct SlotIndexing: StoreWork {
     let index: SlotIndex
     var next: KeyPlace = KeyPlace(rawValue: 0)
 
     mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
         for shard in next.shard..<Shards.count {
             var (last, rest): (KeyPlace?, KeyPlace?) = (nil, nil)
-            store.shards[shard].visit(from: max(next, KeyPlace(firstOfShard: shard))) {
+            store.databases.first.shards[shard].visit(
+                from: max(next, KeyPlace(firstOfShard: shard))
+            ) {
                 place, entry in
                 if steps <= 0, place != last {
                     rest = place

@@ -5,7 +5,7 @@ package import Raft
 /// The log command `KV.SLOT header command`, which carries a client's command in a sharded cluster.
 ///
 /// The header is the slot in 2 bytes, the epoch in 4, and a byte that says what follows: 0 for nothing, 1 for a
-/// `SessionStamp`, 2 for a `CommandToken`. From ``KVStore/selfHealingVersion`` on, a ``DefinitionsStamp`` may follow
+/// `SessionStamp`, 2 for a `CommandToken`. From ``StoreFeature/selfHealing`` on, a ``DefinitionsStamp`` may follow
 /// in 2 bytes.
 package struct SlotEnvelope {
     private(set) var route: SlotRoute

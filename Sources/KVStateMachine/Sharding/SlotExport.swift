@@ -66,7 +66,7 @@ package final class SlotExport {
     package init(_ slots: SlotRange, from store: borrowing KVStore) {
         self.slots = slots
         allocator = store.allocator
-        removedNodes = store.shards.removedNodes
+        removedNodes = store.databases.first.shards.removedNodes
         next = Location(slot: slots.lowerBound, position: 0)
     }
 
@@ -122,7 +122,8 @@ package final class SlotExport {
     private func probe(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) -> Int {
         edited?.requireEdits(byteCount: byteCount)
         longValues.first?.copy.requireAll()
-        guard !isWithinKey, let start = next, let index = store.shards.slotIndex else {
+        guard !isWithinKey, let start = next, let index = store.databases.first.shards.slotIndex
+        else {
             return keyCount
         }
         var (count, bytes, sent) = (0, 0, previous)
@@ -130,7 +131,7 @@ package final class SlotExport {
             _ = index.visit(slot, from: slot == start.slot ? start.position : 0) { position in
                 let location: Location = Location(slot: slot, position: position)
                 sent = sent.drop { $0.location < location }
-                store.shards.visit(slot, at: position) { entry in
+                store.databases.first.shards.visit(slot, at: position) { entry in
                     guard sent.first?.digest != entry.stateDigest(KeyHash(entry.key)) else {
                         return
                     }
@@ -149,7 +150,7 @@ package final class SlotExport {
     }
 
     private func scan(_ store: borrowing KVStore, _ byteCount: Int, _ keyCount: Int) {
-        guard let start = next, let index = store.shards.slotIndex else { return }
+        guard let start = next, let index = store.databases.first.shards.slotIndex else { return }
         var keysLeft: Int = keyCount
         for slot in start.slot...slots.upperBound {
             let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
@@ -181,7 +182,7 @@ package final class SlotExport {
         }
         var (sum, count): (UInt64, Int) = (0, 0)
         var last: Entry?
-        store.shards.visit(location.slot, at: location.position) {
+        store.databases.first.shards.visit(location.slot, at: location.position) {
             sum &+= $0.stateDigest(KeyHash($0.key))
             (last, count) = ($0, count + 1)
         }
@@ -192,7 +193,9 @@ package final class SlotExport {
         digest &+= sum
         guard count == 1, let copy = CollectionCopy(entry, freeingInto: removedNodes) else {
             if let old { remove(location, old) }
-            return store.shards.visit(location.slot, at: location.position) { write($0, byteCount) }
+            return store.databases.first.shards.visit(location.slot, at: location.position) {
+                write($0, byteCount)
+            }
         }
         if let old, let earlier = collections[location], copy.follow(earlier) {
             digest &-= old

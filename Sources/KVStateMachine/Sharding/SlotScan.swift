@@ -25,14 +25,17 @@ package struct SlotCursor {
     var position: UInt64 { rawValue << (64 - Self.positionBits) }
 }
 
-extension KVStore {
+extension SlotCursor {
     /// Visits keys in the order of their cursors, as far as this group serves consecutive slots.
     ///
     /// A cursor in another group's slot, which only a script can pass, continues at this group's next slot.
     /// - Parameter body: Returns false to stop at the next cursor.
     /// - Returns: The cursor from which to continue; 0 after the last slot.
-    func visitSlots(from start: SlotCursor, _ body: (Entry) -> Bool) -> UInt64 {
-        guard let slots = sharding?.slots, let index = shards.slotIndex else { return 0 }
+    func visitKeys(of keyspace: borrowing Keyspace, _ body: (Entry) -> Bool) -> UInt64 {
+        guard let slots = keyspace.sharding?.slots, let index = keyspace.shards.slotIndex else {
+            return 0
+        }
+        let start: SlotCursor = self
         var (last, wantsMore): (UInt64?, Bool) = (nil, true)
         for slot in (start.slot...KeySlot.all.upperBound).drop(while: { !slots.serves($0) }) {
             guard slots.serves(slot) else { return SlotCursor(slot: slot).rawValue }
@@ -42,7 +45,7 @@ extension KVStore {
                 next = SlotCursor(slot: slot, position: $0).rawValue
                 guard wantsMore || next == last else { return false }
                 last = next
-                shards.visit(slot, at: $0) { if !body($0) { wantsMore = false } }
+                keyspace.shards.visit(slot, at: $0) { if !body($0) { wantsMore = false } }
                 return true
             }
             guard isComplete else { return next }
@@ -50,24 +53,34 @@ extension KVStore {
         return 0
     }
 
+}
+
+extension ShardCommands {
     /// `CLUSTER GETKEYSINSLOT`, which lists at most 10,000 keys.
-    func keys(in slot: UInt16, atMost count: Int) -> KVAnswer {
+    static func keys(in slot: UInt16, of keyspace: borrowing Keyspace, atMost count: Int)
+        -> KVAnswer
+    {
         var found: [KVAnswer] = []
-        _ = shards.slotIndex?.visit(slot, from: 0) { position in
-            shards.visit(slot, at: position) {
-                if !$0.isDue(at: now) { found.append(.value($0.key)) }
+        _ = keyspace.shards.slotIndex?.visit(slot, from: 0) { position in
+            keyspace.shards.visit(slot, at: position) {
+                if !$0.isDue(at: keyspace.now) { found.append(.value($0.key)) }
             }
             return found.count < min(count, 10_000)
         }
         return .array(Array(found.prefix(max(0, count))))
     }
 
+}
+
+extension KVStore {
     /// The first of some slots that together have about so many keys or bytes at most. It is at least one slot.
     package func prefix(of slots: SlotRange, keyCount: Int, byteCount: Int) -> SlotRange {
         var (keysLeft, bytesLeft): (Int, Int) = (keyCount, byteCount)
         for slot in slots {
-            let fits: Bool? = shards.slotIndex?.visit(slot, from: 0) { position in
-                shards.visit(slot, at: position) { bytesLeft -= $0.key.count + $0.contentBytes }
+            let fits: Bool? = databases.first.shards.slotIndex?.visit(slot, from: 0) { position in
+                databases.first.shards.visit(slot, at: position) {
+                    bytesLeft -= $0.key.count + $0.contentBytes
+                }
                 keysLeft -= 1
                 return keysLeft >= 0 && bytesLeft >= 0
             }

@@ -18,7 +18,7 @@ package struct SlotSurvey {
 
     /// - Returns: True once all slots are measured.
     package mutating func proceed(in store: borrowing KVStore) -> Bool {
-        guard let index = store.shards.slotIndex else { return true }
+        guard let index = store.databases.first.shards.slotIndex else { return true }
         let oneIn: Int = store.count / Self.maximumKeys + 1
         var budget: Int = Self.keysPerStep
         while next.slot < KeySlot.count {
@@ -44,7 +44,9 @@ package struct SlotSurvey {
     package static func estimate(_ ranges: [SlotRange], in store: borrowing KVStore) -> (
         data: Int, keys: Int
     ) {
-        guard !ranges.isEmpty, let index = store.shards.slotIndex else { return (0, 0) }
+        guard !ranges.isEmpty, let index = store.databases.first.shards.slotIndex else {
+            return (0, 0)
+        }
         let keyCount: Int = ranges.joined().reduce(0) { $0 + index.count(in: $1) }
         guard keyCount > 0 else { return (0, 0) }
         let oneIn: Int = keyCount / keysPerStep + 1
@@ -58,14 +60,14 @@ package struct SlotSurvey {
             }
             if sample.count > 0 { data += sample.bytes / sample.count * count }
         }
-        return (data, store.shards.keyBytes / max(keyCount, store.count) * keyCount)
+        return (data, store.databases.first.shards.keyBytes / max(keyCount, store.count) * keyCount)
     }
 
     private static func measure(_ slot: UInt16, at position: UInt64, in store: borrowing KVStore)
         -> Int
     {
         var bytes: Int = 0
-        store.shards.visit(slot, at: position) {
+        store.databases.first.shards.visit(slot, at: position) {
             bytes += 64 + $0.payloadBytes + ($0.tree?.countedBytes ?? 0)
         }
         return bytes

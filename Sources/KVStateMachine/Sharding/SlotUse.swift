@@ -14,21 +14,15 @@ package enum SlotUse: Equatable {
     /// A sharded cluster cannot run it.
     case refused(KVError)
 
-    /// The commands that need more than a look at their keys.
-    private enum Rule {
-        case firstArgument, keys, readsAll, flushes, otherDatabases, copy, sort
-    }
-
-    private static let rules: [Rule] = CommandID.all.map { command in
-        switch command.name {
-        case "dbsize", "keys", "scan", "randomkey": .readsAll
-        case "flushall", "flushdb": .flushes
-        case "move", "swapdb": .otherDatabases
-        case "copy": .copy
-        case "sort", "sort_ro": .sort
-        case "spublish": .firstArgument
-        case _: KeyUse.isFirstArgumentOnly(command) ? .firstArgument : .keys
-        }
+    /// How the use of a command is found.
+    enum Rule: Sendable {
+        /// From its keys.
+        case keys
+        /// From a first argument that is no key.
+        case firstArgument
+        case readsAll, flushes, otherDatabases
+        /// From its keys, unless a check of its arguments and of that use returns an error.
+        case checked(@Sendable ([ByteView], SlotUse) -> KVError?)
     }
 
     /// - Parameters:
@@ -36,7 +30,7 @@ package enum SlotUse: Equatable {
     ///   - argument: Gives the word at an index from 1 on.
     @inline(__always)
     package init(of command: CommandID, count: Int, argument: (Int) -> UnsafeRawBufferPointer) {
-        if case .firstArgument = Self.rules[Int(command.place)], count > 1 {
+        if command.hasOnlyFirstKey, count > 1, case .keys = command.spec.routing {
             self = .slot(unsafe KeySlot.of(argument(1)))
         } else {
             self.init(of: command, (1..<max(1, count)).map { unsafe ByteView(argument($0)) })
@@ -66,30 +60,15 @@ package enum SlotUse: Equatable {
     }
 
     private init(of command: CommandID, _ arguments: [ByteView]) {
-        func values(of option: StaticString) -> [ByteView] {
-            zip(arguments, arguments.dropFirst()).dropFirst().filter { $0.0.matches(option) }.map(
-                \.1)
-        }
-        let keys: [ByteView] = KeyUse.all(of: command, arguments).map { arguments[$0.place - 1] }
+        let keys: [ByteView] = command.keyUses(in: arguments).map { arguments[$0.place - 1] }
         self.init(slots: keys.map(\.slot))
-        switch Self.rules[Int(command.place)] {
+        switch command.spec.routing {
         case .keys: break
         case .firstArgument: self.init(slots: arguments.prefix(1).map(\.slot))
         case .readsAll: self = .readsAll
         case .flushes: self = .flushes
         case .otherDatabases: self = .refused(.onlyDatabase0)
-        case .copy:
-            let targets = zip(arguments, arguments.dropFirst()).dropFirst(2)
-            if targets.contains(where: { $0.matches("DB") && IntegerText.parse($1) != 0 }) {
-                self = .refused(.onlyDatabase0)
-            }
-        case .sort:
-            let patterns: [ByteView] = values(of: "BY") + values(of: "GET")
-            if case .slot(let slot) = self,
-                !patterns.allSatisfy({ Self.pattern($0, staysIn: slot) })
-            {
-                self = .refused(.sortPattern)
-            }
+        case .checked(let check): if let error = check(arguments, self) { self = .refused(error) }
         }
     }
 
@@ -101,12 +80,6 @@ package enum SlotUse: Equatable {
             } else { .none }
     }
 
-    /// True if a pattern of `SORT` names no keys, or has a hash tag of the slot before its `*`.
-    private static func pattern(_ pattern: ByteView, staysIn slot: UInt16) -> Bool {
-        guard let star = pattern.bytes.firstIndex(of: UInt8(ascii: "*")) else { return true }
-        let prefix: ByteView = pattern[0..<star]
-        return unsafe KeySlot.tag(in: prefix.buffer) != nil && prefix.slot == slot
-    }
 }
 
 extension KVError {

@@ -42,7 +42,7 @@ extension Entry {
     /// Writes all that precedes the value in a capture. This never needs the disk.
     func writeHead(to writer: inout ByteWriter) {
         guard !isString else { return writeString(beginningWith: .empty, to: &writer) }
-        let first: UInt8 = type.rawValue << 1 | hashFlags.rawValue
+        let first: UInt8 = type.number << 1 | hashFlags.rawValue
         writer.write(first | (hasDeadline ? 1 : 0))
         if hasDeadline { writer.write(deadline) }
         writer.write(revision)

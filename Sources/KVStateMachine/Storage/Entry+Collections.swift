@@ -70,7 +70,11 @@ extension Entry {
     }
 
     /// The elements of a collection.
-    var elements: Elements { tree?.elements ?? Elements(type, page: page) }
+    var elements: Elements { elements(of: type) }
+
+    /// The same for a caller that knows the type.
+    @inline(__always)
+    func elements(of type: DataType) -> Elements { tree?.elements ?? Elements(type, page: page) }
 
     /// The elements of a small collection.
     @inline(__always)
@@ -78,7 +82,7 @@ extension Entry {
 
     /// The flags that a hash has in a snapshot. This never needs the disk.
     var hashFlags: HashFlags {
-        guard type == .hash else { return [] }
+        guard type.layout == .fields else { return [] }
         if isEvictable, cell.address != nil {
             return unsafe header.pointee[.isUnsorted] ? .insertionOrder : []
         }
@@ -88,7 +92,8 @@ extension Entry {
     }
 
     /// The collection, to be changed; not the entry's own if that must stay as it is.
-    func openCollection(in epoch: Epoch, _ allocator: SlabAllocator) -> PackedTree {
+    func openCollection(_ type: DataType, in epoch: Epoch, _ allocator: SlabAllocator) -> PackedTree
+    {
         guard let tree else {
             return unsafe PackedTree(
                 type, page: page, digest: header.pointee.digest, in: allocator)

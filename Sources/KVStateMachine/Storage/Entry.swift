@@ -68,7 +68,7 @@ internal import Raft
 
     /// Makes an entry without a deadline whose value is on disk. It takes over one reference to the address.
     init(
-        key: ByteView, _ type: KVType, at address: ValueAddress, digest: ValueDigest,
+        key: ByteView, _ type: DataType, at address: ValueAddress, digest: ValueDigest,
         isUnsorted: Bool, revision: UInt32, canExpire: Bool, in cache: ValueCache
     ) {
         self.init(
@@ -147,17 +147,23 @@ internal import Raft
     /// Whether reading the value needs the disk. A large collection is never cold as a whole.
     var isCold: Bool { isEvictable && cell.isCold }
 
-    var type: KVType {
+    var type: DataType {
         let number = unsafe (header.pointee.valueLength & Self.typeBits) >> Self.typeShift
-        return KVType(rawValue: UInt8(number + 1)) ?? .none
+        return DataType.numbered(UInt8(number + 1)) ?? .string
+    }
+
+    @inline(__always)
+    func hasType(_ type: DataType) -> Bool {
+        unsafe header.pointee.valueLength & Self.typeBits == UInt32(type.number &- 1)
+            << Self.typeShift
     }
 
     @inline(__always)
     var isString: Bool { unsafe header.pointee.valueLength & Self.typeBits == 0 }
 
     /// Gives a string another type.
-    func setType(_ type: KVType) {
-        unsafe header.pointee.valueLength |= UInt32(type.rawValue - 1) << Self.typeShift
+    func setType(_ type: DataType) {
+        unsafe header.pointee.valueLength |= UInt32(type.number - 1) << Self.typeShift
     }
 
     var valueLength: Int {
@@ -181,7 +187,7 @@ internal import Raft
     /// Bytes of memory, as asked of the allocator.
     var allocatedBytes: Int { unsafe header.pointee.blockBytes }
 
-    /// The last 32 bits of the index of the log entry that changed the key last; see ``KVStore/revision(of:)``.
+    /// The last 32 bits of the index of the log entry that changed the key last; see ``Keyspace/revision(of:)``.
     var revision: UInt32 {
         get { unsafe header.pointee.revision }
         nonmutating set { unsafe header.pointee.revision = newValue }

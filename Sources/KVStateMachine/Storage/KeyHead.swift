@@ -4,7 +4,7 @@ internal import Raft
 
 /// What precedes the value of a key in a snapshot: see ``KVStore/write(_:to:)``.
 struct KeyHead {
-    let type: KVType
+    let type: DataType
     let flags: HashFlags
     let deadline: Int64?
     let revision: UInt32
@@ -17,8 +17,8 @@ struct KeyHead {
         let first: UInt8 = try reader.read()
         flags = HashFlags(rawValue: first).intersection(.all)
         let rest: UInt8 = first & ~flags.rawValue
-        let type: KVType? = rest < 2 ? .string : KVType(rawValue: rest >> 1)
-        guard let type, rest < 2 || type != .string, flags.isEmpty || type == .hash else {
+        let type: DataType? = rest < 2 ? .string : DataType.numbered(rest >> 1)
+        guard let type, rest < 2 || type != .string, flags.isEmpty || type.layout == .fields else {
             throw DecodingFailure("a type of value, not \(first >> 1)", at: start)
         }
         self.type = type

@@ -72,12 +72,9 @@ extension KVStore {
     ) -> LentValue? {
         var call = CommandCall(command, unsafe ByteView(arguments), now: now)
         let key = call.key()
-        return withDatabase(command.database) { store in
-            let entry = store.peek(key, at: store.now)
-            guard let entry, entry.isString, entry.valueLength == count ?? entry.valueLength else {
-                return nil
-            }
-            return store.loans.lend(entry)
-        }
+        guard let entry = databases.read(command.database, { $0.peek(key) }), entry.isString,
+            entry.valueLength == count ?? entry.valueLength
+        else { return nil }
+        return loans.lend(entry)
     }
 }

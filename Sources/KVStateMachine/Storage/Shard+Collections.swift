@@ -3,7 +3,7 @@
 extension Shard {
     /// Gives a key a collection that has changed; a key that would have an empty one is removed.
     /// - Parameters:
-    ///   - tree: As ``Entry/openCollection(in:_:)`` gave it, or a new one.
+    ///   - tree: As ``Entry/openCollection(_:in:_:)`` gave it, or a new one.
     ///   - position: Where the key stands; nil if it does not exist.
     ///   - deadline: That of a new key.
     mutating func store(

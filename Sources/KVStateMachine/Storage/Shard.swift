@@ -311,7 +311,8 @@ extension Shard {
                 "a key with hash \(key.hash) at \(place) in shard \(number)")
             precondition(entry.isDigestRight, "the digest of a value in shard \(number) is wrong")
             precondition(
-                entry.type != .hash || entry.isTree || entry.isCold || entry.elements.isValidHash,
+                entry.type.layout != .fields || entry.isTree || entry.isCold
+                    || entry.elements.isValidHash,
                 "a hash in shard \(number) has duplicate fields")
             if let last {
                 precondition(

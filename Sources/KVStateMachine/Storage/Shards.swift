@@ -59,6 +59,13 @@
         return sum.datasetBytes
     }
 
+    /// The sum of the keys' digests.
+    var digest: UInt64 {
+        var sum: UInt64 = 0
+        for shard in indices { unsafe sum &+= base[shard].digest }
+        return sum
+    }
+
     /// Bytes of memory of the hash tables and the heaps of deadlines.
     var indexBytes: Int {
         var sum = expiringHashes.heap.allocatedBytes

@@ -1,54 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 
 // A gateway lets a command in by its length. What adds more than that is stopped where it is applied, and as all members have
 // to stop the same commands, by a limit that stands in the log.
-extension CommandSpec {
-    static let dataLimits: [CommandSpec] = [
-        .write(
+enum DataLimitCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        .storeWrite(
             312, "kv.datalimit", -2, [.admin, .noscript], .server, since: "1.0.0",
             "Record a limit on data in bytes, or 0 for none: bytes [member]", syntax: "",
             keys: .none,
-            from: KVStore.dataLimitVersion
+            from: .dataLimit
         ) { store, call throws(KVError) in
             let bytes = Int(max(0, try call.integer()))
             // Up to machine version 8 there is one limit, and the latest command wins.
             guard !call.isEmpty else {
-                store.dataLimit = bytes
+                store.limits.data = bytes
                 return .ok
             }
             guard let member = MemberID(UInt64(clamping: try call.integer())), call.isEmpty else {
                 throw .syntax
             }
-            store.memberLimits.data[member] = bytes
-            store.dataLimit = store.memberLimits.data.smallest() ?? 0
+            store.limits.members.data[member] = bytes
+            store.limits.data = store.limits.members.data.smallest() ?? 0
             return .ok
-        }.spanning.ofMembers.withOptions(from: KVStore.memberLimitsVersion)
+        }.ofMembers.withOptions(from: .memberLimits)
     ]
 }
 
-extension KVStore {
-    /// The machine version that knows of ``dataLimit``.
-    package static let dataLimitVersion: MachineVersion = 8
-    /// The machine version that records a limit per member: ``memberLimits``.
-    package static let memberLimitsVersion: MachineVersion = 9
+/// The limits on memory that the log has recorded.
+struct DataLimits {
+    /// The most bytes of data; 0 for no limit. With ``StoreFeature/memberLimits``, it is the smallest limit of a member.
+    var data: Int = 0
+    var members: MemberLimits = MemberLimits()
+    /// How far beyond ``data`` commands still begin, so that an admitted transaction or script can finish. It is the same on all
+    /// members, and never changes. Tests use less.
+    var margin: Int = 64 << 20
 
-    /// Whether a command is not to be begun, as there is too much data and no gateway could tell what it adds.
+    /// The contribution to the state hash.
+    var digest: UInt64 {
+        UInt64(truncatingIfNeeded: data) &* 0x9E37_79B9_7F4A_7C15 &+ members.digest
+    }
+
+    /// Whether a command must not begin, because there is too much data and no gateway could tell how much it adds.
     ///
-    /// A script itself runs: it may be about to make room.
+    /// A script itself runs, because it may be about to free memory.
     @inline(never)
-    func isTooFull(for call: CommandCall) -> Bool {
-        let command = call.command
-        let isUnmeasured =
+    func refuses(_ call: CommandCall, in databases: borrowing Databases) -> Bool {
+        let command: CommandID = call.command
+        let isUnmeasured: Bool =
             command.expands ? !command.isScript : call.turn > 0 && command.makesDataGrow
-        return isUnmeasured && datasetBytes - dataMargin > dataLimit
+        return isUnmeasured && databases.sum { $0.shards.datasetBytes } - margin > data
     }
+}
 
-    /// ``Statistics/datasetBytes`` without the other figures.
-    package var datasetBytes: Int {
-        var sum = shards.datasetBytes
-        for other in databases { sum += other?.store.shards.datasetBytes ?? 0 }
-        return sum
-    }
+extension KVStore {
+    /// See ``DataLimits/data``.
+    package var dataLimit: Int { limits.data }
+    /// The limits of each member.
+    package var memberLimits: MemberLimits { limits.members }
 }

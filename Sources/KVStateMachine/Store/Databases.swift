@@ -1,159 +1,171 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 
-/// A database other than 0: a store like the one that it belongs to, which tells it the time.
-final class Database {
-    var store: KVStore
+/// The keyspaces of a store: the databases of clients, and the keys that an incoming slot move has staged.
+///
+/// Database 0 is stored inline, and the others are created by their first write. So they cost database 0 nothing.
+struct Databases: ~Copyable {
+    private final class Box {
+        var keyspace: Keyspace
 
-    init(_ store: consuming KVStore) { self.store = store }
-}
-
-extension KVStore {
-    /// How many databases there are. The store itself is database 0, to which the others cost nothing.
-    public static let databaseCount = 16
-    /// The machine version that knows of others than 0.
-    package static let databaseVersion: MachineVersion = 2
-    /// How much a database may hold for it to be freed by the command that removes it.
-    private static let bytesFreedAtOnce = 256 << 10
-
-    /// Calls `body` with a database, to be read.
-    func withDatabase<Result>(_ number: UInt8, _ body: (borrowing KVStore) -> Result) -> Result {
-        if number == 0 { return body(self) }
-        if number < databases.count, let other = databases[Int(number)] { return body(other.store) }
-        // Whoever asks for many keys of one that is not there must not wait for as many to be made.
-        return if let vacant { body(vacant.store) } else { body(KVStore(beside: self)) }
+        init(_ keyspace: consuming Keyspace) { self.keyspace = keyspace }
     }
 
-    /// Calls `body` with a database, to be changed.
-    mutating func changeDatabase<Result>(
-        _ number: UInt8, _ body: (inout KVStore) -> Result
-    ) -> Result {
-        if number == 0 { return body(&self) }
-        while databases.count <= number { databases.append(nil) }
-        let other = databases[Int(number)] ?? Database(KVStore(beside: self, number: number))
-        databases[Int(number)] = other
-        other.store.index = index
-        other.store.version = version
-        return body(&other.store)
+    var first: Keyspace
+    /// By position. Element 0 is always nil.
+    private var others: [Box?] = []
+    /// Read in place of a keyspace that was never changed.
+    private var vacant: Box
+    /// The keys of flushed databases, until they are freed. They are not part of the state.
+    var flushed: [RemovedShards] = []
+
+    /// The position of the staged keys, which follows those of the databases. Nothing expires there.
+    static var staging: UInt8 { UInt8(KVStore.databaseCount) }
+    /// The number of the staged keys in snapshots and in the state hash. A sharded store has no database 1.
+    static var stagingNumber: UInt8 { 1 }
+
+    /// How much a database may hold for the command that flushes it to free it.
+    private static var bytesFreedAtOnce: Int { 256 << 10 }
+
+    init() {
+        let first: Keyspace = Keyspace()
+        vacant = Box(Keyspace(0, beside: first))
+        self.first = first
     }
 
-    /// Carries out a command that is for another database.
-    mutating func carryOutElsewhere(
-        _ call: inout CommandCall, _ isInTransaction: Bool, _ steps: Int
-    ) -> KVReply {
-        var its = call.inDatabase0
-        let database = call.command.database
-        let (reply, work) = changeDatabase(database) { store in
-            let reply = store.carryOut(&its, isInTransaction: isInTransaction, steps: steps)
-            return (reply, store.unfinished.take())
+    // MARK: Access
+
+    /// The positions of all keyspaces that may have keys.
+    var positions: Range<UInt8> { 0..<UInt8(max(1, others.count)) }
+
+    /// Those of them that clients can use, and in which keys expire.
+    @inline(__always)
+    var visible: Range<UInt8> { 0..<(first.sharding == nil ? UInt8(max(1, others.count)) : 1) }
+
+    /// Whether the keyspace at a position was ever changed.
+    func exists(_ position: UInt8) -> Bool { position == 0 || box(at: position) != nil }
+
+    private func box(at position: UInt8) -> Box? {
+        position < others.count ? others[Int(position)] : nil
+    }
+
+    /// Calls `body` to read a keyspace.
+    @inline(__always)
+    func read<Result>(_ position: UInt8, _ body: (borrowing Keyspace) -> Result) -> Result {
+        if position == 0 { return body(first) }
+        let other: Box = box(at: position) ?? vacant
+        return body(other.keyspace)
+    }
+
+    /// Calls `body` to change a keyspace.
+    @inline(__always)
+    mutating func change<Result, Failure>(
+        _ position: UInt8, _ body: (inout Keyspace) throws(Failure) -> Result
+    ) throws(Failure) -> Result {
+        if position == 0 { return try body(&first) }
+        let other: Box = box(at: position) ?? create(at: position)
+        return try body(&other.keyspace)
+    }
+
+    private mutating func create(at position: UInt8) -> Box {
+        let isStaging: Bool = position == Self.staging
+        let box: Box = Box(
+            Keyspace(
+                isStaging ? Self.stagingNumber : position, beside: first, isVisible: !isStaging)
+        )
+        while others.count <= position { others.append(nil) }
+        others[Int(position)] = box
+        return box
+    }
+
+    /// Adds up a figure of all keyspaces, including the staged keys.
+    @inline(__always)
+    func sum<Number: FixedWidthInteger>(_ figure: (borrowing Keyspace) -> Number) -> Number {
+        var sum: Number = figure(first)
+        for case let other? in others { sum &+= figure(other.keyspace) }
+        return sum
+    }
+
+    /// The number and the size of the keys that clients can see.
+    var visibleData: KVStore.Statistics {
+        var sum: KVStore.Statistics = KVStore.Statistics()
+        for number in visible {
+            let its: KVStore.Statistics = read(number) { $0.statistics }
+            sum.keys += its.keys
+            sum.keysWithDeadline += its.keysWithDeadline
+            sum.payloadBytes += its.payloadBytes
         }
-        if let work { unfinished = WorkElsewhere(database: database, work: work) }
-        return reply
+        return sum
     }
 
-    /// Answers a command that reads another database.
-    func answerElsewhere(_ call: inout CommandCall) -> KVAnswer {
-        var its = call.inDatabase0
-        // Random choices go by it, and a snapshot brings it up to date on one member alone.
-        let number = Int(call.command.database)
-        if call.isLogged, number < databases.count { databases[number]?.store.index = index }
-        ((number < databases.count ? databases[number] : nil) ?? vacant)?.store.version = version
-        let answer = withDatabase(call.command.database) { $0.answer(&its) }
-        if case .later(let more) = answer { more.database = call.command.database }
-        return answer
-    }
+    // MARK: Expiry
 
-    /// Moves a key with its value and its deadline, unless there is one like it already.
-    mutating func move(_ key: Key, to target: UInt8, by command: CommandID) -> KVReply {
-        let source = command.database
-        let isTaken = changeDatabase(target) { $0.find(key) != nil }
-        let moved: (entry: Entry, deadline: Int64?)? = changeDatabase(source) { store in
-            guard !isTaken, let position = store.find(key) else { return nil }
-            let deadline = position.entry.hasDeadline ? position.entry.deadline : nil
-            return (store.shards[key.hash].take(at: position, key.hash), deadline)
+    /// Purges at most ``KVStore/purgeBound`` keys and as many hash fields of each database.
+    mutating func purge() {
+        var hasDueFields: Bool = false
+        for number in visible where exists(number) {
+            change(number) { keyspace in
+                keyspace.purgeKeys(atMost: KVStore.purgeBound)
+                if keyspace.shards.expiringHashes.hasDue(at: keyspace.now) { hasDueFields = true }
+            }
         }
-        guard let moved else { return .integer(0) }
-        changeDatabase(target) { $0.adopt(moved.entry, as: key, deadline: moved.deadline) }
-        note(key, in: target, since: nil, by: Change.Cause(command, isFirst: false))
-        return .integer(1)
+        guard hasDueFields else { return }
+        // The hashes need a higher revision than any that a client has seen. The store is not told the index of an entry
+        // without commands, but that index is at least the next one.
+        first.clock.index = first.clock.index.next
+        for number in visible where exists(number) { change(number) { FieldPurge.purge(&$0) } }
     }
 
-    /// Removes all keys of a database.
-    /// - Complexity: O(1): if they are many, they are freed by ``proceed(_:)``.
-    mutating func removeAll(in database: UInt8) {
-        // One that is not there is empty.
-        guard database == 0 || database < databases.count && databases[Int(database)] != nil else {
-            return
+    var nextDeadline: ClusterTime? {
+        var next: ClusterTime? = first.nextDeadline
+        for number in visible.dropFirst() {
+            if let its = box(at: number)?.keyspace.nextDeadline { next = min(next ?? its, its) }
         }
-        let held = withDatabase(database) { $0.ownStatistics }
+        return next
+    }
+
+    // MARK: Whole databases
+
+    /// Removes all keys of a keyspace.
+    /// - Complexity: O(1). Many keys are freed later, by the ``Reclaimer``.
+    mutating func flush(_ position: UInt8) {
+        let held: KVStore.Statistics = read(position) { $0.statistics }
         guard held.keys > 0 else { return }
-        if sharding == nil || database == 0 { news.note(.replaced, in: database) }
-        var removed = Shards(secret, in: allocator)
-        if sharding != nil { removed.startSlotIndex() }
-        changeDatabase(database) { swap(&removed, &$0.shards) }
-        // Little goes at once: else what waits could grow faster than it is freed.
+        var removed: Shards = first.makeShards()
+        change(position) { keyspace in
+            keyspace.hook.willReplaceKeys(of: keyspace)
+            keyspace.exchangeKeys(with: &removed)
+            keyspace.hook.didReplaceKeys(of: keyspace)
+        }
+        // A few keys are freed at once. Otherwise the backlog could grow faster than it is freed.
         if held.allocatedBytes > Self.bytesFreedAtOnce || removed.isCaptured
             || !removed.removedNodes.isEmpty
         {
             // The pause that this causes is where earlier removals are freed.
-            if !remains.isEmpty { lookups.handledBytes &+= held.allocatedBytes }
-            remains.append(RemovedShards(removed))
+            if !flushed.isEmpty { first.lookups.handledBytes &+= held.allocatedBytes }
+            flushed.append(RemovedShards(removed))
         }
     }
 
-    /// Lets two databases have each other's keys.
-    mutating func swapDatabases(_ one: UInt8, _ other: UInt8) {
+    /// Exchanges the keys of two databases.
+    mutating func swap(_ one: UInt8, _ other: UInt8) {
         guard one != other else { return }
-        var shards = Shards(secret, in: allocator)
-        for number in [one, other, one] { changeDatabase(number) { swap(&shards, &$0.shards) } }
-        // Else a key might be taken for another that the same entry has changed.
+        for number in [one, other] { change(number) { $0.hook.willReplaceKeys(of: $0) } }
+        var shards: Shards = first.makeShards()
+        for number in [one, other, one] { change(number) { $0.exchangeKeys(with: &shards) } }
         for number in [one, other] {
-            changeDatabase(number) { $0.swappedAt = $0.index }
-            news.note(.replaced, in: number)
-        }
-    }
-
-    /// The databases that clients can use.
-    var visibleDatabases: Range<UInt8> { 0..<(sharding == nil ? UInt8(Self.databaseCount) : 1) }
-
-    /// What each database holds that holds anything, by number.
-    package var keyspace: [(database: Int, keys: Int, keysWithDeadline: Int)] {
-        visibleDatabases.compactMap { number in
-            withDatabase(number) { store in
-                let count = store.count
-                return count == 0
-                    ? nil : (Int(number), count, store.ownStatistics.keysWithDeadline)
+            change(number) { keyspace in
+                keyspace.noteSwap()
+                keyspace.hook.didReplaceKeys(of: keyspace)
             }
         }
     }
-}
 
-/// Work for another database than 0.
-private struct WorkElsewhere: LongWork {
-    let database: UInt8
-    var work: any LongWork
-
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.withDatabase(database) { work.isReady(for: steps, in: $0) }
-    }
-
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        store.changeDatabase(database) { work.proceed(&steps, on: &$0) }
-    }
-}
-
-extension CommandCall {
-    /// The same call for whoever is database 0.
-    fileprivate var inDatabase0: CommandCall {
-        var command = command
-        command.database = 0
-        var call = CommandCall(command, arguments, now: now)
-        call.isRedis8 = isRedis8
-        call.hasBoundaryFixes = hasBoundaryFixes
-        call.isLogged = isLogged
-        call.isInTransaction = isInTransaction
-        call.turn = turn
-        return call
+    /// Replaces the secret of a store that has no keys.
+    mutating func replaceSecret(by secret: PlaceSecret) {
+        others = []
+        first.replaceSecret(by: secret)
+        vacant = Box(Keyspace(0, beside: first))
     }
 }

@@ -2,30 +2,12 @@
 
 public import Raft
 
+// How the commands of the log run. Long ones run in slices: see ``StateMachine/begin(_:_:)``.
 extension KVStore {
-    /// The machine versions that this program can run.
-    public static var machineVersions: ClosedRange<MachineVersion> {
-        .first...selfHealingVersion
-    }
-
-    /// The machine version that charges commands and scripts for all their work, and that corrects some replies and error texts.
-    ///
-    /// It adds no command. Under earlier versions, every reply and every stored value stays as it was.
-    package static let boundedWorkVersion: MachineVersion = 9
-
-    /// The machine version from which `MEMORY USAGE` estimates real memory in scripts and transactions too.
-    package static let memoryUsageVersion: MachineVersion = 10
-
-    /// The machine version that adds the commands and options of Redis 8.8 and Valkey 9.1, their replies, and eviction.
-    package static let redis8Version: MachineVersion = 11
-
-    /// The machine version that bounds the work of compiling scripts, and that corrects the replies to some extreme arguments.
-    package static let boundedInputVersion: MachineVersion = 14
-
     /// Not if it reads: how long its answer may be is each member's own affair.
     public static func mayBeRepeated(_ command: borrowing KVCommand) -> Bool { !command.isRead }
 
-    /// Carries out one committed command.
+    /// Executes one committed command.
     ///
     /// Allocates nothing but what is stored and what is answered.
     /// - Complexity: O(bytes of the command and the answer), expected.
@@ -40,53 +22,113 @@ extension KVStore {
         }
         news.begin(command)
         arrive(at: context)
-        let reply = command.withCall(at: now) { call in carryOut(&call) }
+        let reply: KVReply = command.withCall(at: now) { call in execute(&call) }
+        return command.isScripting ? reply : semantics.worded(reply)
+    }
+
+    /// Executes a command, or the first slice of a long one.
+    public mutating func begin(
+        _ command: consuming KVCommand, _ context: ApplyContext
+    ) -> KVReply? {
+        if let sharding { return begin(command, context, in: sharding) }
+        return beginAdmitted(command, context)
+    }
+
+    @inline(never)
+    private mutating func begin(_ command: KVCommand, _ context: ApplyContext, in state: ShardState)
+        -> KVReply?
+    {
+        arrive(at: context)
+        var command: KVCommand = command
+        if let reply = state.admit(&command, in: context.term, at: now) { return reply }
+        guard let reply = beginAdmitted(command, context) else { return nil }
+        state.finish(with: reply, in: self)
+        return reply
+    }
+
+    @inline(__always)
+    private mutating func beginAdmitted(_ command: consuming KVCommand, _ context: ApplyContext)
+        -> KVReply?
+    {
+        #if DEBUG
+            unsafe Self.beforeCommand?(copy command)
+        #endif
+        news.begin(command)
+        guard command.isLong(context.steps) else {
+            arrive(at: context)
+            if allocator.isTiered, !command.withCall(at: now, { isReady(for: $0) }) {
+                begun = BegunCommand(WaitingCommand(copy command), isScripting: command.isScripting)
+                return nil
+            }
+            var reply: KVReply = command.withCall(at: now) { execute(&$0, steps: context.steps) }
+            if semantics.lacks(.plainErrorTexts), !command.isScripting {
+                reply = semantics.worded(reply)
+            }
+            if case .ok = reply {} else { lookups.handledBytes &+= reply.valueBytes }
+            // Each is short, but hundreds of them on long strings are not.
+            if lookups.handledSteps > context.steps, !hasUnfinished {
+                _ = lookups.takeHandledSteps()
+                unfinished = FinishedWork(reply: reply)
+            }
+            guard hasUnfinished, let work = unfinished.take() else { return reply }
+            begun = BegunCommand(work, isScripting: command.isScripting)
+            return nil
+        }
+        arrive(at: context)
+        allocator.cache?.gate.reset()
+        allocator.cache?.revision = databases.first.revision
+        begun = BegunCommand(command)
+        return continueCommand(context.steps)
+    }
+
+    /// Does some of what is left over, and executes the next slice of the command that was begun, if there is one.
+    public mutating func proceed(_ steps: Int) -> KVReply? {
+        guard let reply = continueCommand(steps) else { return nil }
+        sharding?.finish(with: reply, in: self)
+        return reply
+    }
+
+    private mutating func continueCommand(_ steps: Int) -> KVReply? {
+        guard reclaimer.proceed(steps, in: &databases, &snapshot, isIdle: begun == nil),
+            var command = begun.take()
+        else { return nil }
+        guard let reply = command.executePart(steps, on: &self) else {
+            begun = command
+            return nil
+        }
         return command.isScripting ? reply : semantics.worded(reply)
     }
 
     @inline(__always)
     mutating func arrive(at context: ApplyContext) {
-        if clusterTime < context.now { advance(to: context.now) }
-        index = LogIndex(context.index.rawValue &+ revisionOffset)
-        version = context.version
+        if clock.time < context.now { advance(to: context.now) }
+        clock.index = LogIndex(context.index.rawValue &+ revisionOffset)
+        clock.version = context.version
     }
 
     /// - Parameters:
-    ///   - isInTransaction: Whether the answer is part of one that has to be the same on all members.
-    ///   - steps: After about how many a command is to be interrupted that takes as long as what it finds. Then
-    ///     ``unfinished`` has what is left to do, and what is returned means nothing.
-    mutating func carryOut(
+    ///   - isInTransaction: Whether the reply is part of one that has to be the same on all members.
+    ///   - steps: The length of the first slice of a long command. If ``unfinished`` is set afterwards, the result means nothing.
+    mutating func execute(
         _ call: inout CommandCall, isInTransaction: Bool = false, steps: Int = .max
     ) -> KVReply {
         call.follow(version)
-        if dataLimit > 0, isTooFull(for: call) { return .error(.outOfMemory) }
-        if call.command.database != 0, !call.command.spec.spansDatabases {
-            return carryOutElsewhere(&call, isInTransaction, steps)
-        }
+        if limits.data > 0, limits.refuses(call, in: databases) { return .error(.outOfMemory) }
         do throws(KVError) {
             switch call.command.spec.action {
-            case .read(_, let read):
-                let answer = try read(self, &call)
-                if answer.isFound,
-                    let refusal = refusal(of: answer, isInTransaction: isInTransaction)
-                {
-                    throw refusal
-                }
-                guard let long = LoggedAnswer(answer, isInTransaction: isInTransaction, semantics)
-                else { return KVReply(answer) }
-                return proceed(long, steps)
+            case .read: return try executeRead(&call, isInTransaction: isInTransaction, steps)
             case .write(_, let write):
-                let reply =
-                    unsafe news.isWatched
-                    ? try carryOut(&call, noting: write) : try write(&self, &call)
-                if !hasUnfinished { return reply }
-                return goOn(with: call, steps)
+                guard call.command.database == 0 else { return try execute(write, &call, steps) }
+                let reply: KVReply = try databases.first.execute(write, &call)
+                return databases.first.hasUnfinished ? continueWrite(call, steps) ?? reply : reply
             case .longWrite(_, let begin):
-                guard unsafe news.isWatched else { return proceed(try begin(&self, &call), steps) }
-                let marks = marks(of: call)
-                let work = try begin(&self, &call)
-                return proceed(NotedWork(work, of: call.command, on: marks), steps)
-            case .transaction: return transact(&call)
+                let work: KeyspaceWork = try databases.change(call.command.database) {
+                    keyspace throws(KVError) in try KeyspaceWork(&call, in: &keyspace, begin)
+                }
+                return proceed(work, steps)
+            case .storeWrite(_, let write): return try execute(write, &call)
+            case .longStoreWrite(_, let begin): return proceed(try begin(&self, &call), steps)
+            case .transaction: return TransactionProgress.executeAll(of: call, on: &self)
             case .gateway: preconditionFailure("'\(call.command.name)' has come into the log")
             }
         } catch {
@@ -94,29 +136,61 @@ extension KVStore {
         }
     }
 
-    /// Why no copy is made of an answer, which may hold one long value any number of times; nil if there is room for one.
-    mutating func refusal(of answer: KVAnswer, isInTransaction: Bool) -> KVError? {
-        guard isInTransaction else {
-            if isTooLong(answer) { return .replyTooLarge }
-            return answerRoom.take(answer) ? nil : .noRoomForAnswer
-        }
-        return answer.valueBytes > Self.maximumReplyBytes ? .replyTooLarge : nil
-    }
-
-    /// Goes on with a command that has only looked so far, and left what takes long in ``unfinished``.
     @inline(never)
-    private mutating func goOn(with call: CommandCall, _ steps: Int) -> KVReply {
-        guard let work = unfinished.take() else { return .null }
-        guard unsafe news.isWatched else { return proceed(work, steps) }
-        var whole = call
-        whole.position = 0
-        return proceed(NotedWork(work, of: call.command, on: marks(of: whole)), steps)
+    private mutating func executeRead(
+        _ call: inout CommandCall, isInTransaction: Bool, _ steps: Int
+    )
+        throws(KVError) -> KVReply
+    {
+        let answer: KVAnswer = answer(&call)
+        if answer.isFound, let refusal = refusal(of: answer, isInTransaction: isInTransaction) {
+            throw refusal
+        }
+        guard let long = LoggedAnswer(answer, isInTransaction: isInTransaction, semantics) else {
+            return KVReply(answer)
+        }
+        return proceed(long, steps)
     }
 
-    /// Does the first part of what takes long.
-    mutating func proceed(_ work: any LongWork, _ steps: Int) -> KVReply {
-        var work = work
-        var left = steps
+    /// Executes a write in a database other than 0.
+    @inline(never)
+    private mutating func execute(
+        _ write: CommandSpec.Write, _ call: inout CommandCall, _ steps: Int
+    )
+        throws(KVError) -> KVReply
+    {
+        let reply: KVReply = try databases.change(call.command.database) {
+            keyspace throws(KVError) in try keyspace.execute(write, &call)
+        }
+        return continueWrite(call, steps) ?? reply
+    }
+
+    @inline(never)
+    private mutating func execute(_ write: CommandSpec.StoreWrite, _ call: inout CommandCall)
+        throws(KVError) -> KVReply
+    {
+        let (hook, command): (WriteHook, CommandID) = (databases.first.hook, call.command)
+        let keys: NamedKeys? = hook.beginCommand(call)
+        defer {
+            databases.read(command.database) { keyspace in
+                hook.endCommand(keys, in: keyspace) { Change.Cause(command, isFirst: $0) }
+            }
+        }
+        return try write(&self, &call)
+    }
+
+    /// Starts the work that a write has left in ``Keyspace/unfinished``; nil if there is none.
+    @inline(never)
+    private mutating func continueWrite(_ call: CommandCall, _ steps: Int) -> KVReply? {
+        let work: KeyspaceWork? = databases.change(call.command.database) { keyspace in
+            keyspace.unfinished.take().map { KeyspaceWork($0, of: call, in: keyspace) }
+        }
+        return work.map { proceed($0, steps) }
+    }
+
+    /// Executes the first slice of long work.
+    private mutating func proceed(_ work: any StoreWork, _ steps: Int) -> KVReply {
+        var (work, left): (any StoreWork, Int) = (work, steps)
         // A script begins its commands with no steps, which must happen on all members alike.
         let mayLackValues: Bool =
             isTiered && steps > 0 && steps < .max && allocator.cache?.gate.isPartlyLoaded == true
@@ -129,69 +203,12 @@ extension KVStore {
         return .null
     }
 
-    /// Answers a command that reads, without the log; when that is right is the caller's matter.
-    /// - Parameters:
-    ///   - arguments: As they stand in the log.
-    ///   - now: What the member takes cluster time to be, in milliseconds.
-    /// - Returns: What is good until the store changes.
-    package borrowing func answer(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, at now: Int64
-    ) -> KVAnswer {
-        var call = CommandCall(command, unsafe ByteView(arguments), now: max(now, self.now))
-        call.isLogged = false
-        return answer(&call)
-    }
-
-    @inline(__always)
-    func answer(_ call: inout CommandCall) -> KVAnswer {
-        if call.command.database != 0 { return answerElsewhere(&call) }
-        guard case .read(_, let read) = call.command.spec.action else {
-            return answerTransaction(&call)
+    /// Why an answer is not copied, which may hold one long value any number of times; nil if there is memory for it.
+    func refusal(of answer: KVAnswer, isInTransaction: Bool) -> KVError? {
+        guard isInTransaction else {
+            if isTooLong(answer) { return .replyTooLarge }
+            return answerRoom.take(answer) ? nil : .noRoomForAnswer
         }
-        do throws(KVError) {
-            return try read(self, &call)
-        } catch {
-            return .reply(.error(error))
-        }
-    }
-
-    /// Answers a long command that reads (``CommandID/isLong(_:steps:)``) for some of its keys.
-    /// - Parameters:
-    ///   - position: Where in the arguments the first of them is; moves on to the next part.
-    ///   - steps: How many at most.
-    package borrowing func answerPart(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, from position: inout Int,
-        steps: Int, at now: Int64
-    ) -> KVAnswer {
-        let call = CommandCall(command, unsafe ByteView(arguments), now: now)
-        return call.withPart(from: &position, steps: steps, .current) {
-            unsafe answer(command, $0.arguments.buffer, at: now)
-        }
-    }
-
-    /// How many bytes an answer with what a key has may need; 0 if there is none.
-    /// - Parameter elements: How many elements of a collection are asked for, as far as that is known.
-    package borrowing func valueLength(
-        of key: UnsafeRawBufferPointer, in database: UInt8, elements: Int = .max
-    ) -> Int {
-        let key = unsafe Key(ByteView(key))
-        return withDatabase(database) { store in
-            guard let entry = store.peek(key, at: now) else { return 0 }
-            guard elements < .max, !entry.isString, !entry.isCold else { return entry.contentBytes }
-            let all = entry.elements
-            let fields: HashFields? =
-                entry.hasExpiringFields && !isTiered ? entry.fields(at: now) : nil
-            let count: Int = fields?.count ?? all.count + (all.expiringFields?.count ?? 0)
-            let bytes: Int = fields?.byteCount ?? entry.contentBytes
-            return elements < count ? bytes / count * elements : bytes
-        }
-    }
-
-    /// Answers a command that reads, as of ``clusterTime``.
-    public borrowing func answer(_ query: borrowing KVCommand) -> KVReply {
-        query.withCall(at: now) { call in
-            unsafe KVReply(
-                answer(call.command, call.arguments.buffer, at: now).found(in: self))
-        }
+        return answer.valueBytes > Self.maximumReplyBytes ? .replyTooLarge : nil
     }
 }

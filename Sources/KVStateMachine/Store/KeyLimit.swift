@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import Raft
+internal import Raft
 
 // The store records the members' limits on keys. The gateways enforce them, before they propose a command.
-extension CommandSpec {
-    static let keyLimits: [CommandSpec] = [
-        .write(
+enum KeyLimitCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        .storeWrite(
             570, "kv.keylimit", 3, [.admin, .noscript], .server, since: "1.0.0",
             "Record a member's limit on keys in bytes, or 0 for none: bytes member", syntax: "",
-            keys: .none, from: KVStore.keyLimitVersion
+            keys: .none, from: .keyLimit
         ) { store, call throws(KVError) in
             let bytes: Int = Int(max(0, try call.integer()))
             guard let member = MemberID(UInt64(clamping: try call.integer())) else { throw .syntax }
-            store.memberLimits.keys[member] = bytes
-            store.sortLimit.update(from: store.memberLimits)
+            store.limits.members.keys[member] = bytes
+            store.databases.first.sortLimit.update(from: store.limits.members)
             return .ok
-        }.spanning.ofMembers
+        }.ofMembers
     ]
 }
 
@@ -36,30 +36,23 @@ enum KeyCost {
     static func bytes(ofCollection byteCount: Int) -> Int { 400 + byteCount / 64 }
 }
 
-extension KVStore {
-    /// The machine version that records a limit on ``keyBytes`` for each member.
-    package static let keyLimitVersion: MachineVersion = 13
-
-    /// An estimate of the memory that the keys take when all values are on disk. It is the same on all members.
-    /// - Complexity: O(1).
-    package var keyBytes: Int {
-        var sum: Int = shards.keyBytes
-        for other in databases { sum += other?.store.shards.keyBytes ?? 0 }
-        return sum
-    }
-
+extension CommandID {
     /// Whether a command or a transaction may create a key. It reads no value.
     /// - Parameter arguments: In their log format.
-    package func mayAddKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool {
-        mayAddKeys(CommandCall(command, unsafe ByteView(arguments), now: now))
+    package func mayAddKeys(_ arguments: UnsafeRawBufferPointer, to store: borrowing KVStore)
+        -> Bool
+    {
+        Self.mayAddKeys(CommandCall(self, unsafe ByteView(arguments), now: store.now), to: store)
     }
 
-    private func mayAddKeys(_ call: CommandCall) -> Bool {
+    private static func mayAddKeys(_ call: CommandCall, to store: borrowing KVStore) -> Bool {
         var rest: CommandCall = call
         let command: CommandID = call.command
         guard command.kind != .transaction else {
             while !rest.isEmpty {
-                if case .command(let item) = rest.item(), mayAddKeys(item) { return true }
+                if case .command(let item) = rest.item(), mayAddKeys(item, to: store) {
+                    return true
+                }
             }
             return false
         }
@@ -68,13 +61,15 @@ extension KVStore {
         guard !command.isScript else { return true }
         var arguments: [ByteView] = []
         while !rest.isEmpty { arguments.append(rest.next()) }
-        if command.name == "copy", arguments.dropFirst(2).contains(where: { $0.matches("DB") }) {
+        if case .storeWrite = command.spec.action,
+            arguments.dropFirst(2).contains(where: { $0.matches("DB") })
+        {
             return true
         }
-        return withDatabase(command.database) { store in
-            for use in KeyUse.all(of: command, arguments) where use.access.contains(.write) {
+        return store.databases.read(command.database) { keyspace in
+            for use in command.keyUses(in: arguments) where use.access.contains(.write) {
                 let key: Key = Key(arguments[use.place - 1])
-                if store.shards[key.hash].table.find(key) == nil { return true }
+                if keyspace.storedEntry(key) == nil { return true }
             }
             return false
         }

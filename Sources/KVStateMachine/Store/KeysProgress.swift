@@ -9,14 +9,12 @@ struct KeysProgress {
     private var list: [KVReply] = []
     private var listBytes = 0
     /// What is left to do for a part that reads long values.
-    private var copying: (any LongWork)?
-    /// True while all parts change one key, which watchers are told about once, at the end.
-    private var notesOnce = false
-    /// The state of that key before the first part.
-    private var before: UInt64?
+    private var copying: (any StoreWork)?
+    /// Set while all parts change one key, whose change is recorded once, at the end.
+    private var watchedKey: NamedKeys?
 
     /// - Returns: The answer, when all is done.
-    mutating func carryOutPart(
+    mutating func executePart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore, isInTransaction: Bool = false
     ) -> KVReply? {
         guard let reply = replyOfPart(of: call, steps, on: &store, isInTransaction) else {
@@ -24,10 +22,8 @@ struct KeysProgress {
         }
         let answer = add(reply, isLast: call.command.spec.keys.answersLast)
         if case .error = answer {} else if position < call.arguments.count { return nil }
-        if notesOnce {
-            var call = call
-            let cause = Change.Cause(call.command)
-            store.note(call.key(), in: call.command.database, since: before, by: cause)
+        store.databases.read(call.command.database) { keyspace in
+            keyspace.hook.endCommand(watchedKey, in: keyspace) { _ in Change.Cause(call.command) }
         }
         return answer
     }
@@ -49,28 +45,27 @@ struct KeysProgress {
             }
             guard isReady else { return nil }
         }
-        if position == 0 { beginNoting(call, on: &store) }
-        if notesOnce { unsafe store.news.isWatched = false }
+        if position == 0 { beginRecording(call, on: &store) }
+        if watchedKey != nil { unsafe store.news.isWatched = false }
         let reply = call.withPart(from: &position, steps: steps, store.semantics) {
-            store.carryOut(&$0, isInTransaction: isInTransaction, steps: steps)
+            store.execute(&$0, isInTransaction: isInTransaction, steps: steps)
         }
-        if notesOnce { unsafe store.news.isWatched = true }
+        if watchedKey != nil { unsafe store.news.isWatched = true }
         copying = store.unfinished.take()
         return copying == nil ? reply : nil
     }
 
-    private mutating func beginNoting(_ call: CommandCall, on store: inout KVStore) {
+    private mutating func beginRecording(_ call: CommandCall, on store: inout KVStore) {
         let command = call.command
-        notesOnce =
-            unsafe store.news.isWatched && !store.semantics.isLegacy && command.kind == .write
-            && command.spec.keys.argumentsPerElement > 0
-        guard notesOnce else { return }
+        guard unsafe store.news.isWatched, store.semantics.has(.exactChanges),
+            command.kind == .write,
+            command.spec.keys.argumentsPerElement > 0
+        else { return }
         var call = call
         let key = call.key()
         // Purges the key if it has expired, which watchers are told about separately.
-        before = store.changeDatabase(command.database) {
-            $0.find(key)?.entry.stateDigest(key.hash)
-        }
+        _ = store.databases.change(command.database) { $0.find(key) }
+        watchedKey = store.databases.first.hook.beginCommand(call)
     }
 
     /// - Returns: What all parts so far answer together.

@@ -1,5 +1,82 @@
 // SPDX-License-Identifier: Apache-2.0
 
+/// Frees large values in slices, between commands and between the slices of a command, and returns memory to the system.
+struct Reclaimer {
+    private var pace: FreeingPace = FreeingPace()
+    /// The pass that is under way.
+    private var compaction: Compaction?
+
+    /// Whether there is memory to free or to return to the system, or an abandoned snapshot to clear.
+    func hasWork(in databases: borrowing Databases, _ snapshot: IncrementalSnapshot?)
+        -> Bool
+    {
+        let allocator: SlabAllocator = databases.first.allocator
+        return snapshot?.isGivenUp == true || databases.flushed.contains { !$0.shards.isCaptured }
+            || databases.sum { $0.shards.removedNodes.isEmpty ? 0 : 1 } > 0
+            || allocator.hasSurplusSlabs || wantsCompaction(allocator) && snapshot == nil
+    }
+
+    /// About how many bytes were removed and can be freed, but are not yet.
+    static func backlog(in databases: borrowing Databases) -> Int {
+        var sum: Int = databases.sum { $0.shards.removedNodes.byteCount }
+        for removed in databases.flushed where !removed.shards.isCaptured {
+            sum += removed.byteCount
+        }
+        return sum
+    }
+
+    /// Does one slice of the work.
+    /// - Parameter isIdle: False while a command has paused, which may point into entries and pages.
+    /// - Returns: Whether commands may go on; false while freeing has to catch up with them.
+    mutating func proceed(
+        _ steps: Int, in databases: inout Databases, _ snapshot: inout IncrementalSnapshot?,
+        isIdle: Bool
+    ) -> Bool {
+        guard hasWork(in: databases, snapshot) else { return pace.hasFreed(from: 0, to: 0) }
+        if snapshot?.isGivenUp == true, snapshot?.clear(steps, in: &databases) == true {
+            snapshot = nil
+        }
+        let before: Int = Self.backlog(in: databases)
+        Self.free(steps, in: &databases)
+        databases.first.allocator.discardSurplusSlabs(steps)
+        let after: Int = Self.backlog(in: databases)
+        // The nodes that a snapshot shares cannot move. Deferred frees may empty the slabs by themselves.
+        if isIdle, snapshot == nil, after == 0 { compact(steps, in: &databases) }
+        return pace.hasFreed(from: before, to: after)
+    }
+
+    private static func free(_ steps: Int, in databases: inout Databases) {
+        var left: Int = steps
+        for position in databases.positions where databases.exists(position) {
+            guard databases.read(position, { $0.shards.removedNodes.free(&left) }) else { return }
+        }
+        guard let last = databases.flushed.lastIndex(where: { !$0.shards.isCaptured }) else {
+            return
+        }
+        if databases.flushed[last].free(steps) { databases.flushed.remove(at: last) }
+    }
+
+    private func wantsCompaction(_ allocator: SlabAllocator) -> Bool {
+        compaction != nil || allocator.mayBeFragmented
+    }
+
+    private mutating func compact(_ steps: Int, in databases: inout Databases) {
+        let allocator: SlabAllocator = databases.first.allocator
+        guard wantsCompaction(allocator),
+            var pass = compaction.take() ?? (allocator.planCompaction() ? Compaction() : nil)
+        else { return }
+        var left: Int = steps
+        while pass.database < databases.positions.count {
+            let position: UInt8 = UInt8(pass.database)
+            let isDone: Bool =
+                !databases.exists(position)
+                || databases.change(position) { $0.withStorage { pass.proceed(in: &$0, &left) } }
+            guard isDone else { return compaction = pass }
+            pass.goToNextDatabase()
+        }
+    }
+}
+
 /// Decides when commands have to wait for deferred frees, so that these cannot pile up.
 ///
 /// One large removal is freed in the background. A command that removes more while a backlog exists waits until the backlog is
@@ -17,47 +94,5 @@ struct FreeingPace {
         allowance = max(min(allowance, backlog), before - backlog)
         backlog = after
         return after <= allowance
-    }
-}
-
-// Large values are removed at once and freed in slices: between commands, and between the slices of a command.
-extension KVStore {
-    /// Whether there is memory to free or to return to the system, or an abandoned snapshot to clear.
-    public var hasLeftovers: Bool {
-        !canBeginCapture || remains.contains { !$0.shards.isCaptured }
-            || !shards.removedNodes.isEmpty || hasMemoryToReturn
-            || databases.contains { !($0?.store.shards.removedNodes.isEmpty ?? true) }
-    }
-
-    /// True unless a capture that was given up is still being cleared. Deferred frees never delay a capture.
-    public var canBeginCapture: Bool { !(captureInParts?.isGivenUp ?? false) }
-
-    /// About how many bytes were removed and can be freed, but are not yet.
-    package var deferredBytes: Int {
-        var sum = shards.removedNodes.byteCount
-        for other in databases { sum += other?.store.shards.removedNodes.byteCount ?? 0 }
-        for removed in remains where !removed.shards.isCaptured { sum += removed.byteCount }
-        return sum
-    }
-
-    /// Does one slice of what is left over.
-    /// - Returns: Whether commands may go on; false while freeing has to catch up with them.
-    mutating func freeSome(_ steps: Int) -> Bool {
-        guard hasLeftovers else { return freeingPace.hasFreed(from: 0, to: 0) }
-        if !canBeginCapture { clearCapture(steps) }
-        let before = deferredBytes
-        free(steps)
-        returnMemory(steps)
-        return freeingPace.hasFreed(from: before, to: deferredBytes)
-    }
-
-    private mutating func free(_ steps: Int) {
-        var left = steps
-        guard shards.removedNodes.free(&left) else { return }
-        for other in databases {
-            guard other?.store.shards.removedNodes.free(&left) ?? true else { return }
-        }
-        guard let place = remains.lastIndex(where: { !$0.shards.isCaptured }) else { return }
-        if remains[place].free(steps) { remains.remove(at: place) }
     }
 }

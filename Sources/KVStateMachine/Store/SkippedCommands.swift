@@ -20,8 +20,8 @@ extension KVStore {
         arrive(at: context)
         let reply: KVReply = .error(.skipped)
         guard let sharding else { return reply }
-        if let known = admit(&command, context, in: sharding) { return known }
-        finish(with: reply, in: sharding)
+        if let known = sharding.admit(&command, in: context.term, at: now) { return known }
+        sharding.finish(with: reply, in: self)
         return reply
     }
 

@@ -2,14 +2,10 @@
 
 public import Raft
 
-extension KVStore {
-    /// A frozen view of the store: its bytes, written at once. For a large store see ``beginCapture()``.
-    public struct Capture: Sendable {
-        fileprivate let bytes: [UInt8]
-    }
-
-    /// What a capture says of itself: one more with scripts, two more with a secret, four more with users, eight
-    /// more with functions, sixteen more with a limit on data. Older programs, which don't know of these, never see such.
+/// Writes and reads the snapshots of a store. ``KVStore/write(_:to:)`` describes the format.
+enum SnapshotCodec {
+    /// The first byte is the sum of this and of the flags for the optional sections. A section appears only under a machine
+    /// version that all members know.
     static var format: UInt8 { 2 }
     static var scriptsInFormat: UInt8 { 1 }
     static var secretInFormat: UInt8 { 2 }
@@ -21,75 +17,253 @@ extension KVStore {
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
-    /// Freezes the state.
-    /// - Complexity: O(bytes of all keys and values).
-    public mutating func capture() -> Capture {
-        let statistics = statistics
-        var writer = ByteWriter(
+    /// Writes a whole snapshot at once.
+    static func bytes(of store: borrowing KVStore) -> [UInt8] {
+        let statistics: KVStore.Statistics = store.statistics
+        var writer: ByteWriter = ByteWriter(
             capacity: 40 + statistics.keys * 21 + statistics.payloadBytes)
-        let captured = capturedDatabases
-        let outline = captureOutline(of: captured)
-        for (number, start) in zip(captured, outline) {
+        let positions: [UInt8] = positions(in: store.databases)
+        let outline: [[UInt8]] = outline(of: store, positions)
+        for (position, start) in zip(positions, outline) {
             writer.write(raw: start)
-            withDatabase(number) { store in
-                for shard in store.shards.indices {
-                    store.shards[shard].table.forEach { _, entry in
+            store.databases.read(position) { keyspace in
+                for shard in keyspace.shards.indices {
+                    keyspace.shards[shard].table.forEach { _, entry in
                         entry.write(0..<entry.contentBytes, to: &writer)
                     }
                 }
             }
         }
-        writer.write(raw: outline[captured.count])
-        return Capture(bytes: writer.bytes)
+        writer.write(raw: outline[positions.count])
+        return writer.bytes
     }
 
-    /// Database 0, and the others but for those that are as if they had never been changed.
-    var capturedDatabases: [UInt8] {
-        [0]
-            + (0..<UInt8(databases.count)).filter { number in
-                databases[Int(number)].map {
-                    $0.store.ownStatistics.keys > 0 || $0.store.swappedAt > .zero
-                } ?? false
+    /// The keyspaces that a snapshot has, in its order: database 0, and those that differ from a new one.
+    static func positions(in databases: borrowing Databases) -> [UInt8] {
+        var found: [(number: UInt8, position: UInt8)] = [(0, 0)]
+        for position in databases.positions.dropFirst() {
+            databases.read(position) {
+                if $0.statistics.keys > 0 || $0.swappedAt > .zero {
+                    found.append(($0.number, position))
+                }
             }
+        }
+        return found.sorted { $0.number < $1.number }.map(\.position)
     }
 
-    /// What a capture says besides the keys: what stands before those of each database, and what at the end.
-    func captureOutline(of captured: [UInt8]) -> [[UInt8]] {
+    /// The bytes besides the keys: those before the keys of each keyspace, and last those at the end.
+    static func outline(of store: borrowing KVStore, _ positions: [UInt8]) -> [[UInt8]] {
+        let (scripts, libraries): (ScriptCache, FunctionLibraries) = (
+            store.scripting.scripts, store.scripting.libraries
+        )
+        let (secret, limits): (PlaceSecret, DataLimits) = (
+            store.databases.first.secret, store.limits
+        )
+        let sections: [(isPresent: Bool, flag: UInt8)] = [
+            (!scripts.isEmpty, scriptsInFormat), (secret != .none, secretInFormat),
+            (!store.users.isEmpty, usersInFormat), (!libraries.all.isEmpty, librariesInFormat),
+            (limits.data != 0, limitInFormat), (!limits.members.isEmpty, memberLimitsInFormat),
+            (store.isSharded, shardingInFormat),
+        ]
         var outline: [[UInt8]] = []
-        var writer = ByteWriter()
-        var format: UInt8 = dataLimit == 0 ? Self.format : Self.format + Self.limitInFormat
-        if sharding != nil { format += Self.shardingInFormat }
-        if !memberLimits.isEmpty { format += Self.memberLimitsInFormat }
-        writer.write(
-            format + (scripts.isEmpty ? 0 : Self.scriptsInFormat)
-                + (secret == .none ? 0 : Self.secretInFormat)
-                + (users.isEmpty ? 0 : Self.usersInFormat)
-                + (libraries.all.isEmpty ? 0 : Self.librariesInFormat))
-        writer.write(clusterTime.milliseconds)
-        writer.write(index.rawValue)
+        var writer: ByteWriter = ByteWriter()
+        writer.write(sections.filter(\.isPresent).reduce(format) { $0 + $1.flag })
+        writer.write(store.now)
+        writer.write(store.index.rawValue)
         if secret != .none { writer.write(secret.rawValue) }
-        for number in captured {
-            if number > 0 { writer.write(number) }
-            withDatabase(number) { store in
-                writer.write(store.swappedAt.rawValue)
-                writer.write(UInt64(store.ownStatistics.keys))
+        for position in positions {
+            store.databases.read(position) { keyspace in
+                if position > 0 { writer.write(keyspace.number) }
+                writer.write(keyspace.swappedAt.rawValue)
+                writer.write(UInt64(keyspace.statistics.keys))
             }
             outline.append(writer.bytes)
             writer = ByteWriter()
-            if number == 0 { writer.write(UInt8(captured.count - 1)) }
+            if position == 0 { writer.write(UInt8(positions.count - 1)) }
         }
         if !scripts.isEmpty { scripts.write(to: &writer) }
-        if !users.isEmpty { users.write(to: &writer) }
+        if !store.users.isEmpty { store.users.write(to: &writer) }
         if !libraries.all.isEmpty { libraries.write(to: &writer) }
-        if dataLimit != 0 { writer.write(Int64(dataLimit)) }
-        if !memberLimits.isEmpty { memberLimits.write(to: &writer) }
-        if let sharding {
-            writer.write(revisionOffset)
+        if limits.data != 0 { writer.write(Int64(limits.data)) }
+        if !limits.members.isEmpty { limits.members.write(to: &writer) }
+        if let sharding = store.sharding {
+            writer.write(store.revisionOffset)
             sharding.write(to: &writer)
         }
-        writer.write(stateHash ?? 0)
+        writer.write(store.stateHash ?? 0)
         return outline + [writer.bytes]
     }
+
+    /// Fills a new store.
+    static func restore(_ store: inout KVStore, from reader: inout ByteReader, isManifest: Bool)
+        throws(DecodingFailure)
+    {
+        let parts: UInt8 = try restoreHeader(of: &store, from: &reader)
+        try restoreKeys(of: &store.databases.first, from: &reader, isManifest: isManifest)
+        var last: UInt8 = 0
+        for _ in 0..<(try reader.read(UInt8.self)) {
+            let (start, number): (Int, UInt8) = (reader.position, try reader.read())
+            guard number > last, number < KVStore.databaseCount else {
+                throw DecodingFailure("a further database, not \(number)", at: start)
+            }
+            last = number
+            let isStaged: Bool = parts & shardingInFormat != 0 && number == Databases.stagingNumber
+            try store.databases.change(isStaged ? Databases.staging : number) {
+                keyspace throws(DecodingFailure) in
+                try restoreKeys(of: &keyspace, from: &reader, isManifest: isManifest)
+            }
+        }
+        if parts & scriptsInFormat != 0 {
+            store.scripting.scripts = try ScriptCache(restoring: &reader)
+        }
+        if parts & usersInFormat != 0 { store.users = try UserTable(restoring: &reader) }
+        if parts & librariesInFormat != 0 {
+            store.scripting.libraries = try FunctionLibraries(
+                restoring: &reader, secret: store.databases.first.secret)
+        }
+        if parts & limitInFormat != 0 { store.limits.data = Int(try reader.read(Int64.self)) }
+        if parts & memberLimitsInFormat != 0 {
+            store.limits.members = try MemberLimits(restoring: &reader)
+            store.databases.first.sortLimit.update(from: store.limits.members)
+        }
+        if parts & shardingInFormat != 0 {
+            store.revisionOffset = try reader.read()
+            try ShardState(restoring: &reader).resume(in: &store)
+        }
+        let hash: UInt64 = try reader.read()
+        guard hash == store.stateHash else {
+            throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)
+        }
+    }
+
+    /// - Returns: The flags of the optional sections.
+    private static func restoreHeader(of store: inout KVStore, from reader: inout ByteReader)
+        throws(DecodingFailure) -> UInt8
+    {
+        let (start, found): (Int, UInt8) = (reader.position, try reader.read())
+        guard found >= format, found - format < 2 * shardingInFormat else {
+            throw DecodingFailure("capture format \(format), not \(found)", at: start)
+        }
+        let parts: UInt8 = found - format
+        let time: Int64 = try reader.read()
+        guard time >= 0 else { throw DecodingFailure("a cluster time, not \(time)", at: start + 1) }
+        store.clock.time = ClusterTime(milliseconds: time)
+        store.clock.index = LogIndex(try reader.read())
+        if parts & secretInFormat != 0 { store.replaceSecret(by: PlaceSecret(try reader.read())) }
+        return parts
+    }
+
+    private static func restoreKeys(
+        of keyspace: inout Keyspace, from reader: inout ByteReader, isManifest: Bool
+    ) throws(DecodingFailure) {
+        let swappedAt: LogIndex = LogIndex(try reader.read())
+        let (start, count): (Int, UInt64) = (reader.position, try reader.read())
+        guard count <= UInt64(reader.remaining / leastBytesPerKey) else {
+            throw DecodingFailure("fewer than \(count) keys", at: start)
+        }
+        var shards: Shards = Shards(expecting: Int(count), keyspace.secret, in: keyspace.allocator)
+        var last: RestoredKey?
+        if let cache = keyspace.allocator.cache {
+            cache.indexBytes += shards.indexBytes
+            for _ in 0..<count {
+                let isRestored: Bool =
+                    isManifest
+                    ? try ManifestEntry.restore(from: &reader, into: &shards, cache) : false
+                if !isRestored { last = try restoreKey(from: &reader, after: last, into: &shards) }
+                cache.evictWhileRestoring()
+                // The member reports the cause.
+                if cache.files.hasFailed {
+                    throw DecodingFailure("a usable disk", at: reader.position)
+                }
+            }
+        } else {
+            for _ in 0..<count { last = try restoreKey(from: &reader, after: last, into: &shards) }
+        }
+        // A shard with more than its share of the keys may have begun to grow.
+        var steps: Int = .max
+        for shard in shards.indices { shards[shard].resizeTable(&steps) }
+        keyspace.restore(shards, swappedAt: swappedAt)
+    }
+
+    private struct RestoredKey {
+        let place: KeyPlace
+        let range: Range<Int>
+    }
+
+    /// Adds one key of an incoming move.
+    static func stageKey(from reader: inout ByteReader, into shards: inout Shards)
+        throws(DecodingFailure)
+    {
+        var ahead: ByteReader = reader
+        _ = try ahead.skip(try ahead.read(UInt8.self) & 1 == 0 ? 4 : 12)
+        let key: Range<Int> = try ahead.readCountedRange()
+        let isNew: Bool = unsafe ahead.withBytes(in: key) { bytes in
+            let key: Key = unsafe Key(ByteView(bytes))
+            return shards[key.hash].find(key) == nil
+        }
+        guard isNew else {
+            throw DecodingFailure("a key that is not staged yet", at: key.lowerBound)
+        }
+        _ = try restoreKey(from: &reader, after: nil, into: &shards)
+    }
+
+    /// Adds one key, which must come after `last`.
+    private static func restoreKey(
+        from reader: inout ByteReader, after last: RestoredKey?, into shards: inout Shards
+    ) throws(DecodingFailure) -> RestoredKey {
+        let start = reader.position
+        let (allocator, secret): (SlabAllocator, PlaceSecret) = (
+            shards[0].allocator, shards[0].table.secret
+        )
+        let head: KeyHead = try KeyHead(from: &reader)
+        let (type, hashFlags, key) = (head.type, head.flags, head.key)
+        let (deadline, revision) = (head.deadline, head.revision)
+        let tree: PackedTree? =
+            if type == .string {
+                nil
+            } else if hashFlags.isEmpty {
+                try PackedTree(restoring: &reader, type, in: allocator)
+            } else {
+                try PackedTree(restoringFields: &reader, type, hashFlags, in: allocator)
+            }
+        let value = tree == nil ? try reader.readCountedRange() : key
+        guard value.count <= KVStore.maximumValueBytes else {
+            throw DecodingFailure(
+                "a key and a value, not \(key.count) and \(value.count) bytes", at: start)
+        }
+        // The reader may be a window on a file, so no range may span a collection.
+        let place: KeyPlace? = unsafe reader.withBytes(in: key) { bytes in
+            let new = unsafe Key(ByteView(bytes))
+            let place = secret.place(of: new)
+            if let last, last.place >= place {
+                guard last.place == place,
+                    unsafe reader.withBytes(in: last.range, { unsafe ByteView($0) < new.bytes })
+                else { return nil }
+            }
+            if let tree {
+                shards[new.hash].store(tree, new, at: nil, deadline: deadline, revision: revision)
+            } else {
+                unsafe reader.withBytes(in: value) {
+                    unsafe shards[new.hash].insert(
+                        new, value: ByteView($0), deadline: deadline, revision: revision)
+                }
+            }
+            return place
+        }
+        guard let place else { throw DecodingFailure("keys in their order", at: start) }
+        return RestoredKey(place: place, range: key)
+    }
+}
+
+extension KVStore {
+    /// A frozen view of the store: its bytes, written at once. For a large store see ``beginCapture()``.
+    public struct Capture: Sendable {
+        fileprivate let bytes: [UInt8]
+    }
+
+    /// Freezes the state.
+    /// - Complexity: O(bytes of all keys and values).
+    public mutating func capture() -> Capture { Capture(bytes: SnapshotCodec.bytes(of: self)) }
 
     /// Writes a capture's bytes.
     ///
@@ -123,161 +297,6 @@ extension KVStore {
     ///   hash.
     public init(restoring reader: inout ByteReader, _: Void) throws(DecodingFailure) {
         self.init()
-        try restore(from: &reader, isManifest: false)
-    }
-
-    /// Fills a new store from a capture.
-    mutating func restore(from reader: inout ByteReader, isManifest: Bool) throws(DecodingFailure) {
-        let parts = try restoreHeader(from: &reader)
-        try restoreKeys(from: &reader, isManifest: isManifest)
-        for _ in 0..<(try reader.read(UInt8.self)) {
-            let start = reader.position
-            let number = Int(try reader.read(UInt8.self))
-            guard number >= max(1, databases.count), number < Self.databaseCount else {
-                throw DecodingFailure("a further database, not \(number)", at: start)
-            }
-            let other = Database(KVStore(beside: self, number: UInt8(number)))
-            try other.store.restoreKeys(from: &reader, isManifest: isManifest)
-            databases += Array(repeating: nil, count: number - databases.count) + [other]
-        }
-        if parts & Self.scriptsInFormat != 0 { scripts = try ScriptCache(restoring: &reader) }
-        if parts & Self.usersInFormat != 0 { users = try UserTable(restoring: &reader) }
-        if parts & Self.librariesInFormat != 0 {
-            libraries = try FunctionLibraries(restoring: &reader, secret: secret)
-        }
-        if parts & Self.limitInFormat != 0 { dataLimit = Int(try reader.read(Int64.self)) }
-        if parts & Self.memberLimitsInFormat != 0 {
-            memberLimits = try MemberLimits(restoring: &reader)
-            sortLimit.update(from: memberLimits)
-        }
-        if parts & Self.shardingInFormat != 0 {
-            revisionOffset = try reader.read()
-            finishRestoring(try ShardState(restoring: &reader))
-        }
-        let hash = try reader.read(UInt64.self)
-        guard hash == stateHash else {
-            throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)
-        }
-    }
-
-    /// Takes over the cluster time and the newest entry.
-    /// - Returns: What there is besides keys, as in the format.
-    private mutating func restoreHeader(
-        from reader: inout ByteReader
-    ) throws(DecodingFailure) -> UInt8 {
-        let start = reader.position
-        let format = try reader.read(UInt8.self)
-        let newest =
-            Self.format + Self.scriptsInFormat + Self.secretInFormat + Self.usersInFormat
-            + Self.librariesInFormat + Self.limitInFormat + Self.memberLimitsInFormat
-            + Self.shardingInFormat
-        guard (Self.format...newest).contains(format) else {
-            throw DecodingFailure("capture format \(Self.format), not \(format)", at: start)
-        }
-        let parts = format - Self.format
-        let time = try reader.read(Int64.self)
-        guard time >= 0 else { throw DecodingFailure("a cluster time, not \(time)", at: start + 1) }
-        clusterTime = ClusterTime(milliseconds: time)
-        let newestCommand = LogIndex(try reader.read())
-        if parts & Self.secretInFormat != 0 { keep(PlaceSecret(try reader.read())) }
-        index = newestCommand
-        return parts
-    }
-
-    /// Takes over the keys of a database.
-    private mutating func restoreKeys(from reader: inout ByteReader, isManifest: Bool)
-        throws(DecodingFailure)
-    {
-        swappedAt = LogIndex(try reader.read())
-        let start = reader.position
-        let count = try reader.read(UInt64.self)
-        guard count <= UInt64(reader.remaining / Self.leastBytesPerKey) else {
-            throw DecodingFailure("fewer than \(count) keys", at: start)
-        }
-        shards = Shards(expecting: Int(count), secret, in: allocator)
-        var last: RestoredKey?
-        if let cache = allocator.cache {
-            cache.indexBytes += shards.indexBytes
-            for _ in 0..<count {
-                let isRestored: Bool =
-                    isManifest
-                    ? try ManifestEntry.restore(from: &reader, into: &shards, cache) : false
-                if !isRestored { last = try restoreKey(from: &reader, after: last) }
-                cache.evictWhileRestoring()
-                // The member reports the cause.
-                if cache.files.hasFailed {
-                    throw DecodingFailure("a usable disk", at: reader.position)
-                }
-            }
-        } else {
-            for _ in 0..<count { last = try restoreKey(from: &reader, after: last) }
-        }
-        // A shard with more than its share of the keys may have begun to grow.
-        var steps = Int.max
-        for shard in shards.indices { shards[shard].resizeTable(&steps) }
-    }
-
-    private struct RestoredKey {
-        let place: KeyPlace
-        let range: Range<Int>
-    }
-
-    /// Adds one key of an incoming move.
-    mutating func stageKey(from reader: inout ByteReader) throws(DecodingFailure) {
-        var ahead: ByteReader = reader
-        _ = try ahead.skip(try ahead.read(UInt8.self) & 1 == 0 ? 4 : 12)
-        let key: Range<Int> = try ahead.readCountedRange()
-        let isNew: Bool = unsafe ahead.withBytes(in: key) { bytes in
-            let key: Key = unsafe Key(ByteView(bytes))
-            return shards[key.hash].find(key) == nil
-        }
-        guard isNew else {
-            throw DecodingFailure("a key that is not staged yet", at: key.lowerBound)
-        }
-        _ = try restoreKey(from: &reader, after: nil)
-    }
-
-    /// Adds one key, which must come after `last`.
-    private mutating func restoreKey(
-        from reader: inout ByteReader, after last: RestoredKey?
-    ) throws(DecodingFailure) -> RestoredKey {
-        let start = reader.position
-        let head: KeyHead = try KeyHead(from: &reader)
-        let (type, hashFlags, key) = (head.type, head.flags, head.key)
-        let (deadline, revision) = (head.deadline, head.revision)
-        let tree: PackedTree? =
-            if type == .string {
-                nil
-            } else if hashFlags.isEmpty {
-                try PackedTree(restoring: &reader, type, in: allocator)
-            } else {
-                try PackedTree(restoringHash: &reader, hashFlags, in: allocator)
-            }
-        let value = tree == nil ? try reader.readCountedRange() : key
-        guard value.count <= Self.maximumValueBytes else {
-            throw DecodingFailure(
-                "a key and a value, not \(key.count) and \(value.count) bytes", at: start)
-        }
-        // The reader may be a window on a file, so no range may span a collection.
-        let place: KeyPlace? = unsafe reader.withBytes(in: key) { bytes in
-            let new = unsafe Key(ByteView(bytes))
-            let place = secret.place(of: new)
-            if let last, last.place >= place {
-                guard last.place == place,
-                    unsafe reader.withBytes(in: last.range, { unsafe ByteView($0) < new.bytes })
-                else { return nil }
-            }
-            if let tree {
-                shards[new.hash].store(tree, new, at: nil, deadline: deadline, revision: revision)
-            } else {
-                unsafe reader.withBytes(in: value) {
-                    unsafe shards[new.hash].insert(
-                        new, value: ByteView($0), deadline: deadline, revision: revision)
-                }
-            }
-            return place
-        }
-        guard let place else { throw DecodingFailure("keys in their order", at: start) }
-        return RestoredKey(place: place, range: key)
+        try SnapshotCodec.restore(&self, from: &reader, isManifest: false)
     }
 }

@@ -39,7 +39,7 @@ package struct Transaction: Sendable {
         writer.write(raw: items.bytes)
     }
 
-    /// Makes it depend on a key that is to have this revision still: see ``KVStore/revision(of:)``.
+    /// Makes it depend on a key that is to have this revision still: see ``Keyspace/revision(of:)``.
     ///
     /// To be called before there are commands.
     package mutating func watch(
@@ -65,13 +65,15 @@ package struct Transaction: Sendable {
     }
 }
 
-extension CommandSpec {
-    static let transactions: [CommandSpec] = [
+enum TransactionCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         CommandSpec(
-            number: 30, name: "exec", arity: 1, flags: [.write, .noscript], keys: .none,
-            group: .transactions, since: "1.2.0",
-            summary: "Execute the commands queued since MULTI atomically", syntax: "",
-            complexity: "That of the commands.", version: 2, action: .transaction)
+            30, "exec", 1, [.write, .noscript], .transactions, since: "1.2.0",
+            "Execute the commands queued since MULTI atomically", syntax: "", keys: .none,
+            complexity: "That of the commands.", from: .transactions, .transaction
+        )
+        .loading(.transaction)
+        .reporting(flags: "noscript loading stale skip_slowlog")
     ]
 }
 
@@ -143,7 +145,7 @@ struct TransactionProgress {
     private var readBytes = 0
     /// How far the command there has come, if it is a long one.
     private var keys: KeysProgress?
-    private var work: (any LongWork)?
+    private var work: (any StoreWork)?
 
     /// As outside a transaction: so many bytes may be dozens of short elements.
     private static let argumentBytesPerStep = 128
@@ -151,16 +153,25 @@ struct TransactionProgress {
     /// Carries out the next commands, unless a watched key has changed; one that fails stops no other.
     /// - Parameter steps: How many, about; fewer if they are long.
     /// - Returns: The answer, when all is done.
-    mutating func carryOutPart(
+    mutating func executePart(
         of call: CommandCall, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {
-        if position == 0 { store.scriptSteps = 0 }
-        let reply = carryOutItems(of: call, steps, on: &store)
-        if reply != nil { store.scriptSteps = nil }
+        if position == 0 { store.scripting.transactionSteps = 0 }
+        let reply = executeItems(of: call, steps, on: &store)
+        if reply != nil { store.scripting.transactionSteps = nil }
         return reply
     }
 
-    private mutating func carryOutItems(
+    /// Executes a transaction without a pause.
+    static func executeAll(of call: CommandCall, on store: inout KVStore) -> KVReply {
+        var progress: TransactionProgress = TransactionProgress()
+        guard let reply = progress.executePart(of: call, .max, on: &store) else {
+            preconditionFailure("a transaction of more than \(Int.max) steps")
+        }
+        return reply
+    }
+
+    private mutating func executeItems(
         of call: CommandCall, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {
         var left = steps
@@ -178,7 +189,7 @@ struct TransactionProgress {
                 if readBytes > KVStore.maximumReplyBytes, its.command.kind == .read {
                     replies.append(store.semantics.worded(.error(.replyTooLarge)))
                 } else {
-                    guard let reply = carryOut(&its, steps, on: &store) else { return nil }
+                    guard let reply = execute(&its, steps, on: &store) else { return nil }
                     left -= store.lookups.takeHandledSteps()
                     left -= reply.valueBytes / CommandCall.bytesPerStep
                     add(reply, to: its.command, store.semantics)
@@ -189,7 +200,7 @@ struct TransactionProgress {
         return .array(replies)
     }
 
-    private mutating func carryOut(
+    private mutating func execute(
         _ call: inout CommandCall, _ steps: Int, on store: inout KVStore
     ) -> KVReply? {
         if var work = work.take() {
@@ -200,12 +211,12 @@ struct TransactionProgress {
         }
         guard keys != nil || call.command.isLong(call.arguments.count, steps: steps) else {
             guard store.isReady(for: call) else { return nil }
-            let reply = store.carryOut(&call, isInTransaction: true, steps: steps)
+            let reply = store.execute(&call, isInTransaction: true, steps: steps)
             work = store.unfinished.take()
             return work == nil ? reply : nil
         }
         var progress = keys.take() ?? KeysProgress()
-        let reply = progress.carryOutPart(of: call, steps, on: &store, isInTransaction: true)
+        let reply = progress.executePart(of: call, steps, on: &store, isInTransaction: true)
         keys = reply == nil ? progress : nil
         return reply
     }
@@ -221,50 +232,5 @@ struct TransactionProgress {
         // What was read may be refused: it has changed nothing.
         replies.append(
             semantics.worded(.error(command.kind == .read ? .replyTooLarge : .replyGone)))
-    }
-}
-
-extension KVStore {
-    /// Carries out a transaction in one go.
-    mutating func transact(_ call: inout CommandCall) -> KVReply {
-        var progress = TransactionProgress()
-        guard let reply = progress.carryOutPart(of: call, .max, on: &self) else {
-            preconditionFailure("a transaction of more than \(Int.max) steps")
-        }
-        return reply
-    }
-
-    /// Answers a transaction that only reads, beside the log.
-    func answerTransaction(_ call: inout CommandCall) -> KVAnswer {
-        guard call.command.kind == .transaction else {
-            return .reply(
-                .error(KVError("ERR '\(call.command.name)' writes, so it cannot be a query")))
-        }
-        var reading = TransactionReading(KeptArguments(call))
-        return .inParts(in: self) {
-            reading.proceed(&$1, in: $0)
-        } isReady: {
-            reading.isReady(for: $1, in: $0)
-        } takePrefix: {
-            reading.takePrefix()
-        }
-    }
-
-    /// Which entry of the log has changed a key last, so that two states of it can be told apart; 0 if there is none.
-    ///
-    /// Entries are remembered by the last 32 bits of their index. So a key that stays as it is for 2³² entries gets
-    /// another revision, but two states never have the same.
-    package func revision(of key: UnsafeRawBufferPointer, in database: UInt8 = 0) -> UInt64 {
-        unsafe revision(of: Key(ByteView(key)), in: database)
-    }
-
-    func revision(of key: Key, in database: UInt8) -> UInt64 {
-        withDatabase(database) { store in
-            guard let entry = store.peek(key, at: now) else { return 0 }
-            // A field that is due but not purged yet has changed the hash without changing its entry.
-            if entry.hasExpiringFields, entry.fieldExpiry.earliest <= now { return index.rawValue }
-            let changed = index.rawValue &- UInt64(revision &- entry.revision)
-            return max(changed, store.swappedAt.rawValue)
-        }
     }
 }

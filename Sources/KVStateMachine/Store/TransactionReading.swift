@@ -16,12 +16,28 @@ struct TransactionReading {
     /// With value files, a slice ends after answers of this size. Later ones would keep a large collection from being evicted.
     private static var sliceBytes: Int { 256 << 10 }
 
-    init(_ items: KeptArguments) { self.items = items }
+    private init(_ items: KeptArguments) { self.items = items }
+
+    /// Answers a transaction that only reads, beside the log.
+    static func answer(_ call: CommandCall, in store: borrowing KVStore) -> KVAnswer {
+        guard call.command.kind == .transaction else {
+            return .reply(
+                .error(KVError("ERR '\(call.command.name)' writes, so it cannot be a query")))
+        }
+        var reading: TransactionReading = TransactionReading(KeptArguments(call))
+        return .inParts(ofStore: store) {
+            reading.proceed(&$1, in: $0)
+        } isReady: {
+            reading.isReady(for: $1, in: $0)
+        } takePrefix: {
+            reading.takePrefix()
+        }
+    }
 
     func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
         if let rest {
             guard !answers.isEmpty else { return rest.isReady(for: steps, in: store) }
-            return store.pinningAllValues { rest.isReady(for: steps, in: store) }
+            return store.databases.first.pinningAllValues { rest.isReady(for: steps, in: store) }
         }
         return store.prepareSlice(keeping: PinnedValues(answers: answers + (values?.answers ?? [])))
         {
@@ -33,7 +49,7 @@ struct TransactionReading {
                     item.isLogged = false
                     // The slice ends there.
                     guard TransactionValues(item, in: store) == nil else { return }
-                    ValuePlan(of: item.command).probe(item, in: store)
+                    LoadPlan.probe(item, in: store)
                 }
             }
         }
@@ -101,7 +117,7 @@ struct TransactionReading {
                 its.isLogged = false
                 argumentBytes = its.arguments.count
                 long = TransactionValues(its, in: store)
-                return long == nil ? store.answerAfterProbe(&its) : nil
+                return long == nil ? ColdReads.answerAfterProbe(&its, in: store) : nil
             }
         }
         steps -= 1 + (store.lookups.passed - passed + argumentBytes) / 64

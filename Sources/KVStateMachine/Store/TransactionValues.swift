@@ -18,12 +18,12 @@ struct TransactionValues {
     /// - Returns: nil if the command is another, or is answered at once.
     init?(_ call: CommandCall, in store: borrowing KVStore) {
         guard let cache = store.allocator.cache, call.command.spec.keys.areIndependent,
-            ValuePlan(of: call.command).isTrial
+            call.command.spec.loads.isTrial
         else { return nil }
         var (rest, count, bytes): (CommandCall, Int, Int) = (call, 0, 0)
-        store.withDatabase(call.command.database) { store in
+        store.databases.read(call.command.database) { keyspace in
             while !rest.isEmpty {
-                let entry: Entry? = store.peek(rest.key(), at: store.now)
+                let entry: Entry? = keyspace.peek(rest.key())
                 count += 1
                 if let entry, entry.isString { bytes += entry.valueLength }
             }

@@ -25,7 +25,7 @@ struct ApplyGate {
 }
 
 extension KVStore {
-    /// Makes room for a command of the log, and has its values loaded. Call it on database 0, when no command is in progress.
+    /// Makes room for a command of the log, and has its values loaded. Call it when no command is in progress.
     /// - Returns: False if the command has to pause, and ask again.
     @inline(__always)
     func isReady(for call: CommandCall) -> Bool { !allocator.isTiered || prepare(for: call) }
@@ -36,17 +36,17 @@ extension KVStore {
         // The member is about to discard the state.
         if cache.files.hasFailed { return !cache.gate.mayWait }
         if !cache.gate.isWaiting { cache.gate.reset() }
-        cache.revision = revision
+        cache.revision = databases.first.revision
         cache.gate.unreportedCount += 1
         if cache.gate.unreportedCount > 1024 { reportMemory(to: cache) }
         if cache.isOverAllowance, !cache.makeRoom() { return false }
-        let plan: ValuePlan = ValuePlan(of: call.command)
+        let needsValues: Bool = !call.command.spec.loads.isEmpty
         cache.hasUsedLoadedItem = false
-        if cache.coldBytes > 0, cache.gate.mayWait, !plan.isEmpty {
+        if cache.coldBytes > 0, cache.gate.mayWait, needsValues {
             var (logged, lease): (CommandCall, ValueLease?) = (call, cache.gate.lease)
             logged.follow(version)
             let isReady: Bool = cache.isReady(&lease, isUrgent: true) {
-                plan.probe(logged, in: self)
+                LoadPlan.probe(logged, in: self)
             }
             (cache.gate.lease, cache.gate.isPartlyLoaded) = (lease, cache.probe.isPartial)
             guard isReady else {
@@ -57,7 +57,7 @@ extension KVStore {
         }
         if cache.gate.isWaiting || cache.hasUsedLoadedItem {
             cache.outcomes.misses += 1
-        } else if !plan.isEmpty {
+        } else if needsValues {
             cache.outcomes.hits += 1
         }
         cache.gate.isWaiting = false
@@ -66,7 +66,7 @@ extension KVStore {
 
     /// The same before the next slice of a command that has begun.
     @inline(__always)
-    func isReady(for work: any LongWork, _ steps: Int) -> Bool {
+    func isReady(for work: any StoreWork, _ steps: Int) -> Bool {
         !allocator.isTiered || work.isReady(for: min(steps, 1 << 20), in: self)
     }
 }
@@ -84,9 +84,9 @@ extension ValueCache {
 }
 
 /// A command of the log that waits for its values, and then runs.
-struct WaitingCommand: LongWork {
+struct WaitingCommand: StoreWork {
     let command: KVCommand
-    private var rest: (any LongWork)?
+    private var rest: (any StoreWork)?
 
     init(_ command: KVCommand) { self.command = command }
 
@@ -105,7 +105,7 @@ struct WaitingCommand: LongWork {
         let budget: Int = steps
         return command.withCall(at: store.now) { call in
             guard store.isReady(for: call) else { return nil }
-            let reply: KVReply = store.carryOut(&call, steps: budget)
+            let reply: KVReply = store.execute(&call, steps: budget)
             rest = store.unfinished.take()
             return rest == nil ? reply : nil
         }

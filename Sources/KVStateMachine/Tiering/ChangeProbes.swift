@@ -37,11 +37,11 @@ extension Elements {
         }
     }
 
-    /// Reaches for what the next slice of ``KVStore/removeElements(of:_:_:_:)`` removes.
+    /// Reaches for what the next slice of ``PoppedElements/removeElements(of:_:_:_:in:)`` removes.
     func probeRemoval(of places: Range<Int>, _ steps: Int, _ semantics: Semantics) {
         guard places.count < count else { return }
         require(places.prefix(1))
-        guard type == .sortedSet else { return require(places.suffix(1)) }
+        guard type.layout == .scores else { return require(places.suffix(1)) }
         probeScores(at: requireSlice(of: places, at: .last, steps, semantics))
     }
 

@@ -2,8 +2,108 @@
 
 internal import Raft
 
-// Reads beside the log that never wait for the disk. Each returns nil or false after it has started to load what it lacks. The
-// caller keeps the lease until its next attempt, and drops it as soon as it has used the result.
+/// Reads beside the log that never wait for the disk.
+///
+/// Each returns nil or false after it has started to load what it lacks. The caller keeps the lease until its next attempt, and
+/// drops it as soon as it has used the result.
+package enum ColdReads {
+    /// Does what ``KVStore/answer(_:_:at:)`` does, if the values are in memory.
+    package static func answer(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, in store: borrowing KVStore,
+        at now: Int64,
+        lease: inout ValueLease?
+    ) -> KVAnswer? {
+        guard let cache = store.allocator.cache else {
+            return unsafe store.answer(command, arguments, at: now)
+        }
+        guard !cache.files.hasFailed else { return .reply(.error(.valueUnreadable)) }
+        var call: CommandCall = CommandCall(
+            command, unsafe ByteView(arguments), now: max(now, store.now))
+        call.isLogged = false
+        let counters: Lookups.Counters = store.lookups.counters
+        var found: KVAnswer?
+        cache.hasUsedLoadedItem = false
+        cache.probe.seed = lease?.seed ?? counters.count.hits &+ counters.count.misses &<< 32
+        let isReady: Bool = cache.isReady(&lease) {
+            guard command.spec.loads.isTrial else { return LoadPlan.probe(call, in: store) }
+            var trial: CommandCall = call
+            cache.probe.defersFirstSlice = cache.probe.hasLoadedEnough
+            let answer: KVAnswer = store.answer(&trial)
+            cache.probe.defersFirstSlice = false
+            store.databases.read(command.database) { $0.require(answer, of: call) }
+            found = answer
+        }
+        guard isReady else {
+            lease?.seed = cache.probe.seed.take()
+            store.lookups.counters = counters
+            return nil
+        }
+        cache.probe.seed = nil
+        if lease != nil || cache.hasUsedLoadedItem {
+            cache.outcomes.misses += 1
+        } else if !command.spec.loads.isEmpty {
+            cache.outcomes.hits += 1
+        }
+        if let found { return found }
+        let result: KVAnswer = answerAfterProbe(&call, in: store)
+        return cache.files.hasFailed ? .reply(.error(.valueUnreadable)) : result
+    }
+
+    /// Answers a read beside the log. If the last probe has left values to the slices, not even the first one runs yet.
+    static func answerAfterProbe(_ call: inout CommandCall, in store: borrowing KVStore) -> KVAnswer
+    {
+        guard let cache = store.allocator.cache, cache.probe.isPartial, !cache.probe.isActive else {
+            return store.answer(&call)
+        }
+        cache.probe.defersFirstSlice = true
+        defer { cache.probe.defersFirstSlice = false }
+        return store.answer(&call)
+    }
+
+    /// Whether all values of a read are in memory.
+    package static func isLoaded(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, in store: borrowing KVStore,
+        lease: inout ValueLease?
+    ) -> Bool {
+        store.isLoaded(lease: &lease) { unsafe probe(command, arguments, in: store, nil) }
+    }
+
+    /// ``Keyspace/prepareSlice(keeping:_:)`` for ``KVStore/answerPart(_:_:from:steps:at:)``.
+    package static func preparePart(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, in store: borrowing KVStore,
+        from start: Int, steps: Int
+    ) -> Bool {
+        store.prepareSlice(keeping: .nothing) {
+            unsafe probe(command, arguments, in: store, (start, steps))
+        }
+    }
+
+    /// Starts to load the values of a read that waits for earlier ones, if there is room.
+    package static func preload(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, in store: borrowing KVStore
+    ) {
+        guard let cache = store.allocator.cache, cache.coldBytes > 0, cache.hasRoomForPreloads,
+            !command.isLong(arguments.count, steps: CollectionPlan.maximumLookups)
+        else { return }
+        if !cache.probing({ unsafe probe(command, arguments, in: store, nil) }) {
+            cache.loadWanted(for: nil)
+        }
+    }
+
+    private static func probe(
+        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, in store: borrowing KVStore,
+        _ part: (start: Int, steps: Int)?
+    ) {
+        var call: CommandCall = CommandCall(command, unsafe ByteView(arguments), now: store.now)
+        call.isLogged = false
+        guard let part else { return LoadPlan.probe(call, in: store) }
+        var start: Int = part.start
+        call.withPart(from: &start, steps: part.steps, .current) {
+            LoadPlan.probe($0, in: store)
+        }
+    }
+}
+
 extension KVStore {
     /// Whether a value could not be read. Nothing that has been read since may be sent to anybody.
     package var hasFailed: Bool { allocator.isTiered && allocator.cache?.files.hasFailed == true }
@@ -11,57 +111,6 @@ extension KVStore {
     /// Whether some values may be on disk only.
     @inline(__always)
     package var isTiered: Bool { allocator.isTiered }
-
-    /// Does what ``answer(_:_:at:)`` does, if the values are in memory.
-    package borrowing func answer(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, at now: Int64,
-        lease: inout ValueLease?
-    ) -> KVAnswer? {
-        guard let cache = allocator.cache else { return unsafe answer(command, arguments, at: now) }
-        guard !cache.files.hasFailed else { return .reply(.error(.valueUnreadable)) }
-        var call: CommandCall = CommandCall(
-            command, unsafe ByteView(arguments), now: max(now, self.now))
-        call.isLogged = false
-        let (plan, counters): (ValuePlan, Lookups.Counters) = (
-            ValuePlan(of: command), lookups.counters
-        )
-        var found: KVAnswer?
-        cache.hasUsedLoadedItem = false
-        cache.probe.seed = lease?.seed ?? counters.count.hits &+ counters.count.misses &<< 32
-        let isReady: Bool = cache.isReady(&lease) {
-            guard plan.isTrial else { return plan.probe(call, in: self) }
-            var trial: CommandCall = call
-            cache.probe.defersFirstSlice = cache.probe.hasLoadedEnough
-            let answer: KVAnswer = answer(&trial)
-            cache.probe.defersFirstSlice = false
-            ValuePlan.require(answer, of: call, in: self)
-            found = answer
-        }
-        guard isReady else {
-            lease?.seed = cache.probe.seed.take()
-            lookups.counters = counters
-            return nil
-        }
-        cache.probe.seed = nil
-        if lease != nil || cache.hasUsedLoadedItem {
-            cache.outcomes.misses += 1
-        } else if !plan.isEmpty {
-            cache.outcomes.hits += 1
-        }
-        if let found { return found }
-        let result: KVAnswer = answerAfterProbe(&call)
-        return cache.files.hasFailed ? .reply(.error(.valueUnreadable)) : result
-    }
-
-    /// Answers a read beside the log. If the last probe has left values to the slices, not even the first one runs yet.
-    func answerAfterProbe(_ call: inout CommandCall) -> KVAnswer {
-        guard let cache = allocator.cache, cache.probe.isPartial, !cache.probe.isActive else {
-            return answer(&call)
-        }
-        cache.probe.defersFirstSlice = true
-        defer { cache.probe.defersFirstSlice = false }
-        return answer(&call)
-    }
 
     /// Whether the last answer has elements that have to be loaded slice by slice.
     package var isAnswerPartlyLoaded: Bool { allocator.cache?.probe.isPartial ?? false }
@@ -82,40 +131,6 @@ extension KVStore {
         switch answer {
         case .elements, .streams: isTiered && answer.byteCount > Self.maximumReplyBytes
         case .value, .array, .reply, .later: false
-        }
-    }
-
-    /// Whether all values of a read are in memory.
-    package borrowing func isLoaded(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, lease: inout ValueLease?
-    ) -> Bool {
-        isLoaded(lease: &lease) { unsafe probe(command, arguments, nil) }
-    }
-
-    /// ``prepareSlice(keeping:_:)`` for ``answerPart(_:_:from:steps:at:)``.
-    package borrowing func preparePart(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, from start: Int, steps: Int
-    ) -> Bool {
-        prepareSlice(keeping: .nothing) { unsafe probe(command, arguments, (start, steps)) }
-    }
-
-    /// Starts to load the values of a read that waits for earlier ones, if there is room.
-    package borrowing func preload(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) {
-        guard let cache = allocator.cache, cache.coldBytes > 0, cache.hasRoomForPreloads,
-            !command.isLong(arguments.count, steps: CollectionPlan.maximumLookups)
-        else { return }
-        if !cache.probing({ unsafe probe(command, arguments, nil) }) { cache.loadWanted(for: nil) }
-    }
-
-    private func probe(
-        _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ part: (start: Int, steps: Int)?
-    ) {
-        var call: CommandCall = CommandCall(command, unsafe ByteView(arguments), now: now)
-        call.isLogged = false
-        guard let part else { return ValuePlan(of: command).probe(call, in: self) }
-        var start: Int = part.start
-        call.withPart(from: &start, steps: part.steps, .current) {
-            ValuePlan(of: command).probe($0, in: self)
         }
     }
 

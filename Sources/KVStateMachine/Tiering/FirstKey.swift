@@ -14,7 +14,7 @@ struct FirstKey {
     init() {}
 
     /// Takes the bytes from a manifest.
-    init(stored: [UInt8], _ type: KVType, isShortened: Bool) {
+    init(stored: [UInt8], _ type: DataType, isShortened: Bool) {
         bytes = stored
         guard isShortened, !stored.isEmpty, !isPrefix(type) else { return }
         self = unsafe stored.withUnsafeBytes {
@@ -23,8 +23,8 @@ struct FirstKey {
     }
 
     /// - Parameter isShortened: Whether a long name may be cut off.
-    init(ofPage page: ByteView, _ type: KVType, isShortened: Bool) {
-        guard type != .list else { return }
+    init(ofPage page: ByteView, _ type: DataType, isShortened: Bool) {
+        guard type.layout != .sequence else { return }
         let element: Element = page.element(at: 0, type)
         let isCut: Bool = isShortened && element.name.count > Self.prefixBytes
         let name: ByteView = isCut ? element.name[0..<Self.prefixBytes] : element.name
@@ -35,10 +35,10 @@ struct FirstKey {
     /// Valid as long as this value is unchanged.
     var view: ByteView { unsafe bytes.withUnsafeBytes { unsafe ByteView($0) } }
 
-    private func isPrefix(_ type: KVType) -> Bool { view.endOfElement(at: 0, type) < bytes.count }
+    private func isPrefix(_ type: DataType) -> Bool { view.endOfElement(at: 0, type) < bytes.count }
 
     /// Whether only the whole element can tell if it comes before a key with the same ``ElementKey/word``.
-    func isTooShort(toCompareWith key: ElementKey, _ type: KVType) -> Bool {
+    func isTooShort(toCompareWith key: ElementKey, _ type: DataType) -> Bool {
         guard isPrefix(type) else { return false }
         let prefix: ByteView = view.element(at: 0, type).name
         return key.name.count > prefix.count && key.name[0..<prefix.count] == prefix

@@ -20,7 +20,7 @@ extension KVStore: TieredStateMachine {
         if reader.remaining > budget / 2 {
             allocator.cache?.restoreBytes = max(1 << 20, budget / 16)
         }
-        try restore(from: &reader, isManifest: isManifest)
+        try SnapshotCodec.restore(&self, from: &reader, isManifest: isManifest)
         allocator.cache?.restoreBytes = .max
         if let cache = allocator.cache { reportMemory(to: cache) }
     }
@@ -31,27 +31,19 @@ extension KVStore: TieredStateMachine {
             return
         }
         func preload(_ body: () -> Void) { if !cache.probing(body) { cache.loadWanted(for: nil) } }
-        preload { probeFields(dueAt: now.milliseconds) }
+        preload {
+            for number in databases.visible {
+                databases.read(number) { FieldPurge.probe($0, at: now.milliseconds) }
+            }
+        }
         commands.visitAll { bytes in
             var reader: ByteReader = bytes
             guard let outer = try? KVCommand(from: &reader) else { return true }
             let command: KVCommand = outer.envelope.map { KVCommand(checked: $0.contents) } ?? outer
             command.withCall(at: now.milliseconds) { call in
-                preload { ValuePlan(of: call.command).probe(call, in: self) }
+                preload { LoadPlan.probe(call, in: self) }
             }
             return cache.hasRoomForPreloads
-        }
-    }
-
-    /// Purging happens before an entry's commands, and cannot pause.
-    private func probeFields(dueAt time: Int64) {
-        for number in 0..<UInt8(max(1, expiringDatabases.count)) {
-            withDatabase(number) { store in
-                store.shards.expiringHashes.heap.visit(dueAt: time, limit: Self.purgeBound) {
-                    entry in
-                    entry.tree?.probePurge(at: time)
-                }
-            }
         }
     }
 
@@ -70,31 +62,12 @@ extension KVStore: TieredStateMachine {
     }
 
     func reportMemory(to cache: ValueCache) {
-        cache.indexBytes = databases.reduce(shards.indexBytes) {
-            $0 + ($1?.store.shards.indexBytes ?? 0)
-        }
+        cache.indexBytes = databases.sum { $0.shards.indexBytes }
         cache.gate.unreportedCount = 0
         // A manifest in progress may have an earlier version.
-        if !cache.shortensFirstKeys, version >= Self.selfHealingVersion {
+        if !cache.shortensFirstKeys, semantics.has(.valueRepair) {
             cache.shortensFirstKeys = cache.files.manifest == nil
         }
         cache.report()
-    }
-}
-
-extension PackedTree {
-    /// Reaches for the due fields of a hash, and for what removing them touches.
-    fileprivate func probePurge(at time: Int64) {
-        guard let fields = elements.expiringFields else { return }
-        if elements.isSmallHash { elements.require(0..<count) }
-        let due: Range<Int> = (0..<fields.liveIndexes(at: time).lowerBound).prefix(
-            KVStore.purgeBound)
-        fields.elements.require(due)
-        fields.elements.require(fields.count - 1)
-        guard allocator.cache?.probe.missCount == 0 else { return }
-        fields.elements.visit(due) {
-            _ = fields.deadline(of: HashField(expiring: $0).name)
-            return true
-        }
     }
 }

@@ -149,7 +149,7 @@ enum ManifestEntry {
             }
         } else {
             let root: TreeNode = try restoreRuns(head.type, bytes: length, from: &reader, cache)
-            let type: KVType = head.type == .hash ? .stream : .hash
+            let type: DataType = head.type.layout == .fields ? .orderedIndex : .nameIndex
             let secondary: TreeNode? =
                 number == 0 ? nil : try restoreRuns(type, bytes: number, from: &reader, cache)
             let tree: PackedTree = PackedTree(
@@ -157,7 +157,7 @@ enum ManifestEntry {
             guard head.type != .string, !tree.isSmall, tree.hasExpiringFields == (expiry != nil)
             else { throw failure }
             tree.countBytes()
-            if head.type == .hash { tree.isUnsortedHash = isUnsorted }
+            if head.type.layout == .fields { tree.isUnsortedHash = isUnsorted }
             makeEntry = { [expiry] in
                 Entry(key: $0, tree, revision: head.revision, canExpire: true, expiry: expiry)
             }
@@ -171,10 +171,11 @@ enum ManifestEntry {
     }
 
     private static func restoreRuns(
-        _ type: KVType, bytes: UInt64, from reader: inout ByteReader, _ cache: ValueCache
+        _ type: DataType, bytes: UInt64, from reader: inout ByteReader, _ cache: ValueCache
     ) throws(DecodingFailure) -> TreeNode {
         guard bytes > 0 else {
-            return type == .hash ? cache.emptyHashPage() : TreeNode(type, in: cache.allocator)
+            return type.layout == .fields
+                ? cache.emptyPage(of: type) : TreeNode(type, in: cache.allocator)
         }
         var runs: [TreeNode] = []
         var sum: UInt64 = 0

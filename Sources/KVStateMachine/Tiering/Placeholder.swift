@@ -10,18 +10,18 @@ enum Placeholder {
         UnsafeRawPointer(SystemPages.map(KVStore.maximumValueBytes)),
         count: KVStore.maximumValueBytes)
 
-    /// One element for each type, by its number. That of a stream can be read as any kind of ``StreamElement``.
-    @safe nonisolated(unsafe) private static let pages: [ByteView] = (0...UInt8(7)).map { number in
-        switch KVType(rawValue: number) ?? .none {
-        case .list: immortal([0])
-        case .set: immortal([4, 0, 0, 0, 0])
-        case .hash: immortal([4, 0, 0, 0, 0, 0])
-        case .sortedSet: immortal([1, 0x80, 0])
-        case .stream:
+    /// One element for each layout, by its number. That of a stream can be read as any kind of ``StreamElement``.
+    @safe nonisolated(unsafe) private static let pages: [ByteView] = (0...UInt8(5)).map { number in
+        switch ElementLayout(rawValue: number) ?? .bytes {
+        case .sequence: immortal([0])
+        case .names: immortal([4, 0, 0, 0, 0])
+        case .fields: immortal([4, 0, 0, 0, 0, 0])
+        case .scores: immortal([1, 0x80, 0])
+        case .orderedPairs:
             immortal(
                 [40, StreamElement.entry.rawValue] + repeatElement(0, count: 39) + [48]
                     + repeatElement(0, count: 48))
-        case .string, .none: .empty
+        case .bytes: .empty
         }
     }
 
@@ -33,15 +33,15 @@ enum Placeholder {
 
     static func zeros(_ count: Int) -> ByteView { zeroPages[0..<count] }
 
-    static func page(of type: KVType) -> ByteView { pages[Int(type.rawValue)] }
+    static func page(of type: DataType) -> ByteView { pages[Int(type.layout.rawValue)] }
 
     @inline(never)
-    static func element(of type: KVType) -> Element { page(of: type).element(at: 0, type) }
+    static func element(of type: DataType) -> Element { page(of: type).element(at: 0, type) }
 
     /// Elements with the count and the size of an extent.
-    static func elements(of type: KVType, _ extent: Extent) -> [UInt8] {
+    static func elements(of type: DataType, _ extent: Extent) -> [UInt8] {
         var element: [UInt8] = page(of: type).bytes
-        if type == .stream {
+        if type.layout == .orderedPairs {
             // As much of the usual name and value as fits.
             let size: Int = extent.bytes / extent.count
             let name: Int = min(size - 2, size >= 90 ? 40 : size >= 51 ? 25 : 17)

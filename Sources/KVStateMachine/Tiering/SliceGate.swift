@@ -61,14 +61,10 @@ struct SliceGate {
     }
 }
 
-extension KVStore {
-    /// The length of the next slice of work that is not part of a script. Call it before each attempt to prepare the slice.
+extension Keyspace {
+    /// Whether some values may be on disk only.
     @inline(__always)
-    package func sliceLength(atMost steps: Int) -> Int {
-        guard isTiered, let cache = allocator.cache, cache.gate.mayWait else { return steps }
-        cache.gate.slice.variableSteps = min(steps, cache.gate.slice.maximumSteps)
-        return cache.gate.slice.variableSteps
-    }
+    var isTiered: Bool { allocator.isTiered }
 
     /// What work that builds a collection keeps in memory: all, if that is small or evictions have cost more than they save.
     ///
@@ -85,7 +81,7 @@ extension KVStore {
     /// Call it only between slices: a pause within one would change the steps that a script is charged.
     /// - Parameter probe: Reaches for what the slice will use. What it misses costs a blocking load.
     /// - Returns: False if the caller has to pause, and ask again.
-    package func prepareSlice(keeping pinned: PinnedValues, _ probe: () -> Void) -> Bool {
+    func prepareSlice(keeping pinned: PinnedValues, _ probe: () -> Void) -> Bool {
         guard let cache = allocator.cache, cache.gate.mayWait else { return true }
         guard !cache.files.hasFailed else { return false }
         let steps: Int = exchange(&cache.gate.slice.variableSteps, with: 0)
@@ -119,12 +115,6 @@ extension KVStore {
         return false
     }
 
-    /// Whether the next slice of a read needs a value that could not be loaded. The read must then end.
-    package var hasSliceFailed: Bool { allocator.cache?.gate.slice.lease?.hasFailed == true }
-
-    /// Releases what was held for the slices of a read, whether it has finished or not.
-    package func endSlices() { allocator.cache?.gate.slice.reset() }
-
     /// The same as ``prepareSlice(keeping:_:)`` for work that holds the elements of one collection.
     func prepareSlice(reading elements: Elements, _ probe: () -> Void) -> Bool {
         elements.root == nil || prepareSlice(keeping: .nothing, probe)
@@ -147,7 +137,7 @@ extension KVStore {
             for key in keys.prefix(steps + 1024) {
                 // A slice may need only one string. If it has to wait, the next ones are loaded with it.
                 guard left > 0 || cache.probe.missCount > 0 && aheadBytes > 0 else { return }
-                let entry: Entry? = key.withView { peek(Key($0), at: now) }
+                let entry: Entry? = key.withView { peek(Key($0)) }
                 if entry?.isString == true { entry?.requireAll() }
                 aheadBytes -= entry?.valueLength ?? 0
                 left -= entry.map { cost(key, $0.valueLength) } ?? 1
@@ -157,7 +147,7 @@ extension KVStore {
 
     /// Reaches for what every change of a collection uses, and lets `probe` reach for the rest.
     func probeChange(of key: [UInt8], _ probe: (Elements) -> Void) {
-        let entry: Entry? = unsafe key.withUnsafeBytes { unsafe peek(Key(ByteView($0)), at: now) }
+        let entry: Entry? = unsafe key.withUnsafeBytes { unsafe peek(Key(ByteView($0))) }
         guard let elements = entry?.tree?.elements else { return entry?.requireAll() ?? () }
         elements.probeChange()
         probe(elements)
@@ -184,5 +174,26 @@ extension ValueCache {
             allocator.discardSurplusSlabs(1024)
         }
         return makeRoom(keeping: pages)
+    }
+}
+
+extension KVStore {
+    /// The length of the next slice of work that is not part of a script. Call it before each attempt to prepare the slice.
+    @inline(__always)
+    package func sliceLength(atMost steps: Int) -> Int {
+        guard isTiered, let cache = allocator.cache, cache.gate.mayWait else { return steps }
+        cache.gate.slice.variableSteps = min(steps, cache.gate.slice.maximumSteps)
+        return cache.gate.slice.variableSteps
+    }
+
+    /// Whether the next slice of a read needs a value that could not be loaded. The read must then end.
+    package var hasSliceFailed: Bool { allocator.cache?.gate.slice.lease?.hasFailed == true }
+
+    /// Releases what was held for the slices of a read, whether it has finished or not.
+    package func endSlices() { allocator.cache?.gate.slice.reset() }
+
+    /// See ``Keyspace/prepareSlice(keeping:_:)``.
+    package func prepareSlice(keeping pinned: PinnedValues, _ probe: () -> Void) -> Bool {
+        databases.first.prepareSlice(keeping: pinned, probe)
     }
 }

@@ -128,7 +128,7 @@ internal import Raft
         if isSplitOff { former?.address = nil }
     }
 
-    var summary: (type: KVType, extent: Extent) { unsafe (node.type, node.extent) }
+    var summary: (type: DataType, extent: Extent) { unsafe (node.type, node.extent) }
 
     /// Updates the cache's count after the pages have changed.
     @inline(never)
@@ -150,9 +150,10 @@ internal import Raft
     ///
     /// Lists and streams grow at their ends. Splitting there leaves full runs behind, which take less memory when cold.
     func splitIndex(afterInsertingAt index: Int, _ count: Int) -> Int {
-        let (type, total): (KVType, Int) = unsafe (node.type, node.branches.count)
-        guard type == .list || type == .stream else { return total / 2 }
-        return index + count == total - 1 ? total - 1 : index == 0 && type == .list ? 1 : total / 2
+        let (type, total): (DataType, Int) = unsafe (node.type, node.branches.count)
+        guard type.layout == .sequence || type.layout == .orderedPairs else { return total / 2 }
+        return index + count == total - 1
+            ? total - 1 : index == 0 && type.layout == .sequence ? 1 : total / 2
     }
 
     /// Whether the next run can be merged into this one. That is never worth a load.
@@ -197,13 +198,13 @@ internal import Raft
     }
 
     private static func pages(of elements: ByteView, like node: TreeNode) -> [TreeNode.Branch] {
-        let type: KVType = node.type
+        let type: DataType = node.type
         var pages: [TreeNode.Branch] = []
         pages.reserveCapacity(min(node.extent.count, TreeNode.fanout))
         var (start, offset): (Int, Int) = (0, 0)
         while start < elements.count {
             let end: Int = offset < elements.count ? elements.endOfElement(at: offset, type) : .max
-            if offset > start, end - start > type.pageBytes {
+            if offset > start, end - start > type.layout.pageBytes {
                 let page: ByteView = elements[start..<offset]
                 pages.append(
                     TreeNode.Branch(

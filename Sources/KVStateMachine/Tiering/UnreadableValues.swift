@@ -8,27 +8,24 @@ extension KVStore {
     public mutating func removeUnreadableValues() -> [String] {
         guard let files = allocator.cache?.files else { return [] }
         var lost: [(database: UInt8, name: [UInt8])] = []
-        for database in 0..<UInt8(max(1, databases.count)) {
-            withDatabase(database) { store in
-                store.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
+        for database in databases.positions {
+            databases.read(database) { keyspace in
+                keyspace.visitEntries(from: KeyPlace(rawValue: 0)) { _, entry in
                     if !entry.salvage(from: files) { lost.append((database, entry.key.bytes)) }
                     return true
                 }
             }
         }
         for (database, name) in lost {
-            changeDatabase(database) { store in
-                unsafe name.withUnsafeBytes { bytes in
-                    let key: Key = unsafe Key(ByteView(bytes))
-                    if let position = store.find(key) { store.remove(key, at: position) }
-                }
-            }
+            databases.change(database) { keyspace in name.withView { keyspace.remove(Key($0)) } }
         }
-        return lost.map { Self.name(ofKey: $0.name, in: $0.database) }
+        return lost.map { Databases.name(ofKey: $0.name, in: $0.database) }
     }
+}
 
-    static func name(ofKey key: [UInt8], in database: UInt8) -> String {
-        "database \(database), key \(quoted(key))"
+extension Databases {
+    static func name(ofKey key: [UInt8], in position: UInt8) -> String {
+        "database \(position == staging ? stagingNumber : position), key \(quoted(key))"
     }
 
     /// As redis-cli reads and prints a key.
@@ -49,7 +46,7 @@ extension Entry {
         guard let tree else { return !isEvictable || cell.address.map(files.isReadable) ?? true }
         guard tree.isRootReadable(from: files) else { return false }
         guard tree.secondary?.isRootReadable(from: files) == false else { return true }
-        guard tree.type == .sortedSet, let index = ScoreIndex.build(of: tree.root) else {
+        guard tree.type.layout == .scores, let index = ScoreIndex.build(of: tree.root) else {
             return false
         }
         tree.replaceSecondary(with: PackedTree(root: index, secondary: nil))

@@ -5,7 +5,7 @@ internal import Raft
 /// Owns the decision which values of a store are in memory. It is not part of the state.
 ///
 /// Commands do not know about it: they read ``Entry/value`` and ``Elements``, which call ``load(_:)`` for what is cold. To keep
-/// that from blocking, each command is first *probed*: see ``ValuePlan``.
+/// that from blocking, each command is first *probed*: see ``LoadPlan``.
 ///
 /// Eviction uses CLOCK with a counter of uses (GCLOCK). It invalidates pointers into values, so it runs only between commands,
 /// and between their slices: see ``PinnedValues``.
@@ -46,7 +46,7 @@ internal import Raft
     var damagedCollections: Set<[UInt8]> = []
     /// See ``FirstKey``.
     var shortensFirstKeys: Bool
-    /// See ``emptyHashPage()``. A strong reference would keep the allocator alive.
+    /// See ``emptyPage(of:)``. A strong reference would keep the allocator alive.
     private weak var emptyHash: TreeNode?
     /// All runs, cold or not.
     private var runs: [Unmanaged<StoredRun>] = unsafe []
@@ -83,7 +83,7 @@ internal import Raft
         loadBytes = isTiny ? 16 << 10 : min(16 << 20, max(1 << 20, files.budget.bytes / 64))
         commandBytes = isTiny ? loadBytes : 4 * loadBytes
         leases = LeaseTable(limit: loadBytes)
-        shortensFirstKeys = files.restoredVersion >= KVStore.selfHealingVersion
+        shortensFirstKeys = files.restoredVersion >= StoreFeature.selfHealing.version
     }
 
     /// The memory for sorting the members of a sorted set during a restore.
@@ -133,9 +133,11 @@ internal import Raft
     }
 
     /// The root that all hashes share whose fields all have a TTL. Its only owner may have changed the last one in place.
-    func emptyHashPage() -> TreeNode {
-        if let emptyHash, emptyHash.extent.count == 0, emptyHash.isPage { return emptyHash }
-        let page: TreeNode = TreeNode(.hash, in: allocator)
+    func emptyPage(of type: DataType) -> TreeNode {
+        if let emptyHash, emptyHash.type == type, emptyHash.extent.count == 0, emptyHash.isPage {
+            return emptyHash
+        }
+        let page: TreeNode = TreeNode(type, in: allocator)
         emptyHash = page
         return page
     }

@@ -191,7 +191,7 @@ internal import Raft
         let value: ByteView = unsafe ByteView(
             UnsafeRawPointer(target + Self.headerBytes), count: entry.valueLength)
         unsafe entry.header.pointee[.isUnsorted] =
-            entry.type == .hash && !Elements(.hash, page: value).isSortedByHash
+            entry.type.layout == .fields && !Elements(entry.type, page: value).isSortedByHash
         let stored: ValueAddress = cache.files.append {
             unsafe $0.bytes.append(contentsOf: value.buffer)
         }

@@ -24,10 +24,10 @@ struct ValueCompaction {
             guard Self.move(cache.run(at: runCount - 1), cache) else { return false }
             (runCount, left) = (runCount - 1, left - 1)
         }
-        while database < max(1, store.databases.count) {
+        while database < store.databases.positions.count {
             var (next, isWaiting): (KeyPlace?, Bool) = (nil, false)
-            store.withDatabase(database) { [place] store in
-                store.shards[place.shard].visit(from: place) { its, entry in
+            store.databases.read(database) { [place] keyspace in
+                keyspace.shards[place.shard].visit(from: place) { its, entry in
                     isWaiting =
                         left > 0 && entry.isEvictable && !Self.move(.value(entry.cell), cache)
                     // Keys at the same place come together, so that the cursor advances.

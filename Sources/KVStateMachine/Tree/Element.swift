@@ -2,13 +2,13 @@
 
 /// One thing of a collection, as it lies in a page: one or two runs of bytes, each behind its length.
 ///
-/// | | first run | second run |
+/// | ``ElementLayout`` | first run | second run |
 /// | --- | --- | --- |
-/// | list | the value | |
-/// | set | a hash in 4 bytes, the member | |
-/// | hash | a hash in 4 bytes, the field | the value |
-/// | sorted set | the score, see ``ElementKey/init(score:_:)`` | the member |
-/// | stream | what it is, see ``StreamElement`` | what belongs to it |
+/// | sequence | the value | |
+/// | names | a hash in 4 bytes, the member | |
+/// | fields | a hash in 4 bytes, the field | the value |
+/// | scores | the score, see ``ElementKey/init(score:_:)`` | the member |
+/// | ordered pairs | the name, such as a ``StreamElement`` | the value |
 ///
 /// A length has one byte, or is 255 and four more. Where things have no place of their own, the order of their bytes
 /// is that of the elements: what a client sees in which order follows from what there is, not from how it came there.
@@ -25,8 +25,8 @@ struct Element {
     var score: Double { ElementKey.score(ofOrdered: value.leadingWord) }
 
     /// What it has its place by, but in a list.
-    func key(_ type: KVType) -> ElementKey {
-        type == .sortedSet ? ElementKey(score: value.leadingWord, name) : type.key(of: name)
+    func key(_ type: DataType) -> ElementKey {
+        type.layout == .scores ? ElementKey(score: value.leadingWord, name) : type.key(of: name)
     }
 
     /// The hash that a member of a set or a field has its place by.
@@ -37,15 +37,15 @@ struct Element {
     static let hashBytes = 4
 }
 
-extension KVType {
+extension DataType {
     /// Whether each element has a second run of bytes.
     @inline(__always)
-    var hasPairs: Bool { self == .hash || self == .sortedSet || self == .stream }
+    var hasPairs: Bool { layout == .fields || layout == .scores || layout == .orderedPairs }
 
     /// What an element of that name has its place by, but in a list or a sorted set.
     @inline(__always)
     func key(of name: ByteView) -> ElementKey {
-        self == .stream ? ElementKey(inOrder: name) : ElementKey(name)
+        layout == .orderedPairs ? ElementKey(inOrder: name) : ElementKey(name)
     }
 }
 
@@ -66,54 +66,55 @@ extension ByteView {
 
     /// Where the element ends that begins at an offset.
     @inline(__always)
-    func endOfElement(at offset: Int, _ type: KVType) -> Int {
+    func endOfElement(at offset: Int, _ type: DataType) -> Int {
         let end = run(at: offset).upperBound
         return type.hasPairs ? run(at: end).upperBound : end
     }
 
     /// The element that begins at an offset.
-    func element(at offset: Int, _ type: KVType) -> Element {
+    func element(at offset: Int, _ type: DataType) -> Element {
         assert(WorkProbe.note())
         let first = run(at: offset)
         let hashless =
             min(first.lowerBound + Element.hashBytes, first.upperBound)..<first.upperBound
-        switch type {
-        case .list:
+        switch type.layout {
+        case .sequence:
             return Element(
                 name: self[first], value: .empty, bytes: self[offset..<first.upperBound])
-        case .set:
+        case .names:
             return Element(
                 name: self[hashless], value: .empty, bytes: self[offset..<first.upperBound])
-        case .hash:
+        case .fields:
             let second = run(at: first.upperBound)
             return Element(
                 name: self[hashless], value: self[second], bytes: self[offset..<second.upperBound])
-        case .sortedSet:
+        case .scores:
             let second = run(at: first.upperBound)
             return Element(
                 name: self[second], value: self[first], bytes: self[offset..<second.upperBound])
-        case .stream:
+        case .orderedPairs:
             let second = run(at: first.upperBound)
             return Element(
                 name: self[first], value: self[second], bytes: self[offset..<second.upperBound])
-        case .none, .string: preconditionFailure("an element of type '\(type.name)'")
+        case .bytes: preconditionFailure("an element of a string")
         }
     }
 
     /// Whether the element that begins at an offset comes before a key.
     @inline(__always)
-    func hasElement(at offset: Int, _ type: KVType, before key: ElementKey) -> Bool {
+    func hasElement(at offset: Int, _ type: DataType, before key: ElementKey) -> Bool {
         let first = run(at: offset)
         var word = paddedWord(at: first.lowerBound).byteSwapped
         // What follows the run does not count.
         if first.count < 8 { word &= ~(UInt64.max >> UInt64(8 * first.count)) }
         if word != key.word { return word < key.word }
-        return (type == .stream ? self[first] : element(at: offset, type).name) < key.name
+        return (type.layout == .orderedPairs ? self[first] : element(at: offset, type).name)
+            < key.name
     }
 
     /// The first element that does not come before a key.
     /// - Returns: How many there are before it, and where it begins; the page's end if all come before.
-    func search(_ key: ElementKey, _ type: KVType) -> (place: Int, offset: Int) {
+    func search(_ key: ElementKey, _ type: DataType) -> (place: Int, offset: Int) {
         var (place, offset) = (0, 0)
         while true {
             let (passed, next) = skip(from: offset, type, before: key.word)
@@ -130,7 +131,7 @@ extension ByteView {
     /// - Returns: How many, and where the next element begins.
     @inline(__always)
     private func skip(
-        from start: Int, _ type: KVType, before word: UInt64
+        from start: Int, _ type: DataType, before word: UInt64
     ) -> (passed: Int, offset: Int) {
         let bytes = unsafe buffer
         let hasPairs = type.hasPairs
@@ -158,7 +159,7 @@ extension ByteView {
     }
 
     /// Where the element at a place begins; the page's end if there are no more.
-    func offset(ofElement place: Int, _ type: KVType) -> Int {
+    func offset(ofElement place: Int, _ type: DataType) -> Int {
         let bytes = unsafe buffer
         let hasPairs = type.hasPairs
         var offset = 0
@@ -245,16 +246,16 @@ struct ElementKey {
     /// - Parameter value: What belongs to the name in a hash or a stream.
     @inline(__always)
     func withElement<Result>(
-        _ type: KVType, _ value: ByteView = .empty, _ body: (ByteView) -> Result
+        _ type: DataType, _ value: ByteView = .empty, _ body: (ByteView) -> Result
     ) -> Result {
-        switch type {
-        case .list: return Self.join(0, 0, name, nil, body)
-        case .set: return Self.join(word, Element.hashBytes, name, nil, body)
-        case .hash: return Self.join(word, Element.hashBytes, name, value, body)
-        case .sortedSet:
+        switch type.layout {
+        case .sequence: return Self.join(0, 0, name, nil, body)
+        case .names: return Self.join(word, Element.hashBytes, name, nil, body)
+        case .fields: return Self.join(word, Element.hashBytes, name, value, body)
+        case .scores:
             return Self.join(word, Self.keptBytes(ofOrdered: word), .empty, name, body)
-        case .stream: return Self.join(0, 0, name, value, body)
-        case .none, .string: preconditionFailure("an element of type '\(type.name)'")
+        case .orderedPairs: return Self.join(0, 0, name, value, body)
+        case .bytes: preconditionFailure("an element of a string")
         }
     }
 

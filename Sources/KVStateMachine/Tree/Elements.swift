@@ -4,7 +4,7 @@
 ///
 /// What it gives lies where the collection has it, and is good until the store changes.
 struct Elements {
-    let type: KVType
+    let type: DataType
     /// All of a small collection, which has no nodes.
     private let page: ByteView
     let root: TreeNode?
@@ -12,7 +12,7 @@ struct Elements {
     let secondary: TreeNode?
 
     /// The elements of a page.
-    init(_ type: KVType, page: ByteView) {
+    init(_ type: DataType, page: ByteView) {
         self.type = type
         self.page = page
         root = nil
@@ -56,7 +56,7 @@ struct Elements {
     /// The fields of a hash that have a TTL; nil if there are none.
     @inline(__always)
     var expiringFields: ExpiringFields? {
-        guard let secondary, type == .hash else { return nil }
+        guard let secondary, type.layout == .fields else { return nil }
         return ExpiringFields(Elements(secondary, secondary: nil))
     }
 
@@ -134,7 +134,7 @@ extension Elements {
     }
 
     private func matching(_ element: Element, _ key: ElementKey) -> Element? {
-        let isOther = type == .sortedSet && element.value.leadingWord != key.word
+        let isOther = type.layout == .scores && element.value.leadingWord != key.word
         return !isOther && element.name == key.name ? element : nil
     }
 
@@ -142,7 +142,7 @@ extension Elements {
     /// - Complexity: O(log n), or O(n) for a small hash.
     func find(_ name: ByteView) -> Element? {
         let key: ElementKey = type.key(of: name)
-        guard type == .hash, isSmallHash else { return search(key).found }
+        guard type.layout == .fields, isSmallHash else { return search(key).found }
         assert(WorkProbe.note())
         var index: Int = 0
         guard let root else { return page.findField(key, index: &index) }
@@ -165,7 +165,7 @@ extension Elements {
 
     /// The elements in the order of their names' hashes, if they are more than a page.
     var byHash: Elements? {
-        if type == .sortedSet { return secondary.map { Elements($0, secondary: nil) } }
+        if type.layout == .scores { return secondary.map { Elements($0, secondary: nil) } }
         return root == nil ? nil : self
     }
 }
@@ -222,7 +222,7 @@ extension Elements {
     }
 
     private static func visit(
-        _ places: Range<Int>, of page: ByteView, _ type: KVType, _ isReversed: Bool,
+        _ places: Range<Int>, of page: ByteView, _ type: DataType, _ isReversed: Bool,
         _ body: (Element) -> Bool
     ) -> Bool {
         var offset = page.offset(ofElement: places.lowerBound, type)
@@ -248,6 +248,20 @@ extension Elements {
         }
         return true
     }
+
+    /// Whether there are at most so many elements, and all satisfy a condition.
+    func areFew(atMost limit: Int, _ condition: (Element) -> Bool) -> Bool {
+        var (count, holds): (Int, Bool) = (0, true)
+        visit { element in
+            count += 1
+            holds = count <= limit && condition(element)
+            return holds
+        }
+        return holds
+    }
+
+    /// Whether Redis 7.0 would keep the elements in a listpack.
+    var fitListpack: Bool { areFew(atMost: 128) { $0.name.count <= 64 && $0.value.count <= 64 } }
 
     /// Visits all pages.
     func visitPages(_ body: (ByteView) -> Void) { visitBytes(0..<byteCount, body) }

@@ -18,18 +18,18 @@ struct Extent: BitwiseCopyable, Equatable {
     init() {}
 
     /// One element.
-    init(_ element: ByteView, _ type: KVType) {
+    init(_ element: ByteView, _ type: DataType) {
         count = 1
         bytes = element.count
         digest = ValueDigest.folded(
             ValueDigest(element).rawValue ^ 0x1D8E_4E27_C47D_124F,
             UInt64(element.count) ^ 0xEB44_ACCA_B455_D165)
-        power = type == .list ? Self.factor : 1
+        power = type.layout == .sequence ? Self.factor : 1
     }
 
     /// A page.
     /// - Complexity: O(bytes).
-    init(page: ByteView, _ type: KVType) {
+    init(page: ByteView, _ type: DataType) {
         self.init()
         var offset = 0
         while offset < page.count {
@@ -41,7 +41,7 @@ struct Extent: BitwiseCopyable, Equatable {
 
     /// A page whose digest is known: see ``digest(_:)``.
     /// - Complexity: O(elements).
-    init(page: ByteView, _ type: KVType, digest: ValueDigest) {
+    init(page: ByteView, _ type: DataType, digest: ValueDigest) {
         self.init()
         bytes = page.count
         self.digest = digest.rawValue &- Self.mark(of: type)
@@ -49,17 +49,17 @@ struct Extent: BitwiseCopyable, Equatable {
         while offset < page.count {
             offset = page.endOfElement(at: offset, type)
             count += 1
-            if type == .list { power &*= Self.factor }
+            if type.layout == .sequence { power &*= Self.factor }
         }
     }
 
     /// The digest of a whole collection, which says of what type it is, too.
-    func digest(_ type: KVType) -> ValueDigest {
+    func digest(_ type: DataType) -> ValueDigest {
         ValueDigest(rawValue: digest &+ Self.mark(of: type))
     }
 
-    private static func mark(of type: KVType) -> UInt64 {
-        UInt64(type.rawValue) &* 0xA24B_AED4_963E_E407
+    private static func mark(of type: DataType) -> UInt64 {
+        UInt64(type.number) &* 0xA24B_AED4_963E_E407
     }
 
     /// Both, one after the other.

@@ -12,9 +12,9 @@ extension PackedTree {
             return byteCount
         }
         precondition(elements.recount == root.extent, "a collection is not what it is summed up as")
-        if type != .hash || !isSmallHash { elements.checkOrder() }
+        if type.layout != .fields || !isSmallHash { elements.checkOrder() }
         root.checkBranches()
-        if type == .hash {
+        if type.layout == .fields {
             precondition(elements.isValidHash, "a hash has duplicate or inconsistent fields")
             secondary?.elements.checkOrder()
             secondary?.root.checkBranches()
@@ -31,7 +31,7 @@ extension PackedTree {
             }
         } else {
             precondition(
-                type != .sortedSet, "\(count) members of a large sorted set without an index")
+                type.layout != .scores, "\(count) members of a large sorted set without an index")
         }
         return byteCount
     }
@@ -39,7 +39,7 @@ extension PackedTree {
 
 extension Elements {
     fileprivate func checkOrder() {
-        guard type != .list else { return }
+        guard type.layout != .sequence else { return }
         var last: ElementKey?
         visit { element in
             let key = element.key(type)

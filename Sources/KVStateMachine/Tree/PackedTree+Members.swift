@@ -10,7 +10,7 @@ extension PackedTree {
     func put(_ name: ByteView, _ value: ByteView = .empty) -> Bool {
         let key = type.key(of: name)
         let (place, old) = elements.search(key)
-        if old != nil, type == .set { return false }
+        if old != nil, type.layout == .names { return false }
         key.withElement(type, value) { write($0, at: place, replacing: old?.bytes.count) }
         return old == nil
     }
@@ -28,7 +28,7 @@ extension PackedTree {
     /// - Complexity: O(log n); for a sorted set with one page, O(n).
     @discardableResult
     func remove(_ name: ByteView) -> Bool {
-        guard type == .sortedSet else {
+        guard type.layout == .scores else {
             let (place, found) = elements.search(type.key(of: name))
             if found != nil { remove(at: place) }
             return found != nil
@@ -62,7 +62,7 @@ extension PackedTree {
         if let secondary {
             key.withScore { _ = secondary.put(name, $0) }
         } else if !isSmall {
-            let secondary = PackedTree(.hash, in: allocator)
+            let secondary = PackedTree(.nameIndex, in: allocator)
             elements.visit {
                 secondary.put($0.name, $0.value)
                 return true

@@ -6,7 +6,7 @@ extension PackedTree {
     /// Reads a collection from a snapshot, and builds its tree bottom-up.
     /// - Throws: If the bytes are not valid elements in their order.
     convenience init(
-        restoring reader: inout ByteReader, _ type: KVType, in allocator: SlabAllocator
+        restoring reader: inout ByteReader, _ type: DataType, in allocator: SlabAllocator
     ) throws(DecodingFailure) {
         let start = reader.position
         let count = try reader.read(UInt64.self)
@@ -18,7 +18,7 @@ extension PackedTree {
         guard let root = loader.load(range, from: reader) else {
             throw DecodingFailure("elements of a \(type.name) in their order", at: start)
         }
-        guard type == .sortedSet else {
+        guard type.layout == .scores else {
             self.init(root: root, secondary: nil)
             return
         }
@@ -39,11 +39,13 @@ extension PackedTree {
     /// - Returns: The root, or nil if a name occurs twice.
     private static func buildScoreIndex(of root: TreeNode) -> TreeNode? {
         typealias Member = (word: UInt64, bytes: ByteView)
-        func name(_ member: Member) -> ByteView { member.bytes.element(at: 0, .sortedSet).name }
+        let type: DataType = root.type
+        func name(_ member: Member) -> ByteView { member.bytes.element(at: 0, type).name }
         let count = root.extent.count
         let rangeBits = count > 4096 ? 3 : 0
         var builder = TreeBuilder(
-            .hash, byteCount: root.extent.bytes + count * Element.hashBytes, in: root.allocator)
+            .nameIndex, byteCount: root.extent.bytes + count * Element.hashBytes, in: root.allocator
+        )
         var members: [Member] = []
         members.reserveCapacity((count + count / 16) >> rangeBits)
         for range in 0..<UInt64(1) << rangeBits {
@@ -56,13 +58,15 @@ extension PackedTree {
             members.sort { $0.word != $1.word ? $0.word < $1.word : name($0) < name($1) }
             for index in members.indices {
                 if index + 8 < members.count { members[index + 8].bytes.prefetch() }
-                let element = members[index].bytes.element(at: 0, .sortedSet)
+                let element = members[index].bytes.element(at: 0, type)
                 if index > 0, members[index - 1].word == members[index].word,
                     name(members[index - 1]) == element.name
                 {
                     return nil
                 }
-                ElementKey(element.name).withElement(.hash, element.value) { builder.append($0) }
+                ElementKey(element.name).withElement(.nameIndex, element.value) {
+                    builder.append($0)
+                }
             }
         }
         return builder.finish()
@@ -74,8 +78,9 @@ struct ElementLoader {
     /// What is checked besides the lengths.
     enum Checks { case all, order, contents }
 
-    private let type: KVType
+    private let type: DataType
     private let checks: Checks
+    private let isValid: (@Sendable (Element) -> Bool)?
     private let allocator: SlabAllocator
     private var builder: TreeBuilder
     /// The bytes at the start of the next chunk that repeat the last loaded element, for the order check.
@@ -85,9 +90,10 @@ struct ElementLoader {
     /// More than an element with a name and a value of the largest size.
     private static let largestChunkBytes = 2 * KVStore.maximumValueBytes
 
-    init(_ type: KVType, byteCount: Int, checks: Checks = .all, in allocator: SlabAllocator) {
+    init(_ type: DataType, byteCount: Int, checks: Checks = .all, in allocator: SlabAllocator) {
         self.type = type
         self.checks = checks
+        isValid = checks == .order ? nil : type.descriptor.isValid
         self.allocator = allocator
         builder = TreeBuilder(type, byteCount: byteCount, in: allocator)
     }
@@ -120,8 +126,8 @@ struct ElementLoader {
             let checked: Element? =
                 checks == .order
                 ? chunk.element(at: offset, type) : chunk.soundElement(at: offset, type)
-            guard let element = checked else { return nil }
-            if type != .list, checks != .contents {
+            guard let element = checked, isValid?(element) ?? true else { return nil }
+            if type.layout != .sequence, checks != .contents {
                 let key = element.key(type)
                 if let last,
                     last.word > key.word || last.word == key.word && !(last.name < key.name)
@@ -140,27 +146,29 @@ struct ElementLoader {
 
 extension ByteView {
     /// Whether the lengths at an offset describe an element that ends within these bytes.
-    func hasWholeElement(at offset: Int, _ type: KVType) -> Bool {
+    func hasWholeElement(at offset: Int, _ type: DataType) -> Bool {
         guard let first = soundRun(at: offset) else { return false }
         return !type.hasPairs || soundRun(at: first.upperBound) != nil
     }
 
     /// The whole element that begins at an offset, if it is valid.
-    fileprivate func soundElement(at offset: Int, _ type: KVType) -> Element? {
+    fileprivate func soundElement(at offset: Int, _ type: DataType) -> Element? {
         let first = run(at: offset)
-        if type == .set || type == .hash, first.count < Element.hashBytes { return nil }
+        if type.layout == .names || type.layout == .fields, first.count < Element.hashBytes {
+            return nil
+        }
         let element = element(at: offset, type)
         // There is one way to write it.
         let isRight =
-            switch type {
-            case .list: true
-            case .set, .hash: element.hash == ElementKey.hash(of: element.name)
-            case .sortedSet:
+            switch type.layout {
+            case .sequence: true
+            case .names, .fields: element.hash == ElementKey.hash(of: element.name)
+            case .scores:
                 first.count <= 8 && !element.score.isNaN
                     && ElementKey(score: ElementKey.ordered(element.score), element.name)
                         .withElement(type) { $0 == element.bytes }
-            case .stream: element.isSoundInStream
-            case .none, .string: false
+            case .orderedPairs: true
+            case .bytes: false
             }
         return isRight ? element : nil
     }

@@ -22,7 +22,7 @@ final class PackedTree {
     var isUnsortedHash: Bool?
 
     /// Creates an empty collection.
-    init(_ type: KVType, in allocator: SlabAllocator) { root = TreeNode(type, in: allocator) }
+    init(_ type: DataType, in allocator: SlabAllocator) { root = TreeNode(type, in: allocator) }
 
     /// Takes over finished trees.
     init(root: TreeNode, secondary: PackedTree?) {
@@ -31,7 +31,7 @@ final class PackedTree {
     }
 
     /// Opens a small collection, as it lies in its entry.
-    init(_ type: KVType, page: ByteView, digest: ValueDigest, in allocator: SlabAllocator) {
+    init(_ type: DataType, page: ByteView, digest: ValueDigest, in allocator: SlabAllocator) {
         root = TreeNode(
             type, page: page, Extent(page: page, type, digest: digest), room: 128, in: allocator)
     }
@@ -45,11 +45,11 @@ final class PackedTree {
         isUnsortedHash = other.isUnsortedHash
     }
 
-    var type: KVType { root.type }
+    var type: DataType { root.type }
     var allocator: SlabAllocator { root.allocator }
     var count: Int { root.extent.count }
     var isEmpty: Bool { count == 0 && !hasExpiringFields }
-    var hasExpiringFields: Bool { secondary != nil && type == .hash }
+    var hasExpiringFields: Bool { secondary != nil && type.layout == .fields }
 
     /// Bytes of all elements, including those of the secondary tree.
     var byteCount: Int { root.extent.bytes + (secondary?.root.extent.bytes ?? 0) }
@@ -102,7 +102,7 @@ extension PackedTree {
         let (index, start, _) = node.branch(holding: place - 1)
         let more = node.change(index, &copied) { below, copied in
             below.isPage
-                ? below.insert(element, its, at: place - start, most: below.type.pageBytes)
+                ? below.insert(element, its, at: place - start, most: below.type.layout.pageBytes)
                 : insert(element, its, at: place - start, in: below, &copied)
         }
         guard more.isEmpty else { return node.insert(more, behind: index) }
@@ -218,7 +218,7 @@ extension PackedTree {
 
     /// Changes the tree of a hash's ``ExpiringFields``, which exists only while it has elements.
     func changeSecondary(_ body: (PackedTree) -> Void) {
-        let tree: PackedTree = secondary ?? PackedTree(.stream, in: allocator)
+        let tree: PackedTree = secondary ?? PackedTree(.orderedIndex, in: allocator)
         body(tree)
         if tree.isEmpty { removed += tree.takeRemoved() }
         secondary = tree.isEmpty ? nil : tree
@@ -268,14 +268,14 @@ extension PackedTree {
     /// Puts a root that is a page into a run, and notes what a snapshot has to know without the pages.
     func prepareForEviction() {
         guard !isSmall else { return }
-        if type == .hash { isUnsortedHash = !elements.isSortedByHash }
+        if type.layout == .fields { isUnsortedHash = !elements.isSortedByHash }
         prepareRoot()
         secondary?.prepareRoot()
     }
 
     private func prepareRoot() {
-        if count == 0, type == .hash, let cache = allocator.cache {
-            return root = cache.emptyHashPage()
+        if count == 0, type.layout == .fields, let cache = allocator.cache {
+            return root = cache.emptyPage(of: type)
         }
         if root.isPage, count > 0 {
             root = TreeNode(type, above: [TreeNode.Branch(root)], in: allocator)

@@ -26,7 +26,7 @@ extension TreeNode {
         var isCurrent: Bool {
             let now = node.summary
             guard word == now.word, extent == now.extent else { return false }
-            return unsafe node.type != .stream || node.allocator.isTiered
+            return unsafe node.type.layout != .orderedPairs || node.allocator.isTiered
                 || contents.buffer.baseAddress == now.contents.buffer.baseAddress
         }
 
@@ -60,27 +60,14 @@ extension TreeNode {
 
     @inline(__always)
     fileprivate var summary: (word: UInt64, extent: Extent, contents: ByteView) {
-        guard type != .list else { return (0, extent, page) }
+        guard type.layout != .sequence else { return (0, extent, page) }
         guard !branches.isEmpty else {
             let page: ByteView = run?.firstKey.view ?? page
             return (page.count > 0 ? page[page.run(at: 0)].leadingWord : 0, extent, page)
         }
-        guard type != .stream else { return (branches[0].word, extent, branches[0].contents) }
-        return unsafe (branches[0].word, extent, branches.withUnsafeBytes { unsafe ByteView($0) })
-    }
-}
-
-extension KVType {
-    /// The size limit of a page in a tree, unless the page has only one element.
-    ///
-    /// Larger pages need fewer nodes, but a search scans half a page on average. Lists are not searched by key, and sets and
-    /// hashes have the cheapest comparisons.
-    @inline(__always)
-    var pageBytes: Int {
-        switch self {
-        case .list: 2048
-        case .set, .hash: 1536
-        case .sortedSet, .stream, .none, .string: 1024
+        guard type.layout != .orderedPairs else {
+            return (branches[0].word, extent, branches[0].contents)
         }
+        return unsafe (branches[0].word, extent, branches.withUnsafeBytes { unsafe ByteView($0) })
     }
 }

@@ -12,8 +12,8 @@ struct TreeBuilder {
     private let maximumRunBytes: Int
 
     /// - Parameter byteCount: The size of all elements together.
-    init(_ type: KVType, byteCount: Int, in allocator: SlabAllocator) {
-        pageBytes = byteCount <= TreeNode.lonePageBytes ? byteCount : type.pageBytes
+    init(_ type: DataType, byteCount: Int, in allocator: SlabAllocator) {
+        pageBytes = byteCount <= TreeNode.lonePageBytes ? byteCount : type.layout.pageBytes
         page = TreeNode(type, capacity: pageBytes, in: allocator)
         maximumRunBytes = allocator.cache.map { $0.runBytes / 2 } ?? .max
     }

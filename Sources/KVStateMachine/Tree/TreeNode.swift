@@ -7,7 +7,7 @@ internal import Raft
 /// A capture, a copy of the key or somebody who reads may have the same node: then it must not change, and who would
 /// change it takes a ``copy()``.
 @safe final class TreeNode {
-    /// The size limit of a page that holds a whole collection. See ``KVType/pageBytes`` for other pages.
+    /// The size limit of a page that holds a whole collection. See ``ElementLayout/pageBytes`` for other pages.
     static let lonePageBytes = 2048
     /// The most nodes below one.
     static let fanout = 32
@@ -15,7 +15,7 @@ internal import Raft
     /// The heap memory of a node, with the branch that leads to it.
     static let overheadBytes = 112 + MemoryLayout<Branch>.stride
 
-    // In this order the properties take 93 bytes, which fit a malloc chunk of 112.
+    // In this order the properties take 94 bytes, which fit a malloc chunk of 112.
     let allocator: SlabAllocator
     /// In a store with a ``ValueCache``, set for each node directly above pages. Call ``use()`` before you look below it.
     @safe @exclusivity(unchecked) private(set) var run: StoredRun?
@@ -26,10 +26,10 @@ internal import Raft
     @safe @exclusivity(unchecked) private var buffer = PageBuffer()
     /// An element a little before the one that was changed last, and where it begins: from its end a page can't be read.
     @safe @exclusivity(unchecked) private var bookmark: (place: UInt16, offset: UInt16) = (0, 0)
-    let type: KVType
+    let type: DataType
 
     /// Creates an empty page.
-    init(_ type: KVType, capacity: Int = 0, in allocator: SlabAllocator) {
+    init(_ type: DataType, capacity: Int = 0, in allocator: SlabAllocator) {
         self.type = type
         self.allocator = allocator
         allocator.nodeBytes &+= Self.overheadBytes
@@ -41,7 +41,8 @@ internal import Raft
     ///   - extent: What its elements amount to.
     ///   - room: How many bytes more it takes without moving.
     convenience init(
-        _ type: KVType, page: ByteView, _ extent: Extent, room: Int = 0, in allocator: SlabAllocator
+        _ type: DataType, page: ByteView, _ extent: Extent, room: Int = 0,
+        in allocator: SlabAllocator
     ) {
         self.init(type, capacity: page.count + room, in: allocator)
         splice(0..<0, page)
@@ -50,7 +51,7 @@ internal import Raft
 
     /// Creates a node above others.
     convenience init(
-        _ type: KVType, above branches: ArraySlice<Branch>, in allocator: SlabAllocator
+        _ type: DataType, above branches: ArraySlice<Branch>, in allocator: SlabAllocator
     ) {
         self.init(type, in: allocator)
         self.branches = Branch.joined(branches)
@@ -62,7 +63,7 @@ internal import Raft
 
     /// Creates a run that is cold. It takes over one reference to the address.
     convenience init(
-        _ type: KVType, _ extent: Extent, at address: ValueAddress, firstKey: [UInt8],
+        _ type: DataType, _ extent: Extent, at address: ValueAddress, firstKey: [UInt8],
         in cache: ValueCache
     ) {
         self.init(type, in: cache.allocator)
@@ -189,7 +190,7 @@ extension TreeNode {
 
     /// Whether it has no more than the smaller of two nodes that are put together.
     var isSparse: Bool {
-        isPage ? used <= type.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
+        isPage ? used <= type.layout.pageBytes * 3 / 8 : branches.count <= Self.fanout * 3 / 8
     }
 
     /// Has what has become small on either side of an index join its neighbours.
@@ -208,7 +209,7 @@ extension TreeNode {
             arePages
             ? branches[index].extent.bytes + branches[index + 1].extent.bytes
             : branches[index].node.branches.count + branches[index + 1].node.branches.count
-        guard size <= (arePages ? type.pageBytes : Self.fanout) * 3 / 4 else { return }
+        guard size <= (arePages ? type.layout.pageBytes : Self.fanout) * 3 / 4 else { return }
         if !arePages, branches[index].node.run?.canJoin(branches[index + 1].node) == false {
             return
         }
@@ -258,11 +259,11 @@ extension TreeNode {
                 return [TreeNode(type, page: element, its, in: allocator)]
             }
             // An element that is long has a page of its own sooner or later.
-            let isLong = element.count > type.pageBytes / 4
+            let isLong = element.count > type.layout.pageBytes / 4
             // A stream appends to several runs of elements. Cutting at the end of a run lets it fill its pages.
-            let half = type == .stream ? max(middle, place) : middle
+            let half = type.layout == .orderedPairs ? max(middle, place) : middle
             let next = cut(at: isLong || place == 0 ? place : half)
-            let most = type.pageBytes
+            let most = type.layout.pageBytes
             if place <= extent.count { return insert(element, its, at: place, most: most) + [next] }
             return [next] + next.insert(element, its, at: place - extent.count, most: most)
         }
@@ -360,6 +361,6 @@ extension TreeNode {
     private func splice(_ range: Range<Int>, _ bytes: ByteView) {
         assert(WorkProbe.note(bytes: bytes.count))
         if range.lowerBound < bookmark.offset { bookmark = (0, 0) }
-        buffer.replace(range, with: bytes, limit: type.pageBytes, in: allocator)
+        buffer.replace(range, with: bytes, limit: type.layout.pageBytes, in: allocator)
     }
 }

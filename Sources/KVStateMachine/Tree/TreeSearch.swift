@@ -68,7 +68,7 @@ extension TreeNode {
             if isBefore {
                 if allocator.isTiered { branches[middle].node.loadFirstKey(toCompareWith: key) }
                 let first =
-                    type == .stream && !allocator.isTiered
+                    type.layout == .orderedPairs && !allocator.isTiered
                     ? branches[middle].contents : branches[middle].node.firstKey
                 isBefore = first.hasElement(at: 0, type, before: key)
             }

@@ -33,7 +33,7 @@ extension Semantics {
     ///
     /// Not for what a script returns: that text is the user's.
     func worded(_ reply: KVReply) -> KVReply {
-        guard isLegacy, case .error(let error) = reply,
+        guard lacks(.plainErrorTexts), case .error(let error) = reply,
             let wording = KVError.legacyWordings.first(where: { $0.current == error })
         else { return reply }
         return .error(KVError(wording.legacy))

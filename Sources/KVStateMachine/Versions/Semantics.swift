@@ -2,25 +2,28 @@
 
 internal import Raft
 
-/// Which rules a command follows: the current ones, or those of an earlier machine version.
+/// The rules that a command follows: those of the machine version under which it is applied.
 ///
-/// Machine version 9 corrects some replies and charges commands for the bytes that they handle. Charges are replicated
-/// behaviour, because they decide where a script runs out of steps. So a command that is applied under an earlier version must
-/// take exactly as many steps as it always did. Where a command pauses does not matter, only its total.
+/// Charges are replicated behavior, because they decide where a script runs out of steps. So a command that is applied under an
+/// earlier version must take exactly as many steps as it always did. Where a command pauses does not matter, only its total.
 struct Semantics {
-    /// True for a command that is applied under a machine version before 9.
-    let isLegacy: Bool
-    /// True from machine version 11 on, where commands have the options and replies of Redis 8.8.
-    let isRedis8: Bool
+    fileprivate let version: UInt32
 
     /// The rules of the newest machine version.
-    static var current: Semantics { Semantics(isLegacy: false, isRedis8: true) }
+    @inline(__always)
+    static var current: Semantics { Semantics(version: .max) }
+
+    @inline(__always)
+    func has(_ feature: StoreFeature) -> Bool { version >= feature.versionNumber }
+
+    @inline(__always)
+    func lacks(_ feature: StoreFeature) -> Bool { !has(feature) }
 
     /// How many bytes are hashed, compared or copied in one step.
     static let bytesPerStep = 1024
 
     /// The steps that it takes to handle bytes, in addition to those for the element that holds them.
-    func steps(forBytes count: Int) -> Int { isLegacy ? 0 : count / Self.bytesPerStep }
+    func steps(forBytes count: Int) -> Int { has(.boundedWork) ? count / Self.bytesPerStep : 0 }
 
     /// Chooses the next elements to work on: fewer than `count` if they are long, but at least one.
     /// - Parameter steps: The budget for their bytes.
@@ -33,7 +36,7 @@ struct Semantics {
         while true {
             let first = end == .first ? places.lowerBound : places.upperBound - count
             let slice = first..<first + count
-            guard !isLegacy else { return (slice, 0) }
+            guard has(.boundedWork) else { return (slice, 0) }
             let cost = self.steps(forBytes: elements.byteCount(of: slice))
             if cost <= steps || count <= 1 { return (slice, cost) }
             count /= 2
@@ -41,34 +44,15 @@ struct Semantics {
     }
 }
 
-extension KVStore {
-    /// The rules for commands in the log.
+extension Semantics {
     @inline(__always)
-    var semantics: Semantics {
-        Semantics(
-            isLegacy: version < Self.boundedWorkVersion, isRedis8: version >= Self.redis8Version)
-    }
-
-    /// The rules for a call. A read that bypasses the log is not replicated, so it always follows the current ones.
-    func semantics(of call: CommandCall) -> Semantics {
-        call.isLogged ? semantics : .current
-    }
-
-    /// Charges work that is done in one piece and that was free before machine version 9.
-    func charge(elements: Int = 0, bytes: Int = 0) {
-        guard !semantics.isLegacy else { return }
-        lookups.pass(elements)
-        lookups.pass(bytes: bytes)
-    }
+    init(_ version: MachineVersion) { self.init(version: version.rawValue) }
 }
 
 extension CommandCall {
     /// Makes the call follow the rules of a machine version instead of the newest ones.
     @inline(__always)
-    mutating func follow(_ version: MachineVersion) {
-        isRedis8 = version >= KVStore.redis8Version
-        hasBoundaryFixes = version >= KVStore.boundedInputVersion
-    }
+    mutating func follow(_ version: MachineVersion) { semantics = Semantics(version) }
 }
 
 extension Range<Int> {

@@ -114,7 +114,8 @@ extension LuaMachine {
 
     private func isMarkedAsArray(_ table: Value) -> Bool {
         let metatable: Value = heap.tables[table.index].metatable
-        return isRedis8 && metatable.isTable && heap.get(metatable, world.arrayMark).isTrue
+        return hasRedis8Libraries && metatable.isTable
+            && heap.get(metatable, world.arrayMark).isTrue
     }
 
     /// The largest key, if the table is to be an array.

@@ -132,7 +132,7 @@ extension LuaMachine {
             try heap.set(redis, name, Value(number))
         }
         try heap.set(redis, "REDIS_VERSION", heap.string("7.0.15"))
-        if isRedis8 { try addRedis8(to: redis, json: library("cjson")) }
+        if hasRedis8Libraries { try addRedis8(to: redis, json: library("cjson")) }
     }
 
     private mutating func addRedis8(to redis: Value, json: Value) throws(Fault) {

@@ -37,7 +37,7 @@ extension LuaMachine {
                 throw try raised("First argument must be a number (log level).")
             }
             guard level >= 0, level < 4 else {
-                throw try raised(isRedis8 ? "Invalid log level." : "Invalid debug level.")
+                throw try raised(hasRedis8Libraries ? "Invalid log level." : "Invalid debug level.")
             }
             var message: [UInt8] = []
             for index in 2...call.count {
@@ -77,7 +77,8 @@ extension LuaMachine {
         case .setRepl:
             guard call.count == 1 else {
                 throw try raised(
-                    "redis.set_repl() requires \(isRedis8 ? "one argument" : "two arguments").")
+                    "redis.set_repl() requires \(hasRedis8Libraries ? "one argument" : "two arguments")."
+                )
             }
             // All that a script writes is in the log already.
             guard let flags = try number(argument(call, 1)), (0..<4).contains(flags) else {
@@ -117,7 +118,7 @@ extension LuaMachine {
             let value = argument(call, index)
             if value.isString {
                 command.append(heap.bytes(of: value).array)
-            } else if isRedis8, let number = value.number, number.isFinite {
+            } else if hasRedis8Libraries, let number = value.number, number.isFinite {
                 try surcharge(value.integer == nil ? 150 : 20)
                 command.append(Array(DoubleText.text(of: number == 0 ? 0 : number).utf8))
             } else if value.isNumber {

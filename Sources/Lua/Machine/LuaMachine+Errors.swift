@@ -83,7 +83,9 @@ extension LuaMachine {
         var reply =
             error.isTable && inner.isString
             ? heap.bytes(of: inner).array : Array("ERR ".utf8) + text(of: error)
-        if isRedis8, error.isTable, !inner.isString { reply = Array("ERR unknown error".utf8) }
+        if hasRedis8Libraries, error.isTable, !inner.isString {
+            reply = Array("ERR unknown error".utf8)
+        }
         if let place { reply += Array(" script: \(name), on @\(place).".utf8) }
         return reply.map { $0 == ASCII.lineFeed || $0 == ASCII.carriageReturn ? 32 : $0 }
     }

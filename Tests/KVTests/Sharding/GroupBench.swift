@@ -67,7 +67,7 @@ final class GroupBench {
     var slots: GroupSlots? { leader.store.slots }
     var map: ClusterMap? { leader.store.clusterMap }
     var stagedCount: Int {
-        leader.store.withDatabase(KVStore.stagingDatabase) { $0.ownStatistics.keys }
+        leader.store.stagedKeyCount
     }
 
     @discardableResult
@@ -124,7 +124,7 @@ final class GroupBench {
     func contents(of slots: SlotRange = KeySlot.all) -> [[UInt8]: [UInt8]] {
         var found: [[UInt8]: [UInt8]] = [:]
         for shard in 0..<Shards.count {
-            leader.store.shards[shard].table.forEach { _, entry in
+            leader.store.databases.first.shards[shard].table.forEach { _, entry in
                 guard slots.contains(entry.key.slot) else { return }
                 var writer: ByteWriter = ByteWriter()
                 entry.write(0..<entry.contentBytes, to: &writer)
@@ -143,7 +143,10 @@ final class GroupBench {
         let counts: [UInt16: Int] = contents().keys.reduce(into: [:]) {
             $0[KeySlot.of($1), default: 0] += 1
         }
-        for index in [leader.store.shards.slotIndex, follower.store.shards.slotIndex] {
+        for index in [
+            leader.store.databases.first.shards.slotIndex,
+            follower.store.databases.first.shards.slotIndex,
+        ] {
             let wrong: [UInt16] = counts.keys.filter { index?.count(in: $0) != counts[$0] }
             #expect(wrong == [])
         }

@@ -88,7 +88,7 @@ import Testing
     @Test func `are taken over from the library when sharding is enabled`() throws {
         var applier: Applier<KVStore> = Applier(())
         try applier.begin(
-            at: Origin(members: [], versions: Versions(machine: KVStore.shardingVersion)))
+            at: Origin(members: [], versions: Versions(machine: StoreFeature.sharding.version)))
         var next: UInt64 = 1
         func commit(_ batch: ProposalBatch) throws {
             let count: Int = batch.count

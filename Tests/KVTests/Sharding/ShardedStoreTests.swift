@@ -59,7 +59,7 @@ import Testing
 }
 
 @Suite struct `The commands of sharding` {
-    private static let internalNames: [String] = CommandSpec.sharding.map(\.name.description)
+    private static let internalNames: [String] = ShardCommands.all.map(\.name.description)
 
     @Test(arguments: internalNames + ["kv.group", "kv.forward"])
     func `are unknown to scripts before machine version 12, and refused from then on`(name: String)

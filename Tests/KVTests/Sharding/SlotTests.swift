@@ -93,7 +93,8 @@ import Testing
         let group: GroupBench = try .owningAll(secret: secret)
         try group.run("MSET " + (0..<2000).map { "{a}\($0) x" }.joined(separator: " "))
         var (eighths, count): (Set<UInt64>, Int) = ([], 0)
-        _ = group.leader.store.shards.slotIndex?.visit("a".slot, from: 0) { position in
+        _ = group.leader.store.databases.first.shards.slotIndex?.visit("a".slot, from: 0) {
+            position in
             eighths.insert(position.byteSwapped >> 57)
             count += 1
             return count < 500

@@ -64,10 +64,10 @@ struct ColdSliceTests {
                     try scenarios.prepare("EVAL {script} 0 \(line)"), scenarios.bench
                 )
                 bench.settle()
-                bench.store.scriptSteps = 0
+                bench.store.scripting.transactionSteps = 0
                 return (
                     reply: bench.apply(try KVCommand(words), steps: 256),
-                    steps: bench.store.scriptSteps ?? 0
+                    steps: bench.store.scripting.transactionSteps ?? 0
                 )
             }
             #expect(outcomes[0] == outcomes[1] && outcomes[0].steps > 1000, "\(line)")

@@ -99,7 +99,9 @@ struct LongMemberTests {
             _ = source.apply(try KVCommand(words))
         }
         let fields = try #require(
-            "h".bytes.withUnsafeBytes { source.store.entry(of: Key(ByteView($0)))?.tree?.secondary }
+            "h".bytes.withUnsafeBytes {
+                source.store.databases.first.entry(of: Key(ByteView($0)))?.tree?.secondary
+            }
         )
         if isAltered {
             "f1".bytes.withUnsafeBytes { name in
@@ -123,7 +125,9 @@ struct LongMemberTests {
         for number in 0..<20 { try apply("ZADD z 1".words + [member(number)]) }
         try bench.takeSnapshot(to: disk, steps: 256)
         let index = try #require(
-            "z".bytes.withUnsafeBytes { bench.store.entry(of: Key(ByteView($0)))?.tree?.secondary })
+            "z".bytes.withUnsafeBytes {
+                bench.store.databases.first.entry(of: Key(ByteView($0)))?.tree?.secondary
+            })
         index.elements.visitRuns(0..<1) { node, _ in
             guard let address = node.run?.address else { return false }
             disk.disk.flipBit(ValueDirectory.path(address.file), at: Int(address.offset))

@@ -50,7 +50,9 @@ struct PlacementTests {
         try bench.run("HSETEX d EX 99 FIELDS 1 timed d")
         let roots = ["c", "d"].map { key in
             key.bytes.withView {
-                bench.store.peek(Key($0), at: 0)?.tree.map { ObjectIdentifier($0.root) }
+                bench.store.databases.first.storedEntry(Key($0))?.tree.map {
+                    ObjectIdentifier($0.root)
+                }
             }
         }
         #expect(roots[0] != nil && roots[0] == roots[1])
@@ -79,7 +81,7 @@ struct PlacementTests {
         for name in disk.fileNames { disk.disk.makeUnreadable("values/\(name)", 0..<1 << 20) }
         var (fuzzer, failures) = (CommandFuzzer(seed: 5), 0)
         for _ in 0..<(ScenarioBench.Size.factor == 1 ? 600 : 60_000) {
-            bench.store.scriptMachine = ScriptMachine(LuaLimits(steps: 5000))
+            bench.store.scripting.machine = ScriptMachine(LuaLimits(steps: 5000))
             let words = fuzzer.words { $0.kind == .read || $0.kind == .write }
             guard let command = try? KVCommand(words) else { continue }
             _ = bench.apply(command)
@@ -130,7 +132,7 @@ struct PlacementTests {
         // Scripts that loop end soon.
         func limitScripts() {
             for bench in [plain, tiered] {
-                bench.store.scriptMachine = ScriptMachine(LuaLimits(steps: 50_000))
+                bench.store.scripting.machine = ScriptMachine(LuaLimits(steps: 50_000))
             }
         }
         var fuzzer = CommandFuzzer(seed: seed)

@@ -131,8 +131,10 @@ extension StoreBench {
         var lease: ValueLease?
         for _ in 0..<1000 {
             let reply: KVReply? = command.withCall(at: now) { call in
-                store.answer(call.command, call.arguments.buffer, at: now, lease: &lease)
-                    .map(finish)
+                ColdReads.answer(
+                    call.command, call.arguments.buffer, in: store, at: now, lease: &lease
+                )
+                .map(finish)
             }
             if let reply { return reply }
             settle()
@@ -176,7 +178,9 @@ extension StoreBench {
         let builder = ReplyBuilder(.answer(answer), .current)
         while true {
             var steps = 8
-            while !builder.isReady(for: steps, in: store), !store.hasFailed { disk?.runJobs() }
+            while !builder.isReady(for: steps, in: store.databases.first), !store.hasFailed {
+                disk?.runJobs()
+            }
             if let reply = builder.proceed(&steps) { return reply }
         }
     }

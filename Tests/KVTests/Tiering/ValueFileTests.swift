@@ -160,7 +160,9 @@ struct ValueFileTests {
         try bench.run("RPUSH l 0")
         try bench.takeSnapshot(to: disk)
         let address = try #require(
-            "k0".bytes.withUnsafeBytes { bench.store.entry(of: Key(ByteView($0)))?.cell.address })
+            "k0".bytes.withUnsafeBytes {
+                bench.store.databases.first.entry(of: Key(ByteView($0)))?.cell.address
+            })
         disk.disk.flipBit(ValueDirectory.path(address.file), at: Int(address.offset) + 500)
         if line.hasPrefix("GET") {
             #expect(try bench.read(line.words) == .error(.valueUnreadable))
@@ -211,7 +213,9 @@ struct ValueFileTests {
         let content = try disk.content(of: snapshot)
         for _ in 0..<3 { _ = try get(0) }
         let address = try #require(
-            "k0".bytes.withUnsafeBytes { bench.store.entry(of: Key(ByteView($0)))?.cell.address })
+            "k0".bytes.withUnsafeBytes {
+                bench.store.databases.first.entry(of: Key(ByteView($0)))?.cell.address
+            })
         disk.disk.flipBit(ValueDirectory.path(address.file), at: Int(address.offset))
         #expect(throws: RaftError.self) { try disk.content(of: snapshot) }
         #expect(!disk.service.canBeginSnapshot)

@@ -26,7 +26,9 @@ struct ValueRepairTests {
     }
 
     private var addresses: [ValueAddress] {
-        let entry = "k".bytes.withUnsafeBytes { bench.store.entry(of: Key(ByteView($0))) }
+        let entry = "k".bytes.withUnsafeBytes {
+            bench.store.databases.first.entry(of: Key(ByteView($0)))
+        }
         guard let tree = entry?.tree else { return [entry?.cell.address].compactMap { $0 } }
         var found: [ValueAddress] = []
         for elements in [tree.elements, tree.secondary?.elements] {

@@ -94,7 +94,8 @@ import Testing
         _ = cluster.propose([try command("RPUSH", "list", "a", "b", "c")], on: cluster.members[0])
         cluster.run(for: .milliseconds(200))
         let count: Int = cluster.peek(at: cluster.members[0]) {
-            $0.store.lookOut(for: .element, under: Array("list".utf8), in: 0).count
+            BlockingRequest.Subject.element.find(under: Array("list".utf8), in: 0, of: $0.store)
+                .count
         }
         #expect(count == 3)
     }

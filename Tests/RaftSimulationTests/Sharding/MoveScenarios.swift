@@ -155,7 +155,7 @@ struct MoveScenarios {
         try script.holdMoveDuringCopy()
         try script.run {
             script.cluster.replicas(of: script.target).allSatisfy {
-                $0.query(1, ["DBSIZE"]).integer == 1
+                $0.stagedKeyCount == 1
             }
         }
         let client: ClientConnection = script.connect(

@@ -202,7 +202,7 @@ struct ReplicaScenarios {
         // A script makes the group log the users.
         script.call("EVAL return(1) 1 k{a}", on: admin)
         let version = cluster.leader(of: script.source)?.status.machineVersion
-        #expect(try #require(version) < KVStore.selfHealingVersion)
+        #expect(try #require(version) < StoreFeature.selfHealing.version)
         #expect(try script.send("SET k{a} y", on: user)() != "OK")
         #expect(script.call("GET k{a}", on: admin) == ["x"])
     }

@@ -218,11 +218,12 @@ final class BlockedClients {
         let isLoaded: Bool = store.isLoaded(lease: &blocked.lease) {
             for awaited in blocked.keys {
                 let (key, database): ([UInt8], UInt8) = (awaited.key.bytes, awaited.key.database)
-                _ = store.lookOut(for: awaited.subject, under: key, in: database)
-                _ = store.claimableEntries(for: awaited.subject, under: key, in: database)
+                _ = awaited.subject.find(under: key, in: database, of: store)
+                _ = awaited.subject.claimableEntries(under: key, in: database, of: store)
             }
             guard blocked.isRead, blocked.stage == .checking else { return }
-            _ = store.settle(blocked.command.id, Array(blocked.bytes[LogCommand.headerBytes...]))
+            _ = BlockingRequest.resolveLastIDs(
+                of: blocked.command.id, Array(blocked.bytes[LogCommand.headerBytes...]), in: store)
         }
         if isLoaded { blocked.lease = nil }
         blocked.lease?.onReady = { [weak client = blocked.ticket.client] in client?.schedule() }
@@ -232,7 +233,8 @@ final class BlockedClients {
     /// Replaces each `$` of an `XREAD` by the id of the stream's last entry.
     private func resolveLastIDs(of blocked: BlockedCommand, in store: borrowing KVStore) {
         let id = blocked.command.id
-        let arguments = store.settle(id, Array(blocked.bytes[LogCommand.headerBytes...]))
+        let arguments = BlockingRequest.resolveLastIDs(
+            of: id, Array(blocked.bytes[LogCommand.headerBytes...]), in: store)
         guard let request = try? BlockingRequest(id, arguments) else { return }
         queues.remove(blocked)
         blocked.bytes = blocked.bytes[..<LogCommand.headerBytes] + arguments

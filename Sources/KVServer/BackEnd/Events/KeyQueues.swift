@@ -36,7 +36,7 @@ final class BlockedCommand {
     var bytes: [UInt8]
     var keys: [AwaitedKey]
     /// The type that the keys must have.
-    let type: KVType
+    let type: DataType
     /// How many of a key's elements the command may take.
     let share: Int
     /// Its position in the order of arrival.
@@ -85,7 +85,7 @@ extension BlockingRequest {
 struct KeyQueues {
     /// The commands that wait for one key, and its contents as of the last applied entry.
     struct KeyQueue {
-        fileprivate(set) var type = KVType.none
+        fileprivate(set) var type: DataType?
         fileprivate(set) var count = 0
         /// In order of arrival.
         fileprivate(set) var commands: [BlockedCommand] = []
@@ -137,12 +137,12 @@ struct KeyQueues {
     /// Looks up what a key has.
     mutating func check(_ key: AwaitedKey, in store: borrowing KVStore) {
         guard queues[key] != nil else { return }
-        let found = store.lookOut(for: key.subject, under: key.key.bytes, in: key.key.database)
+        let found = key.subject.find(under: key.key.bytes, in: key.key.database, of: store)
         queues[key]?.type = found.type
         queues[key]?.count = found.count
         if case .delivery(_, _?) = key.subject, found.count < .max {
-            let idle = store.claimableEntries(
-                for: key.subject, under: key.key.bytes, in: key.key.database)
+            let idle = key.subject.claimableEntries(
+                under: key.key.bytes, in: key.key.database, of: store)
             queues[key]?.count += idle.count
             claimTimes[key] = idle.nextTime
             if let time = idle.nextTime { nextClaimTime = min(time, nextClaimTime ?? time) }
@@ -186,7 +186,7 @@ struct KeyQueues {
     /// True if a new command need not wait: a key has enough for it and all before it, or has the wrong type.
     func hasSomething(for command: BlockedCommand) -> Bool {
         command.keys.contains { key in
-            guard let queue = queues[key], queue.type != .none else { return false }
+            guard let queue = queues[key], queue.type != nil else { return false }
             return queue.type != command.type || queue.count >= queue.commands.count
         }
     }

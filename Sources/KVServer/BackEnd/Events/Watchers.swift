@@ -189,7 +189,7 @@ final class Watchers {
         let (database, prefix): (UInt8, [UInt8]) = (watcher.database, watcher.prefix)
         let isLoaded: Bool = store.isLoaded(lease: &watcher.lease) {
             var (count, bytes): (Int, Int) = (0, 0)
-            _ = store.showKeys(from: start, in: database, prefix: prefix) { change in
+            _ = start.showKeys(of: store, in: database, prefix: prefix) { change in
                 (count, bytes) = (count + 1, bytes + (change.value?.count ?? 0))
                 return count < left && bytes < member.options.assuredBytes
             }
@@ -200,7 +200,7 @@ final class Watchers {
             return
         }
         defer { watcher.lease = nil }
-        watcher.sync = store.showKeys(from: start, in: database, prefix: prefix) { change in
+        watcher.sync = start.showKeys(of: store, in: database, prefix: prefix) { change in
             guard !store.hasFailed else { return false }
             left -= 1
             if change.key.starts(with: watcher.prefix) { send("key", change, to: watcher) }

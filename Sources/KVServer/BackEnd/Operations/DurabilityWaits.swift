@@ -120,7 +120,8 @@ final class DurabilityWaits {
     }
 
     private func query() {
-        guard !isQuerying, member.now >= nextQuery, member.view.supports(KVStore.redis8Version)
+        guard !isQuerying, member.now >= nextQuery,
+            member.view.supports(StoreFeature.redis8Commands.version)
         else { return }
         isQuerying = true
         nextQuery = member.now + 4 * interval

@@ -63,7 +63,7 @@ final class LongRead {
         case .keys(let command, let arguments):
             steps = store.sliceLength(atMost: most)
             return unsafe arguments.withUnsafeBytes {
-                unsafe store.preparePart(command, $0, from: position, steps: steps)
+                unsafe ColdReads.preparePart(command, $0, in: store, from: position, steps: steps)
             }
         case .computing(let rest):
             steps = store.sliceLength(atMost: most)

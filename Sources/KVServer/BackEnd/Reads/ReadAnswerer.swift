@@ -47,7 +47,7 @@ final class ReadAnswerer {
             return
         }
         if store.isTiered, client.reads.lease != nil, !client.reads.held.isEmpty {
-            unsafe store.preload(command, arguments)
+            unsafe ColdReads.preload(command, arguments, in: store)
         }
         client.reads.heldAt = member.appliedIndex
         client.reads.held.append(
@@ -153,7 +153,7 @@ final class ReadAnswerer {
             // Other reads wait while a long one runs, so it waits for the disk before it begins.
             let isLoaded: Bool =
                 unsafe hasLoadedEnough || arguments.count > LongRead.preloadedArgumentBytes
-                || store.isLoaded(command, arguments, lease: &lease)
+                || ColdReads.isLoaded(command, arguments, in: store, lease: &lease)
             guard isLoaded else { return wait(for: lease, ticket.client) }
             return begin(reserving: expectedBytes, ticket) {
                 .keys(command, unsafe Array(arguments))
@@ -162,7 +162,7 @@ final class ReadAnswerer {
         let lookups = store.lookups.count
         let found: KVAnswer? =
             unsafe store.isTiered
-            ? store.answer(command, arguments, at: member.clusterTime, lease: &lease)
+            ? ColdReads.answer(command, arguments, in: store, at: member.clusterTime, lease: &lease)
             : store.answer(command, arguments, at: member.clusterTime)
         guard let answer = found else { return wait(for: lease, ticket.client) }
         let byteCount = answer.byteCount

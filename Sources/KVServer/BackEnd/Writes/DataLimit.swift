@@ -144,7 +144,7 @@ final class DataLimit {
     func proposeOwnLimit() {
         let limit = own ?? 0
         let inBatch = lastProposal?.batch == writes.submittedCount ? lastProposal?.limit : nil
-        guard inBatch != limit, member.view.supports(KVStore.dataLimitVersion),
+        guard inBatch != limit, member.view.supports(StoreFeature.dataLimit.version),
             inBatch != nil || !isRecorded(limit)
         else { return }
         propose("kv.datalimit", limit, of: recordingMember)
@@ -162,7 +162,7 @@ final class DataLimit {
         let (limit, keyLimit): (Int, Int) = (own ?? 0, keys.own ?? 0)
         let removed: [MemberID] = removedMembers(in: limits.data, status)
         var keyChanges: [(member: MemberID, bytes: Int)] = []
-        if member.view.supports(KVStore.keyLimitVersion) {
+        if member.view.supports(StoreFeature.keyLimit.version) {
             keyChanges = removedMembers(in: limits.keys, status).map { ($0, 0) }
             if limits.keys[id] != keyLimit { keyChanges.append((id, keyLimit)) }
         }
@@ -195,7 +195,7 @@ final class DataLimit {
 
     /// The member under which this limit is recorded; nil while the machine version has a single limit for all members.
     private var recordingMember: MemberID? {
-        member.view.supports(KVStore.memberLimitsVersion) ? member.status?.member : nil
+        member.view.supports(StoreFeature.memberLimits.version) ? member.status?.member : nil
     }
 
     private func isRecorded(_ limit: Int) -> Bool {

@@ -199,7 +199,7 @@ final class WriteAdmission {
         case .refuseNewKeys:
             let arguments = unsafe UnsafeRawBufferPointer(
                 rebasing: bytes[LogCommand.headerBytes...])
-            guard member.node.inspect({ unsafe $0.mayAddKeys(command.id, arguments) }) else {
+            guard member.node.inspect({ unsafe command.id.mayAddKeys(arguments, to: $0) }) else {
                 return nil
             }
         case .refuseGrowth: break

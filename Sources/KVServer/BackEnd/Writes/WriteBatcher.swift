@@ -145,7 +145,7 @@ final class WriteBatcher {
         for route: SlotRoute
     ) {
         var route: SlotRoute = route
-        if !member.view.supports(KVStore.selfHealingVersion) { route.definitions = .none }
+        if !member.view.supports(StoreFeature.selfHealing.version) { route.definitions = .none }
         batch.append { writer in
             SlotEnvelope.writeHead(
                 route, identity?.retryIdentity ?? .none, commandBytes: bytes.count, to: &writer)

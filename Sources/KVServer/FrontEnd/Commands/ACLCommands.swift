@@ -94,8 +94,8 @@ enum ACLCommands {
             preconditionFailure("there is no '\(name)'")
         }
         let context = connection.context
-        guard context.view.supports(KVStore.userVersion) else {
-            return connection.refuse(ErrorText.notInForce("acl", KVStore.userVersion))
+        guard context.view.supports(StoreFeature.users.version) else {
+            return connection.refuse(ErrorText.notInForce("acl", StoreFeature.users.version))
         }
         if let router = connection.router {
             guard router.isIdle else { return .wait }

@@ -97,9 +97,10 @@ enum ConnectionCommands {
         guard let database = UInt8(exactly: index), database < KVStore.databaseCount else {
             return connection.refuse(.noDatabase)
         }
-        guard database == 0 || connection.context.view.supports(KVStore.databaseVersion) else {
+        guard database == 0 || connection.context.view.supports(StoreFeature.databases.version)
+        else {
             return connection.refuse(
-                ErrorText.notInForce("select \(database)", KVStore.databaseVersion))
+                ErrorText.notInForce("select \(database)", StoreFeature.databases.version))
         }
         connection.database = database
         return connection.answerOK()

@@ -31,7 +31,7 @@ enum TrackingCommands {
             guard arguments.matches(2, "ON") else { throw .syntax }
             let settings = try settings(options, replacing: connection.modes.tracking?.settings)
             // Under earlier versions, some commands do not report all their changes.
-            let version = KVStore.boundedWorkVersion
+            let version = StoreFeature.boundedWork.version
             guard connection.context.view.isServing else {
                 throw ClientCommandError(connection.context.view.unavailableError)
             }

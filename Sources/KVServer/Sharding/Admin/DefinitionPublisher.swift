@@ -38,7 +38,7 @@ final class DefinitionPublisher {
             )
         }
         for node in map.nodes.map(\.id)
-        where member.view.supports(KVStore.selfHealingVersion)
+        where member.view.supports(StoreFeature.selfHealing.version)
             && calls.table?.place(of: node)?.isDown == false
         {
             all.enter()

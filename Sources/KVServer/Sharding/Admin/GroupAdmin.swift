@@ -93,7 +93,7 @@ final class GroupAdmin {
             replaceAfter: options.replaceAfter)
     }
 
-    /// Runs a subcommand that needs the current map and ``KVStore/selfHealingVersion``.
+    /// Runs a subcommand that needs the current map and ``StoreFeature/selfHealing``.
     private func withMap(
         for name: String, advice: String = "", _ ticket: Ticket,
         _ body: @escaping (GroupAdmin, ClusterMap) -> Void
@@ -101,9 +101,10 @@ final class GroupAdmin {
         refresh { admin, isCurrent in
             guard isCurrent else { return ticket.refuse(Self.noLeader) }
             guard let map = admin.map else { return ticket.refuse(Self.notSharded) }
-            guard admin.member.view.supports(KVStore.selfHealingVersion) else {
+            guard admin.member.view.supports(StoreFeature.selfHealing.version) else {
                 return ticket.refuse(
-                    ErrorText.notInForce("kv.group " + name, KVStore.selfHealingVersion) + advice)
+                    ErrorText.notInForce("kv.group " + name, StoreFeature.selfHealing.version)
+                        + advice)
             }
             body(admin, map)
         }
@@ -132,7 +133,7 @@ final class GroupAdmin {
             self?.refresh { $0.plan(change, options, measured, isCurrent: $1, ticket) }
         }
         if case .cancel = change { return finish(Measurements()) }
-        guard calls.table != nil, member.view.supports(KVStore.selfHealingVersion) else {
+        guard calls.table != nil, member.view.supports(StoreFeature.selfHealing.version) else {
             return finish(Measurements())
         }
         // The map may not be current yet, so ask every node that is connected.
@@ -213,8 +214,8 @@ final class GroupAdmin {
             }
             throw KVError(Self.notSharded)
         }
-        guard member.view.supports(KVStore.shardingVersion) else {
-            throw KVError(ErrorText.notInForce("kv.group", KVStore.shardingVersion))
+        guard member.view.supports(StoreFeature.sharding.version) else {
+            throw KVError(ErrorText.notInForce("kv.group", StoreFeature.sharding.version))
         }
         guard 1..<ClusterMap.maximumGroups ~= count else {
             throw KVError(

@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import Raft
 
 // The encoding of messages between nodes. Each enum is a byte for its case, followed by its values. Node protocol 2 only
-// adds cases, and a node sends them only once the directory has `KVStore.selfHealingVersion`.
+// adds cases, and a node sends them only once the directory has `StoreFeature.selfHealing.version`.
 extension NodeMessage {
     func write(to writer: inout ByteWriter) {
         switch self {

@@ -103,10 +103,11 @@ private struct Command {
         case .client
         where arguments.count > 2 && arguments.matches(1, "TRACKING") && arguments.matches(2, "ON"):
             return table.supportsHealing
-                ? nil : reject(ErrorText.notInForce("client tracking", KVStore.selfHealingVersion))
+                ? nil
+                : reject(ErrorText.notInForce("client tracking", StoreFeature.selfHealing.version))
         case .operations(.wait), .operations(.waitForDisks):
             guard table.supportsHealing else {
-                return reject(ErrorText.notInForce(id.name, KVStore.selfHealingVersion))
+                return reject(ErrorText.notInForce(id.name, StoreFeature.selfHealing.version))
             }
             guard connection.replies.isSettled else { return .wait }
             if let lost = router.groupsToWaitFor(table).first(where: \.replicas.isEmpty) {

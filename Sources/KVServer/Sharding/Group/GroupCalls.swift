@@ -55,7 +55,7 @@ final class GroupCalls {
         switchboard.send(.call(add(to: node, timeout, completion), group, command), to: node)
     }
 
-    /// Asks one replica. It needs ``KVStore/selfHealingVersion``.
+    /// Asks one replica. It needs ``StoreFeature/selfHealing``.
     /// - Parameter completion: Called later, with nil if there is no answer.
     func ask(
         _ question: GroupQuestion, of group: GroupNumber, on node: MemberID,

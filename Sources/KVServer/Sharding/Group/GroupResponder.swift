@@ -125,7 +125,7 @@ final class GroupResponder {
     }
 
     private func beginSnapshot(behind barrier: BackupBarrier, _ answer: @escaping Answer) {
-        guard backEnd.hasCaughtUp, member.view.supports(KVStore.selfHealingVersion) else {
+        guard backEnd.hasCaughtUp, member.view.supports(StoreFeature.selfHealing.version) else {
             return answer(nil)
         }
         let deadline: UInt64 = member.now + UInt64(barrier.milliseconds)

@@ -50,7 +50,7 @@ struct GroupSteward {
         }
         if var adoption = record.repair?.adoption, slots.adoptedAt != adoption.epoch {
             adoption.time = record.createdAt
-            if member.view.supports(KVStore.selfHealingVersion) { propose(.adopt(adoption)) }
+            if member.view.supports(StoreFeature.selfHealing.version) { propose(.adopt(adoption)) }
             return true
         }
         let isUpdating: Bool = updateDefinitions()

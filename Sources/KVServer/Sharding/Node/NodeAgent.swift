@@ -172,7 +172,7 @@ final class NodeAgent {
             }
         }
         if found != places { (places, isOutdated) = (found, true) }
-        let supportsHealing: Bool = backEnd.view.supports(KVStore.selfHealingVersion)
+        let supportsHealing: Bool = backEnd.view.supports(StoreFeature.selfHealing.version)
         if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
         if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
         shareLimits(map)
@@ -207,7 +207,9 @@ final class NodeAgent {
             }
             return nextReview = .max
         }
-        guard backEnd.view.isLeader, backEnd.view.supports(KVStore.shardingVersion) else { return }
+        guard backEnd.view.isLeader, backEnd.view.supports(StoreFeature.sharding.version) else {
+            return
+        }
         let replicas: Int = options.replicaCount ?? min(3, status.voters.count)
         changes.propose(
             .enable(
@@ -220,7 +222,7 @@ final class NodeAgent {
         guard let map else { return }
         let table: RoutingTable = RoutingTable(
             node: options.node, map: map, places: places, reports: switchboard.reports,
-            supportsHealing: backEnd.view.supports(KVStore.selfHealingVersion),
+            supportsHealing: backEnd.view.supports(StoreFeature.selfHealing.version),
             isCurrent: backEnd.hasCaughtUp)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in

@@ -20,7 +20,7 @@ package struct ReplicaName: Hashable, Comparable, Sendable {
 
 /// What the data directory of a new replica starts with. A member's address is the id of its node.
 package enum ReplicaOrigin: Sendable {
-    /// A new group, at ``KVStore/shardingVersion``.
+    /// A new group, at ``StoreFeature/sharding``.
     case initial(ClusterID, members: [Peer], time: ClusterTime)
     case invited(Invitation)
 }

@@ -55,7 +55,7 @@ package struct ReplicaDirectories<Folder: ReplicaFolder> {
             case .initial(let cluster, let members, let time):
                 try Invitation(
                     initialMember: name.member, of: members, group: GroupID(UInt64(name.group)),
-                    cluster: cluster, machineVersion: KVStore.shardingVersion, time: time)
+                    cluster: cluster, machineVersion: StoreFeature.sharding.version, time: time)
             }
         try create(name, filledBy: invitation.accept)
     }

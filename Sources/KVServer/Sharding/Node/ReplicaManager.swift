@@ -234,7 +234,7 @@ final class ReplicaManager {
     private func start(_ name: ReplicaName, restoredWith members: [Peer]) {
         states[name] = .running
         var options: GatewayOptions = member.options
-        options.machineVersion = KVStore.shardingVersion
+        options.machineVersion = StoreFeature.sharding.version
         options.divideBuffers(among: states.count)
         options.dataset = DatasetOptions()
         services.startReplica(

@@ -46,7 +46,8 @@ final class AutoRebalancer {
         }
         planner.balanceReplicas(skipping: failing, mayEvict: false)
         guard !planner.hasChanges else { return onPlan(planner.plan) }
-        guard member.now >= restsUntil, member.view.supports(KVStore.selfHealingVersion) else {
+        guard member.now >= restsUntil, member.view.supports(StoreFeature.selfHealing.version)
+        else {
             return
         }
         SlotUsage.gather(measuresSlots: false, table, calls) { [weak self] in

@@ -61,7 +61,7 @@ final class CapacitySurvey {
         _ nodes: [MemberID], _ member: MemberState, _ calls: GroupCalls,
         completion: @escaping (NodeRoom) -> Void
     ) {
-        guard member.view.supports(KVStore.selfHealingVersion) else {
+        guard member.view.supports(StoreFeature.selfHealing.version) else {
             return completion(.unlimited)
         }
         var answers: [(node: MemberID, capacity: NodeCapacity)] = []

@@ -70,7 +70,7 @@ struct MapCoordinator {
     }
 
     private mutating func heal(_ map: ClusterMap, _ status: NodeStatus) {
-        if member.view.supports(KVStore.selfHealingVersion) {
+        if member.view.supports(StoreFeature.selfHealing.version) {
             for node in health.unreachable().compactMap(map.node) where node.isOffline != true {
                 changes.propose(.nodeOffline(node.id, true))
             }

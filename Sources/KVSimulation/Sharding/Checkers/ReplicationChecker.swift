@@ -119,7 +119,7 @@ final class ReplicationChecker {
     private func checkReplicas() {
         let isOld: Bool =
             cluster.leader(of: .directory)?.status.machineVersion ?? .first
-            < KVStore.selfHealingVersion
+            < StoreFeature.selfHealing.version
         for group in cluster.groups.map?.groups ?? [] {
             fewestPlanned[group.id] = min(
                 fewestPlanned[group.id] ?? .max, group.placement.nodes.count)

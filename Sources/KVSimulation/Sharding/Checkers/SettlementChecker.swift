@@ -40,8 +40,7 @@ struct SettlementChecker {
     func checkKeys() {
         guard let map = cluster.groups.map else { return }
         for group in [.directory] + map.groups.map(\.id) {
-            // The keys of an incoming move wait in database 1.
-            let staged: Int64 = query(1, ["DBSIZE"], in: group).integer ?? 0
+            let staged: Int = cluster.group(group)?.peekAtReference { $0.stagedKeyCount } ?? 0
             let strays: [String] = query(0, ["KEYS", "*"], in: group).texts.filter {
                 map.owners[KeySlot.of(Array($0.utf8))].group != group
             }

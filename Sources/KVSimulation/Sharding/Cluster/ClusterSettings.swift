@@ -55,7 +55,7 @@ struct ClusterSettings {
         // A group gets a quarter of it, which would refuse every blocking command.
         options.clientMemory = GatewayOptions().clientMemory
         if variesProcesses, random.isOne(in: 4) { options.historyBytes = 4 << 10 }
-        options.machineVersion = KVStore.shardingVersion
+        options.machineVersion = StoreFeature.sharding.version
         options.moves = moves
         options.dataset = dataset
         return options

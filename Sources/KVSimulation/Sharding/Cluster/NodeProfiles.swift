@@ -129,7 +129,8 @@ extension SimulationProfile {
         if random.isOne(in: 3) {
             versions.count =
                 UInt64(
-                    KVStore.machineVersions.upperBound.rawValue - KVStore.shardingVersion.rawValue)
+                    KVStore.machineVersions.upperBound.rawValue
+                        - StoreFeature.sharding.version.rawValue)
                 + 1
             faults.rates.append(.init(.upgrade, perTenSeconds: 8))
         }

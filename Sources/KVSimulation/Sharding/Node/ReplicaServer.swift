@@ -43,6 +43,8 @@ class ReplicaServer: SimulatedServer<KVStore>, CustomStringConvertible, @uncheck
         group.peek(at: name.member) { $0.query(database, command) }
     }
 
+    var stagedKeyCount: Int { group.peek(at: name.member) { $0.stagedKeyCount } }
+
     /// Proposes commands without the gateway.
     /// - Parameter completion: Called for each command, with nil if it has failed.
     func propose(_ commands: [KVCommand], completion: @escaping (KVReply?) -> Void) {

@@ -4,7 +4,7 @@ public import Raft
 
 extension KVStore {
     /// The machine version from which members send each other single values.
-    public static var valueRepairVersion: MachineVersion? { selfHealingVersion }
+    public static var valueRepairVersion: MachineVersion? { StoreFeature.valueRepair.version }
 
     /// Finds the keys of damaged values, without reading a value.
     public func locate(_ search: ValueSearch, steps: Int) -> Bool {
@@ -22,9 +22,9 @@ extension KVStore {
     public func copies(of locator: [UInt8]) -> [ValueCopy] {
         guard let locator = ValueLocator(locator) else { return [] }
         var copies: [ValueCopy] = []
-        for database in 0..<UInt8(max(1, databases.count)) {
-            let entry: Entry? = unsafe locator.key.withUnsafeBytes {
-                storedEntry(unsafe Key(ByteView($0)), in: database)
+        for database in databases.positions {
+            let entry: Entry? = locator.key.withView { key in
+                databases.read(database) { $0.storedEntry(Key(key)) }
             }
             guard let entry else { continue }
             switch locator.part {
@@ -58,7 +58,7 @@ extension KVStore {
         guard let cache = allocator.cache, cache.files.hasLostValues else { return false }
         let call: CommandCall = CommandCall(command, unsafe ByteView(arguments), now: now)
         var isLost: Bool = false
-        ValuePlan(of: command).visitUsedKeys(of: call, in: self) { entry in
+        LoadPlan.visitUsedKeys(of: call, in: self) { entry in
             if entry.isCold, entry.cell.address.map(cache.files.isLost) == true { isLost = true }
             guard let tree = entry.tree, cache.damagedCollections.contains(entry.key.bytes) else {
                 return

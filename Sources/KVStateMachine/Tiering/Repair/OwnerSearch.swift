@@ -12,8 +12,10 @@ struct OwnerSearch {
         for case let load as PendingLoad in search.owners {
             guard case .value(let cell)? = load.item else { continue }
             let key: Key = Key(cell.entry.key)
-            for database in 0..<UInt8(max(1, store.databases.count)) {
-                guard let entry = store.storedEntry(key, in: database) else { continue }
+            for database in store.databases.positions {
+                guard let entry = store.databases.read(database, { $0.storedEntry(key) }) else {
+                    continue
+                }
                 visit(entry, in: database, of: store, search)
             }
         }
@@ -22,9 +24,9 @@ struct OwnerSearch {
     /// - Returns: Whether the search has ended.
     mutating func proceed(_ search: ValueSearch, in store: borrowing KVStore, steps: Int) -> Bool {
         var left: Int = steps
-        while database < max(1, store.databases.count), !search.isComplete {
+        while database < store.databases.positions.count, !search.isComplete {
             var next: KeyPlace?
-            store.withDatabase(database) { [database, place] keys in
+            store.databases.read(database) { [database, place] keys in
                 keys.visitEntries(from: place) { its, entry in
                     // Keys at the same place come together, so that the cursor advances.
                     if left <= 0 && its != place || search.isComplete { next = its }
@@ -49,7 +51,7 @@ struct OwnerSearch {
         if entry.isEvictable, let address = entry.cell.address {
             search.visit(address) {
                 ValueDescription(
-                    name: KVStore.name(ofKey: entry.key.prefix(200).bytes, in: database),
+                    name: Databases.name(ofKey: entry.key.prefix(200).bytes, in: database),
                     locator: ValueLocator(.whole, of: entry.key.bytes).bytes,
                     isValue: Evictable.value(entry.cell).verifier)
             }
@@ -67,11 +69,11 @@ struct OwnerSearch {
                 search.visit(address) {
                     var locator: ValueLocator = ValueLocator(part, of: entry.key.bytes)
                     (locator.offset, locator.extent) = (offset, node.extent)
-                    locator.revision = store.revision
+                    locator.revision = store.databases.first.revision
                     var description: ValueDescription = ValueDescription(
-                        name: KVStore.name(ofKey: entry.key.prefix(200).bytes, in: database),
+                        name: Databases.name(ofKey: entry.key.prefix(200).bytes, in: database),
                         locator: locator.bytes, isValue: Evictable(run).verifier)
-                    if part == .secondary, tree.type == .sortedSet {
+                    if part == .secondary, tree.type.layout == .scores {
                         described = IndexRunBuilder(for: node, of: tree.root)
                         description.rebuild = described?.proceed
                     }
@@ -85,13 +87,6 @@ struct OwnerSearch {
     }
 }
 
-extension KVStore {
-    /// The entry of a key, even if it is due.
-    func storedEntry(_ key: Key, in database: UInt8) -> Entry? {
-        withDatabase(database) { $0.shards[key.hash].table.find(key)?.entry }
-    }
-}
-
 extension ByteView {
     fileprivate func prefix(_ length: Int) -> ByteView { self[0..<min(count, length)] }
 }
@@ -101,7 +96,7 @@ extension Evictable {
     var verifier: ([UInt8]) -> Bool {
         switch self {
         case .value(let cell):
-            let (type, digest): (KVType, ValueDigest) = unsafe (
+            let (type, digest): (DataType, ValueDigest) = unsafe (
                 cell.entry.type, cell.entry.header.pointee.digest
             )
             return { bytes in
@@ -111,7 +106,7 @@ extension Evictable {
                 return unsafe bytes.withUnsafeBytes { unsafe ValueDigest(ByteView($0)) } == digest
             }
         case .run(let run):
-            let (type, extent): (KVType, Extent) = unsafe run.takeUnretainedValue().summary
+            let (type, extent): (DataType, Extent) = unsafe run.takeUnretainedValue().summary
             return { Extent(unchecked: $0, type)?.hasSameElements(as: extent) == true }
         }
     }

@@ -13,7 +13,7 @@ struct RunCopies {
     /// - Returns: The candidates, the cheapest first.
     static func all(below root: TreeNode, for locator: ValueLocator) -> [ValueCopy] {
         let copies: RunCopies = RunCopies(root: root, locator: locator)
-        let (extent, type): (Extent, KVType) = (locator.extent, root.type)
+        let (extent, type): (Extent, DataType) = (locator.extent, root.type)
         let candidates: [[ValueCopy.Piece]?] = [
             copies.pieces(margin: 0) { _ in false }, copies.pieces(margin: margin) { _ in false },
             copies.pieces(margin: margin, needsUndo: true) { $0.isAtOrAfter(locator.revision) },

@@ -62,7 +62,7 @@ struct ValueLocator {
 
 extension Extent {
     /// The extent of bytes that may be malformed; nil unless they are whole elements.
-    init?(unchecked bytes: [UInt8], _ type: KVType) {
+    init?(unchecked bytes: [UInt8], _ type: DataType) {
         let extent: Extent? = unsafe bytes.withUnsafeBytes { buffer in
             let page: ByteView = unsafe ByteView(buffer)
             var (offset, count): (Int, Int) = (0, 0)
@@ -82,7 +82,7 @@ extension Extent {
 
     /// Finds consecutive elements with this extent among some whole elements.
     /// - Complexity: O(bytes).
-    func find(in elements: [UInt8], _ type: KVType) -> [UInt8]? {
+    func find(in elements: [UInt8], _ type: DataType) -> [UInt8]? {
         unsafe elements.withUnsafeBytes { buffer in
             let page: ByteView = unsafe ByteView(buffer)
             var (start, window): (Int, Extent) = (0, Extent())

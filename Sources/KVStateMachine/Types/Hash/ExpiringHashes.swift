@@ -18,6 +18,17 @@ final class ExpiringHashes {
     }
 
     func noteMove(to entry: Entry) { heap.noteMove(to: entry) }
+
+    var nextDeadline: Int64? { heap.first?.deadline }
+
+    func hasDue(at now: Int64) -> Bool { nextDeadline.map { $0 <= now } ?? false }
+
+    /// How many keys are due only because all of their fields are.
+    /// - Complexity: O(n) for n hashes with due fields.
+    func emptiedCount(at now: Int64) -> Int {
+        guard hasDue(at: now) else { return 0 }
+        return heap.count(dueAt: now) { $0.areAllFieldsDue(at: now) && $0.deadline > now }
+    }
 }
 
 /// The earliest deadline among the fields of a hash.

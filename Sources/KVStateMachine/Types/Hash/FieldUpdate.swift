@@ -4,12 +4,9 @@
 ///
 /// A command that can be refused because of its fields first checks all of them, so that it changes all or none.
 struct FieldUpdate: LongWork {
-    private let command: CommandID
     private let key: [UInt8]
     private let request: FieldRequest
     private let now: Int64
-    /// The state of the key before the command; nil if it did not exist.
-    private let before: UInt64?
     private var arguments: KeptArguments
     /// How many fields the current pass has left.
     private var left: Int
@@ -23,36 +20,34 @@ struct FieldUpdate: LongWork {
 
     /// Parses a command and looks at its key.
     static func begin(
-        _ operation: FieldRequest.Operation, _ call: inout CommandCall, on store: inout KVStore
+        _ operation: FieldRequest.Operation, _ call: inout CommandCall, on keyspace: inout Keyspace
     ) throws(KVError) -> any LongWork {
         let key: Key = call.key()
         let request: FieldRequest = try FieldRequest(operation, &call)
-        let entry: Entry? = store.find(key)?.entry
+        let entry: Entry? = keyspace.find(key)?.entry
         guard entry?.type ?? .hash == .hash else { throw .wrongType }
         if operation == .set, request.conditions.contains(entry == nil ? .xx : .nx) {
             return FinishedWork(reply: .integer(0))
         }
-        return FieldUpdate(request, call, key, before: entry?.stateDigest(key.hash), at: store.now)
+        return FieldUpdate(request, call, key, at: keyspace.now)
     }
 
     private init(
-        _ request: FieldRequest, _ call: CommandCall, _ key: Key, before: UInt64?, at now: Int64
+        _ request: FieldRequest, _ call: CommandCall, _ key: Key, at now: Int64
     ) {
-        command = call.command
         self.key = key.bytes.bytes
         self.request = request
         self.now = now
-        self.before = before
         arguments = KeptArguments(call)
         left = request.fieldCount
         isChecking =
             request.operation.returnsValues || !request.conditions.isDisjoint(with: [.fnx, .fxx])
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         var deadline: Int64?
         if case .at(let time) = request.expiry { deadline = time }
-        return store.prepareSlice(changing: key) { hash in
+        return keyspace.prepareSlice(changing: key) { hash in
             var rest: KeptArguments = arguments
             func probe(_ count: Int) {
                 rest.take { call in
@@ -71,20 +66,17 @@ struct FieldUpdate: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard steps > 0 else { return nil }
         let name: [UInt8] = key
         return unsafe name.withUnsafeBytes { bytes in
             let key: Key = unsafe Key(ByteView(bytes))
             var rest: KeptArguments = arguments
-            let refusal: KVReply? = store.changeKnownHash(key) { editor in
+            let refusal: KVReply? = keyspace.changeKnownHash(key) { editor in
                 rest.take { proceed(&steps, &$0, editor) }
             }
             arguments = rest
             guard refusal == nil, left == 0 else { return refusal }
-            if unsafe store.news.isWatched {
-                store.note(key, in: 0, since: before, by: Change.Cause(command, effect))
-            }
             return request.operation == .set ? .integer(1) : .array(replies)
         }
     }
@@ -164,7 +156,7 @@ struct FieldUpdate: LongWork {
         }
     }
 
-    private var effect: Change.FieldEffect {
+    var fieldEffect: Change.FieldEffect {
         if request.operation == .getAndDelete { return .deleted }
         return switch request.expiry ?? .keep {
         case .keep: .none

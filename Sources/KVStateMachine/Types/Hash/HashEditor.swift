@@ -108,7 +108,7 @@ struct HashEditor {
     private func sort() {
         guard !tree.elements.isSortedByHash else { return }
         var builder: TreeBuilder = TreeBuilder(
-            .hash, byteCount: tree.root.extent.bytes, in: tree.allocator)
+            tree.type, byteCount: tree.root.extent.bytes, in: tree.allocator)
         for element in tree.elements.sortedByHash() { builder.append(element.bytes) }
         tree.replaceRoot(with: builder.finish())
     }
@@ -120,16 +120,16 @@ extension PackedTree {
     var isSmallHash: Bool { SmallHash.fits(count: count, bytes: root.extent.bytes) }
 }
 
-extension KVStore {
-    /// Calls `body` to change a hash: see ``change(_:_:_:)``.
+extension Keyspace {
+    /// Calls `body` to change a hash: see ``change(_:_:cause:_:)``.
     @inline(__always)
     mutating func changeHash<Result>(
-        _ key: Key, _ body: (HashEditor) throws(KVError) -> Result
+        _ key: Key, cause: WriteCause = .command, _ body: (HashEditor) throws(KVError) -> Result
     ) throws(KVError) -> Result {
-        let (now, isRedis8): (Int64, Bool) = (now, semantics.isRedis8)
+        let (now, keepsOrder): (Int64, Bool) = (now, semantics.has(.hashInsertionOrder))
         var hasOutgrownLimits: Bool = false
-        let result: Result = try change(key, .hash) { tree throws(KVError) in
-            let editor: HashEditor = HashEditor(tree, now: now, keepsInsertionOrder: isRedis8)
+        let result: Result = try change(key, .hash, cause: cause) { tree throws(KVError) in
+            let editor: HashEditor = HashEditor(tree, now: now, keepsInsertionOrder: keepsOrder)
             let wasSmall: Bool = tree.isSmallHash
             let result: Result = try body(editor)
             // A key with nothing but due fields would be purged between two slices, but not within one.
@@ -137,14 +137,16 @@ extension KVStore {
             hasOutgrownLimits = wasSmall && !tree.isSmallHash
             return result
         }
-        if hasOutgrownLimits, isRedis8 { lookups.pass(2 * SmallHash.maximumFields) }
+        if hasOutgrownLimits, keepsOrder { lookups.pass(2 * SmallHash.maximumFields) }
         return result
     }
 
     /// The same for a key that is known to be a hash, or not to exist.
-    mutating func changeKnownHash<Result>(_ key: Key, _ body: (HashEditor) -> Result) -> Result {
+    mutating func changeKnownHash<Result>(
+        _ key: Key, cause: WriteCause = .command, _ body: (HashEditor) -> Result
+    ) -> Result {
         do throws(KVError) {
-            return try changeHash(key) { editor throws(KVError) in body(editor) }
+            return try changeHash(key, cause: cause) { editor throws(KVError) in body(editor) }
         } catch {
             preconditionFailure("a hash has changed its type: \(error.message)")
         }

@@ -106,7 +106,7 @@ extension Entry {
     func fields(at now: Int64) -> HashFields { HashFields(elements, at: now) }
 }
 
-extension KVStore {
+extension Keyspace {
     /// The fields of a hash, to be read; none if the key does not exist.
     @inline(__always)
     func fields(of key: Key) throws(KVError) -> HashFields {

@@ -1,35 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
-extension KVStore {
+enum HashScan {
     /// `HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]`
-    func scanHash(_ call: inout CommandCall) throws(KVError) -> KVAnswer {
+    static func answer(_ call: inout CommandCall, in keyspace: borrowing Keyspace) throws(KVError)
+        -> KVAnswer
+    {
         let key: Key = call.key()
-        let semantics: Semantics = semantics(of: call)
+        let semantics: Semantics = keyspace.semantics(of: call)
         let parsed: Result<ScanOptions, KVError> = Result { () throws(KVError) in
-            try ScanOptions(&call, ofKeys: false, allowsNoValues: semantics.isRedis8)
+            try ScanOptions(&call, ofKeys: false, allowsNoValues: semantics.has(.redis8Options))
                 .charged(by: semantics)
         }
         // Before machine version 11, a script's call with NOVALUES is refused before the key is looked up.
         if call.turn > 0 { _ = try parsed.get() }
-        let fields: HashFields = try fields(of: key)
+        let fields: HashFields = try keyspace.fields(of: key)
         let options: ScanOptions = try parsed.get()
         let elements: Elements = fields.persistent
-        guard semantics.isRedis8, elements.isSmallHash || elements.expiringFields != nil else {
-            return scan(elements, options)
+        guard semantics.has(.redis8Options), elements.isSmallHash || elements.expiringFields != nil
+        else {
+            return options.scan(elements, in: keyspace)
         }
         var page: HashScanPage = HashScanPage(options)
         let count: Int = fields.count
         if SmallHash.fits(count: count, bytes: fields.byteCount) {
-            lookups.pass(count)
+            keyspace.lookups.pass(count)
             fields.visit { field in
                 page.add(field.name, field.value)
                 return true
             }
         } else {
-            lookups.pass(SmallHash.maximumFields + 8 * options.count)
-            page.addByHash(fields, at: now)
+            keyspace.lookups.pass(SmallHash.maximumFields + 8 * options.count)
+            page.addByHash(fields, at: keyspace.now)
         }
-        lookups.pass(bytes: page.work + page.nameBytes)
+        keyspace.lookups.pass(bytes: page.work + page.nameBytes)
         return page.answer
     }
 }
@@ -82,7 +85,7 @@ private struct HashScanPage {
                     candidate.value
                         ?? fields.persistent.expiringFields?.find(candidate.name, at: now)?.value)
             }
-            if work >= KVStore.longestComparison { left = 0 }
+            if work >= ScanOptions.longestComparison { left = 0 }
         }
     }
 

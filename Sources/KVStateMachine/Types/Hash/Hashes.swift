@@ -2,38 +2,39 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let hashes: [CommandSpec] = [
+enum HashCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             40, "hset", -4, [.denyoom, .fast], .hash, since: "2.0.0",
             "Set fields of a hash",
-            syntax: "key field value [field value ...]", keys: .elements(of: 2), from: 3,
+            syntax: "key field value [field value ...]", keys: .elements(of: 2), from: .collections,
             check: checkFields
-        ) { store, call throws(KVError) in .integer(try store.setFields(&call)) },
+        ) { keyspace, call throws(KVError) in .integer(try setFields(&call, in: &keyspace)) }
+        .keyFlags("RW update").loading(.hashFields(hasValues: true)),
         .read(
             41, "hget", 3, .fast, .hash, since: "2.0.0", "Get the value of a field of a hash",
             syntax: "key field",
-            from: 3, check: answersElement
-        ) { store, call throws(KVError) in
-            try store.fields(of: call.key()).value(of: call.next())
+            from: .collections, check: answersElement
+        ) { keyspace, call throws(KVError) in
+            try keyspace.fields(of: call.key()).value(of: call.next())
         },
         .write(
             42, "hdel", -3, .fast, .hash, since: "2.0.0", "Delete fields of a hash",
             syntax: "key field [field ...]",
-            keys: .elements(of: 1), from: 3
-        ) { store, call throws(KVError) in
-            try store.changeHash(call.key()) { hash throws(KVError) in
+            keys: .elements(of: 1), from: .collections
+        ) { keyspace, call throws(KVError) in
+            try keyspace.changeHash(call.key()) { hash throws(KVError) in
                 var removed: Int64 = 0
                 while !call.isEmpty { removed += hash.remove(call.next()) ? 1 : 0 }
                 return .integer(removed)
             }
-        },
+        }.keyFlags("RW delete").loading(.hashFields(hasValues: false)),
         .read(
             43, "hmget", -3, .fast, .hash, since: "2.0.0", "Get the values of fields of a hash",
             syntax: "key field [field ...]",
-            keys: .elements(of: 1), from: 3, check: answersSome
-        ) { store, call throws(KVError) in
-            let fields: HashFields = try store.fields(of: call.key())
+            keys: .elements(of: 1), from: .collections, check: answersSome
+        ) { keyspace, call throws(KVError) in
+            let fields: HashFields = try keyspace.fields(of: call.key())
             var answers: [KVAnswer] = []
             var bytes = 0
             while !call.isEmpty {
@@ -47,72 +48,85 @@ extension CommandSpec {
         .write(
             44, "hmset", -4, [.denyoom, .fast], .hash, since: "2.0.0",
             "Set fields of a hash",
-            syntax: "key field value [field value ...]", keys: .elements(of: 2), from: 3,
+            syntax: "key field value [field value ...]", keys: .elements(of: 2), from: .collections,
             check: checkFields
-        ) { store, call throws(KVError) in
-            _ = try store.setFields(&call)
+        ) { keyspace, call throws(KVError) in
+            _ = try setFields(&call, in: &keyspace)
             return .ok
-        },
-        all(45, "hgetall", "Get all fields of a hash with their values", .both, as: .map),
+        }
+        .keyFlags("RW update")
+        .notifying("hset")
+        .loading(.hashFields(hasValues: true)),
+        all(45, "hgetall", "Get all fields of a hash with their values", .both, as: .map).withTips(
+            .unordered),
         .read(
             46, "hexists", 3, .fast, .hash, since: "2.0.0", "Check whether a hash has a field",
             syntax: "key field",
-            from: 3
-        ) { store, call throws(KVError) in
-            let found = try store.fields(of: call.key()).find(call.next())
+            from: .collections
+        ) { keyspace, call throws(KVError) in
+            let found = try keyspace.fields(of: call.key()).find(call.next())
             return .reply(.integer(found == nil ? 0 : 1))
-        },
+        }.keyFlags(.inspect),
         .read(
             47, "hlen", 2, .fast, .hash, since: "2.0.0", "Get the number of fields of a hash",
             syntax: "key",
-            from: 3
-        ) { store, call throws(KVError) in
-            .reply(.integer(Int64(try store.fields(of: call.key()).count)))
-        },
-        all(48, "hkeys", "Get all fields of a hash", .name),
-        all(49, "hvals", "Get all values of a hash", .value),
+            from: .collections
+        ) { keyspace, call throws(KVError) in
+            .reply(.integer(Int64(try keyspace.fields(of: call.key()).count)))
+        }.keyFlags(.inspect),
+        all(48, "hkeys", "Get all fields of a hash", .name).withTips(.unordered),
+        all(49, "hvals", "Get all values of a hash", .value).withTips(.unordered),
         .write(
             50, "hincrby", 4, [.denyoom, .fast], .hash, since: "2.0.0",
-            "Add to the number stored at a field of a hash", syntax: "key field increment", from: 3,
+            "Add to the number stored at a field of a hash", syntax: "key field increment",
+            from: .collections,
             check: afterField { call throws(KVError) in _ = try call.integer() }
-        ) { store, call throws(KVError) in try store.incrementField(&call) },
+        ) { keyspace, call throws(KVError) in try incrementField(&call, in: &keyspace) }.loading(
+            .hashFields(hasValues: true)),
         .write(
             51, "hincrbyfloat", 4, [.denyoom, .fast, .expands], .hash, since: "2.6.0",
             "Add to the decimal number stored at a field of a hash", syntax: "key field increment",
-            from: 3,
+            from: .collections,
             check: afterField { call throws(KVError) in _ = try call.decimal() }
-        ) { store, call throws(KVError) in try store.incrementFieldByDecimal(&call) },
+        ) { keyspace, call throws(KVError) in try incrementFieldByDecimal(&call, in: &keyspace) }
+        .loading(.hashFields(hasValues: true)),
         .write(
             52, "hsetnx", 4, [.denyoom, .fast], .hash, since: "2.0.0",
-            "Set a field of a hash if it does not exist", syntax: "key field value", from: 3
-        ) { store, call throws(KVError) in
+            "Set a field of a hash if it does not exist", syntax: "key field value",
+            from: .collections
+        ) { keyspace, call throws(KVError) in
             let (key, field, value) = (call.key(), call.next(), call.next())
-            return try store.changeHash(key) { hash throws(KVError) in
+            return try keyspace.changeHash(key) { hash throws(KVError) in
                 guard hash.find(field) == nil else { return .integer(0) }
                 hash.set(field, value)
                 return .integer(1)
             }
-        },
+        }
+        .keyFlags("RW insert")
+        .notifying("hset")
+        .loading(.hashFields(hasValues: true)),
         .read(
             53, "hstrlen", 3, .fast, .hash, since: "3.2.0",
-            "Get the length of a field's value in bytes", syntax: "key field", from: 3
-        ) { store, call throws(KVError) in
-            let found = try store.fields(of: call.key()).find(call.next())
+            "Get the length of a field's value in bytes", syntax: "key field", from: .collections
+        ) { keyspace, call throws(KVError) in
+            let found = try keyspace.fields(of: call.key()).find(call.next())
             return .reply(.integer(Int64(found?.value.count ?? 0)))
-        },
+        }.keyFlags(.inspect),
         .read(
             54, "hscan", -3, [], .hash, since: "2.8.0",
             "Iterate over the fields of a hash with a cursor",
             syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
-            complexity: "O(N) where N is the number of fields asked for.", from: 3,
+            complexity: "O(N) where N is the number of fields asked for.", from: .collections,
             check: ScanOptions.checkFields
-        ) { store, call throws(KVError) in try store.scanHash(&call) },
+        ) { keyspace, call throws(KVError) in try HashScan.answer(&call, in: keyspace) }.withTips(
+            .varies),
         .read(
             55, "hrandfield", -2, [], .hash, since: "6.2.0", "Get random fields of a hash",
             syntax: "key [count [WITHVALUES]]",
-            complexity: "O(N) where N is the number of fields asked for.", from: 3,
+            complexity: "O(N) where N is the number of fields asked for.", from: .collections,
             check: RandomOptions.check
-        ) { store, call throws(KVError) in try store.randomElements(&call, .hash) },
+        ) { keyspace, call throws(KVError) in try RandomElements.choose(&call, .hash, in: keyspace)
+        }.withTips(.varies),
     ]
 
     /// For a command whose answer has an element for each argument behind the key.
@@ -140,9 +154,10 @@ extension CommandSpec {
     ) -> CommandSpec {
         .read(
             number, name, 2, [], .hash, since: "2.0.0", summary, syntax: "key",
-            complexity: "O(N) where N is the number of fields.", from: 3, check: answersValues
-        ) { store, call throws(KVError) in
-            let fields: HashFields = try store.fields(of: call.key())
+            complexity: "O(N) where N is the number of fields.", from: .collections,
+            check: answersValues
+        ) { keyspace, call throws(KVError) in
+            let fields: HashFields = try keyspace.fields(of: call.key())
             return .elements(
                 ElementAnswer(fields.persistent, part, as: grouping, expiring: fields.expiring))
         }
@@ -155,10 +170,12 @@ extension HashFields {
     }
 }
 
-extension KVStore {
+extension HashCommands {
     /// - Returns: How many fields are new.
-    fileprivate mutating func setFields(_ call: inout CommandCall) throws(KVError) -> Int64 {
-        try changeHash(call.key()) { hash throws(KVError) in
+    fileprivate static func setFields(_ call: inout CommandCall, in keyspace: inout Keyspace)
+        throws(KVError) -> Int64
+    {
+        try keyspace.changeHash(call.key()) { hash throws(KVError) in
             var added: Int64 = 0
             while !call.isEmpty {
                 let (field, value) = try call.pair()
@@ -168,21 +185,12 @@ extension KVStore {
         }
     }
 
-    /// Takes the members out that a call names behind its key.
-    mutating func removeElements(
-        _ call: inout CommandCall, _ type: KVType
-    ) throws(KVError) -> KVReply {
-        try change(call.key(), type) { tree throws(KVError) in
-            var removed: Int64 = 0
-            while !call.isEmpty { removed += tree.remove(call.next()) ? 1 : 0 }
-            return .integer(removed)
-        }
-    }
-
     /// `HINCRBY key field increment`
-    fileprivate mutating func incrementField(_ call: inout CommandCall) throws(KVError) -> KVReply {
+    fileprivate static func incrementField(_ call: inout CommandCall, in keyspace: inout Keyspace)
+        throws(KVError) -> KVReply
+    {
         let (key, field, increment) = (call.key(), call.next(), try call.integer())
-        return try changeHash(key) { hash throws(KVError) in
+        return try keyspace.changeHash(key) { hash throws(KVError) in
             var number: Int64 = 0
             let old: HashField? = hash.find(field)
             if let old {
@@ -199,16 +207,18 @@ extension KVStore {
     }
 
     /// `HINCRBYFLOAT key field increment`
-    fileprivate mutating func incrementFieldByDecimal(
-        _ call: inout CommandCall
+    fileprivate static func incrementFieldByDecimal(
+        _ call: inout CommandCall, in keyspace: inout Keyspace
     ) throws(KVError) -> KVReply {
         let (key, field, increment) = (call.key(), call.next(), try call.decimal())
-        return try changeHash(key) { hash throws(KVError) in
+        return try keyspace.changeHash(key) { hash throws(KVError) in
             var sum = increment
             let old: HashField? = hash.find(field)
             if let old {
                 guard let number = DecimalNumber(old.value) else {
-                    if call.hasBoundaryFixes, old.value.isInfinity { throw .infiniteSum }
+                    if call.semantics.has(.boundaryFixes), old.value.isInfinity {
+                        throw .infiniteSum
+                    }
                     throw KVError("ERR hash value is not a float")
                 }
                 sum = number + increment
@@ -218,6 +228,19 @@ extension KVStore {
                 _ = unsafe hash.set(field, ByteView($0), deadline: old?.deadline)
             }
             return .bytes(text)
+        }
+    }
+}
+
+extension Keyspace {
+    /// Takes the members out that a call names behind its key.
+    mutating func removeElements(
+        _ call: inout CommandCall, _ type: DataType
+    ) throws(KVError) -> KVReply {
+        try change(call.key(), type) { tree throws(KVError) in
+            var removed: Int64 = 0
+            while !call.isEmpty { removed += tree.remove(call.next()) ? 1 : 0 }
+            return .integer(removed)
         }
     }
 }

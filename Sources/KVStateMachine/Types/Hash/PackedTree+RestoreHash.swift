@@ -16,7 +16,7 @@ struct HashFlags: OptionSet {
 extension HashFlags {
     init(of elements: Elements) {
         self = []
-        guard elements.type == .hash else { return }
+        guard elements.type.layout == .fields else { return }
         if !elements.isSortedByHash { insert(.insertionOrder) }
         if elements.expiringFields != nil { insert(.expiringFields) }
     }
@@ -26,12 +26,13 @@ extension PackedTree {
     /// Reads a hash that has flags from a snapshot.
     /// - Throws: If the bytes are not such a hash.
     convenience init(
-        restoringHash reader: inout ByteReader, _ flags: HashFlags, in allocator: SlabAllocator
+        restoringFields reader: inout ByteReader, _ type: DataType, _ flags: HashFlags,
+        in allocator: SlabAllocator
     ) throws(DecodingFailure) {
         let start: Int = reader.position
         let persistentBytes: UInt64 = try reader.read()
         let expiringBytes: UInt64? = flags.contains(.expiringFields) ? try reader.read() : nil
-        func load(_ type: KVType, _ count: UInt64, _ checks: ElementLoader.Checks)
+        func load(_ type: DataType, _ count: UInt64, _ checks: ElementLoader.Checks)
             throws(DecodingFailure) -> TreeNode
         {
             guard count <= UInt64(reader.remaining) else {
@@ -46,10 +47,11 @@ extension PackedTree {
             return root
         }
         let root: TreeNode = try load(
-            .hash, persistentBytes, flags.contains(.insertionOrder) ? .contents : .all)
+            type, persistentBytes, flags.contains(.insertionOrder) ? .contents : .all)
         var expiring: PackedTree?
         if let expiringBytes {
-            expiring = PackedTree(root: try load(.stream, expiringBytes, .order), secondary: nil)
+            expiring = PackedTree(
+                root: try load(.orderedIndex, expiringBytes, .order), secondary: nil)
         }
         self.init(root: root, secondary: expiring)
         guard HashFlags(of: elements) == flags, elements.isValidHash else {

@@ -67,7 +67,9 @@ struct ListSearch {
                 return places.count < most && byteSteps < steps
             }
         }
-        steps -= semantics.isLegacy ? part : (seen + looksPerStep - 1) / looksPerStep + byteSteps
+        steps -=
+            semantics.lacks(.boundedWork)
+            ? part : (seen + looksPerStep - 1) / looksPerStep + byteSteps
         unseen = end == .first ? unseen.dropFirst(seen) : unseen.dropLast(seen)
     }
 
@@ -93,8 +95,8 @@ struct RemovedValues: LongWork {
             most: most == 0 ? .max : most.magnitude, semantics)
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changing: key) { elements in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changing: key) { elements in
             guard search.probe(elements, steps) else { return }
             let next: ArraySlice<Int> =
                 isFromEnd
@@ -104,9 +106,9 @@ struct RemovedValues: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         if isEmpty { return .integer(0) }
-        return store.changeAgain(key, .list) { tree in
+        return keyspace.changeAgain(key, .list) { tree in
             guard search.proceed(in: tree.elements, &steps) else { return nil }
             let places = search.places
             while removedCount < places.count {
@@ -127,12 +129,12 @@ struct InsertedValue: LongWork {
     let isBefore: Bool
     var search: ListSearch
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changing: key) { search.probe($0, steps) }
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changing: key) { search.probe($0, steps) }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        store.changeAgain(key, .list) { tree in
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
+        keyspace.changeAgain(key, .list) { tree in
             guard search.proceed(in: tree.elements, &steps) else { return nil }
             guard let place = search.places.first else { return .integer(-1) }
             unsafe value.withUnsafeBytes {

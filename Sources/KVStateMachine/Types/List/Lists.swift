@@ -2,64 +2,68 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let lists: [CommandSpec] = [
+enum ListCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         push(60, "lpush", since: "1.0.0", "Prepend elements to a list") {
-            store, call throws(KVError) in try store.push(&call, at: .first)
-        },
+            keyspace, call throws(KVError) in try push(&call, at: .first, in: &keyspace)
+        }.keyFlags("RW insert").loading(.listEnd(.first)),
         push(61, "rpush", since: "1.0.0", "Append elements to a list") {
-            store, call throws(KVError) in try store.push(&call, at: .last)
-        },
+            keyspace, call throws(KVError) in try push(&call, at: .last, in: &keyspace)
+        }.keyFlags("RW insert").loading(.listEnd(.last)),
         push(62, "lpushx", since: "2.2.0", "Prepend elements to a list if it exists") {
-            store, call throws(KVError) in try store.push(&call, at: .first, creates: false)
-        },
+            keyspace, call throws(KVError) in
+            try push(&call, at: .first, creates: false, in: &keyspace)
+        }.keyFlags("RW insert").notifying("lpush").loading(.listEnd(.first)),
         push(63, "rpushx", since: "2.2.0", "Append elements to a list if it exists") {
-            store, call throws(KVError) in try store.push(&call, at: .last, creates: false)
-        },
-        pop(64, "lpop", "Remove the first elements of a list and get them", .first),
-        pop(65, "rpop", "Remove the last elements of a list and get them", .last),
+            keyspace, call throws(KVError) in
+            try push(&call, at: .last, creates: false, in: &keyspace)
+        }.keyFlags("RW insert").notifying("rpush").loading(.listEnd(.last)),
+        pop(64, "lpop", "Remove the first elements of a list and get them", .first).keyFlags(.take)
+            .loading(.listEnd(.first, hasCount: true)),
+        pop(65, "rpop", "Remove the last elements of a list and get them", .last).keyFlags(.take)
+            .loading(.listEnd(.last, hasCount: true)),
         .read(
             66, "llen", 2, .fast, .list, since: "1.0.0", "Get the number of elements of a list",
             syntax: "key",
-            from: 3
-        ) { store, call throws(KVError) in
-            .reply(.integer(Int64(try store.elements(of: call.key(), .list).count)))
-        },
+            from: .collections
+        ) { keyspace, call throws(KVError) in
+            .reply(.integer(Int64(try keyspace.elements(of: call.key(), .list).count)))
+        }.keyFlags(.inspect),
         .read(
             67, "lrange", 4, [], .list, since: "1.0.0",
             "Get a range of elements of a list", syntax: "key start stop",
-            complexity: "O(N) where N is the number of elements asked for.", from: 3,
+            complexity: "O(N) where N is the number of elements asked for.", from: .collections,
             check: checkRange
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let (start, stop) = (try call.integer(), try call.integer())
-            let elements = try store.elements(of: key, .list)
+            let elements = try keyspace.elements(of: key, .list)
             let places = elements.places(from: start, through: stop)
             return .elements(ElementAnswer(elements, .name, places))
         },
         .read(
             68, "lindex", 3, [], .list, since: "1.0.0", "Get the element at an index of a list",
             syntax: "key index",
-            complexity: "O(log(N)) where N is the number of elements.", from: 3,
+            complexity: "O(log(N)) where N is the number of elements.", from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try call.integer()
                 return .elements(1)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, index) = (call.key(), try call.integer())
-            let elements = try store.elements(of: key, .list)
+            let elements = try keyspace.elements(of: key, .list)
             guard let place = elements.place(index) else { return .reply(.null) }
             return .value(elements.element(at: place).name)
         },
         .write(
             69, "lset", 4, .denyoom, .list, since: "1.0.0",
             "Replace the element at an index of a list", syntax: "key index element",
-            complexity: "O(log(N)) where N is the number of elements.", from: 3,
+            complexity: "O(log(N)) where N is the number of elements.", from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.integer() }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, index, value) = (call.key(), try call.integer(), call.next())
-            return try store.change(key, .list) { tree throws(KVError) in
+            return try keyspace.change(key, .list) { tree throws(KVError) in
                 guard !tree.isEmpty else { throw .noKey }
                 guard let place = tree.elements.place(index) else {
                     throw KVError("ERR index out of range")
@@ -68,100 +72,108 @@ extension CommandSpec {
                 tree.insert(value, before: place)
                 return .ok
             }
-        },
+        }.keyFlags("RW update").loading(.listIndex),
         .longWrite(
             70, "lrem", 4, [], .list, since: "1.0.0", "Remove elements of a list that have a value",
             syntax: "key count element",
-            complexity: "O(N) where N is the number of elements.", from: 3,
+            complexity: "O(N) where N is the number of elements.", from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.signedCount() }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, count, value) = (call.key(), try call.integer(), call.next())
             return RemovedValues(
-                value, of: key, with: try store.elements(of: key, .list).count, most: count,
-                store.semantics)
-        },
+                value, of: key, with: try keyspace.elements(of: key, .list).count, most: count,
+                keyspace.semantics)
+        }.keyFlags("RW delete").loading(.listSearch),
         .write(
             71, "ltrim", 4, [], .list, since: "1.0.0",
             "Trim a list to a range of indexes", syntax: "key start stop",
-            complexity: "O(log(N)) where N is the number of elements.", from: 3,
+            complexity: "O(log(N)) where N is the number of elements.", from: .collections,
             check: afterKey { call throws(KVError) in
                 _ = try call.integer()
                 _ = try call.integer()
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, start, stop) = (call.key(), try call.integer(), try call.integer())
-            return try store.change(key, .list) { tree throws(KVError) in
+            return try keyspace.change(key, .list) { tree throws(KVError) in
                 let kept = tree.elements.places(from: start, through: stop)
                 tree.remove(kept.upperBound..<tree.count)
                 tree.remove(0..<kept.lowerBound)
                 return .ok
             }
-        },
+        }.keyFlags("RW delete").loading(.listTrim),
         .longWrite(
             72, "linsert", 5, .denyoom, .list, since: "2.2.0",
             "Add an element before or after another one of a list",
             syntax: "key BEFORE|AFTER pivot element",
-            complexity: "O(N) where N is the number of elements before the other one.", from: 3,
+            complexity: "O(N) where N is the number of elements before the other one.",
+            from: .collections,
             check: afterKey { call throws(KVError) in
                 guard call.take("BEFORE") || call.take("AFTER") else { throw .syntax }
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let isBefore = call.take("BEFORE")
             guard isBefore || call.take("AFTER") else { throw .syntax }
             let (pivot, value) = (call.next(), call.next())
-            let semantics = store.semantics
-            if semantics.isLegacy { store.pass(key) }
-            let count = try store.change(key, .list) { tree throws(KVError) in tree.count }
+            let semantics = keyspace.semantics
+            if semantics.lacks(.boundedWork) { keyspace.pass(key) }
+            let count = try keyspace.change(key, .list) { tree throws(KVError) in tree.count }
             guard count > 0 else { return FinishedWork(reply: .integer(0)) }
             var work = InsertedValue(
                 key: key.bytes.bytes, value: value.bytes, isBefore: isBefore,
                 search: ListSearch(for: pivot, in: 0..<count, from: .first, most: 1, semantics))
             var steps = Int.max
-            guard semantics.isLegacy, let reply = work.proceed(&steps, on: &store) else {
+            guard semantics.lacks(.boundedWork), let reply = work.proceed(&steps, on: &keyspace)
+            else {
                 return work
             }
             return FinishedWork(reply: reply)
-        },
+        }.keyFlags("RW insert").loading(.listSearch),
         .read(
             73, "lpos", -3, [], .list, since: "6.0.6",
             "Get the indexes of matching elements of a list",
             syntax: "key element [RANK rank] [COUNT count] [MAXLEN length]",
-            complexity: "O(N) where N is the number of elements.", from: 3,
+            complexity: "O(N) where N is the number of elements.", from: .collections,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
                 return try PositionOptions(&call).answerSize
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, value) = (call.key(), call.next())
             let options = try PositionOptions(&call)
-            let semantics = store.semantics(of: call)
-            if semantics.isLegacy { store.pass(key) }
-            let elements = try store.elements(of: key, .list)
-            return options.find(value, in: elements, of: store, semantics)
+            let semantics = keyspace.semantics(of: call)
+            if semantics.lacks(.boundedWork) { keyspace.pass(key) }
+            let elements = try keyspace.elements(of: key, .list)
+            return options.find(value, in: elements, of: keyspace, semantics)
         },
         .write(
             74, "lmove", 5, .denyoom, .list, since: "6.2.0",
             "Pop an element from one list and push it to another",
             syntax: "source destination LEFT|RIGHT LEFT|RIGHT", keys: .two,
-            complexity: "O(1)", from: 3,
+            complexity: "O(1)", from: .collections,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
                 (_, _) = (try call.end(), try call.end())
                 return .elements(1)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (source, target) = (call.key(), call.key())
-            return try store.move(from: source, try call.end(), to: target, try call.end())
-        },
+            return try move(from: source, try call.end(), to: target, try call.end(), in: &keyspace)
+        }
+        .using(.at(1, .take), .at(2, "RW insert"))
+        .notifying("rpop", laterKeys: "lpush")
+        .loading(.listEnd(nil)),
         .write(
             75, "rpoplpush", 3, .denyoom, .list, since: "1.2.0",
             "Pop the last element of one list and prepend it to another",
             syntax: "source destination", keys: .two,
-            complexity: "O(1)", from: 3, check: answersElement
-        ) { store, call throws(KVError) in
-            try store.move(from: call.key(), .last, to: call.key(), .first)
-        },
+            complexity: "O(1)", from: .collections, check: answersElement
+        ) { keyspace, call throws(KVError) in
+            try move(from: call.key(), .last, to: call.key(), .first, in: &keyspace)
+        }
+        .using(.at(1, .take), .at(2, "RW insert"))
+        .notifying("rpop", laterKeys: "lpush")
+        .loading(.listEnd(nil)),
     ]
 
     /// Two places behind a key: how many elements that are at most is known if both are counted from the same end.
@@ -180,7 +192,7 @@ extension CommandSpec {
         .write(
             number, name, -3, [.denyoom, .fast], .list, since: since, summary,
             syntax: "key element [element ...]",
-            keys: .elements(of: 1, answersLast: true), from: 3, run: run)
+            keys: .elements(of: 1, answersLast: true), from: .collections, run: run)
     }
 
     private static func pop(
@@ -188,19 +200,19 @@ extension CommandSpec {
     ) -> CommandSpec {
         .write(
             number, name, -2, .fast, .list, since: "1.0.0", summary, syntax: "key [count]",
-            complexity: "O(N) where N is the number of elements asked for.", from: 3,
+            complexity: "O(N) where N is the number of elements asked for.", from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 return .elements(try call.popCount() ?? 1)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, count) = (call.key(), try call.popCount())
             guard let count else {
-                return try store.change(key, .list) { tree throws(KVError) in
+                return try keyspace.change(key, .list) { tree throws(KVError) in
                     tree.isEmpty ? .null : .bytes(tree.takeName(at: tree.place(ofElementAt: end)))
                 }
             }
-            return try store.pop(count, at: end, of: key, .list) {
+            return try PoppedElements.pop(count, at: end, of: key, .list, in: &keyspace) {
                 $0.map { .array($0) } ?? .noArray
             }
         }
@@ -219,12 +231,13 @@ extension CommandCall {
     }
 }
 
-extension KVStore {
+extension ListCommands {
     /// `LPUSH`, `RPUSH`, `LPUSHX`, `RPUSHX`
-    fileprivate mutating func push(
-        _ call: inout CommandCall, at end: ListEnd, creates: Bool = true
+    fileprivate static func push(
+        _ call: inout CommandCall, at end: ListEnd, creates: Bool = true,
+        in keyspace: inout Keyspace
     ) throws(KVError) -> KVReply {
-        try change(call.key(), .list) { tree throws(KVError) in
+        try keyspace.change(call.key(), .list) { tree throws(KVError) in
             guard creates || !tree.isEmpty else { return .integer(0) }
             while !call.isEmpty { tree.insert(call.next(), before: tree.place(at: end)) }
             return .integer(Int64(tree.count))
@@ -232,20 +245,23 @@ extension KVStore {
     }
 
     /// `LMOVE`, `RPOPLPUSH`, and the same for whoever waits
-    mutating func move(
-        from source: Key, _ sourceEnd: ListEnd, to target: Key, _ targetEnd: ListEnd
+    static func move(
+        from source: Key, _ sourceEnd: ListEnd, to target: Key, _ targetEnd: ListEnd,
+        in keyspace: inout Keyspace
     ) throws(KVError) -> KVReply {
-        guard let position = find(source) else { return .null }
+        guard let position = keyspace.find(source) else { return .null }
         guard position.entry.type == .list else { throw .wrongType }
-        if let other = find(target), other.entry.type != .list { throw .wrongType }
+        if let other = keyspace.find(target), other.entry.type != .list { throw .wrongType }
         let isSame = source.bytes == target.bytes
-        let value: [UInt8] = try change(source, .list) { tree throws(KVError) in
+        let value: [UInt8] = try keyspace.change(source, .list) { tree throws(KVError) in
             let value = tree.takeName(at: tree.place(ofElementAt: sourceEnd))
             if isSame { tree.insert(value, at: targetEnd) }
             return value
         }
         if !isSame {
-            try change(target, .list) { tree throws(KVError) in tree.insert(value, at: targetEnd) }
+            try keyspace.change(target, .list) { tree throws(KVError) in
+                tree.insert(value, at: targetEnd)
+            }
         }
         return .bytes(value)
     }
@@ -331,7 +347,7 @@ private struct PositionOptions {
     }
 
     func find(
-        _ value: ByteView, in elements: Elements, of store: borrowing KVStore,
+        _ value: ByteView, in elements: Elements, of keyspace: borrowing Keyspace,
         _ semantics: Semantics
     ) -> KVAnswer {
         let (all, most) = (0..<elements.count, length == 0 ? .max : Int(length))
@@ -347,9 +363,9 @@ private struct PositionOptions {
             return .reply(isList ? .array(found) : found.first ?? .null)
         }
         var steps = Int.max
-        if semantics.isLegacy, let answer = part(store, &steps) { return answer }
-        return .inParts(in: store, part) { store, steps in
-            store.prepareSlice(reading: elements) { search.probe(elements, steps) }
+        if semantics.lacks(.boundedWork), let answer = part(keyspace, &steps) { return answer }
+        return .inParts(in: keyspace, part) { keyspace, steps in
+            keyspace.prepareSlice(reading: elements) { search.probe(elements, steps) }
         }
     }
 }

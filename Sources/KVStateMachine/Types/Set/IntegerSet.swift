@@ -32,7 +32,7 @@ struct IntegerSet {
 extension KVAnswer {
     /// All members of a set.
     static func members(of set: Elements, _ semantics: Semantics) -> KVAnswer {
-        guard semantics.isRedis8, let integers = IntegerSet(set) else {
+        guard semantics.has(.sortedIntegerSets), let integers = IntegerSet(set) else {
             return .elements(ElementAnswer(set, .name, as: .set))
         }
         return .reply(.grouped(integers.members.map { .bytes($0.bytes) }, .set))

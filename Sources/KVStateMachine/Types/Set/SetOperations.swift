@@ -2,32 +2,46 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let setOperations: [CommandSpec] = [
-        combine(90, "sinter", "Get the intersection of sets", .intersection),
-        combine(91, "sunion", "Get the union of sets", .union),
+enum SetOperationCommands: CommandFamily {
+    static let all: [CommandSpec] = [
+        combine(90, "sinter", "Get the intersection of sets", .intersection).loading(.combination)
+            .withTips(.unordered),
+        combine(91, "sunion", "Get the union of sets", .union).loading(.combination).withTips(
+            .unordered),
         combine(
             92, "sdiff", "Get the difference between the first set and the others",
-            .difference),
-        store(93, "sinterstore", "Store the intersection of sets", .intersection),
-        store(94, "sunionstore", "Store the union of sets", .union),
+            .difference
+        ).loading(.combination).withTips(.unordered),
+        store(93, "sinterstore", "Store the intersection of sets", .intersection)
+            .using(.at(1, .overwrite), .from(2, .read))
+            .notifying(onRemoval: .del)
+            .loading(.combination),
+        store(94, "sunionstore", "Store the union of sets", .union)
+            .using(.at(1, .overwrite), .from(2, .read))
+            .notifying(onRemoval: .del)
+            .loading(.combination),
         store(
             95, "sdiffstore", "Store the difference between the first set and the others",
-            .difference),
+            .difference
+        )
+        .using(.at(1, .overwrite), .from(2, .read))
+        .notifying(onRemoval: .del)
+        .loading(.combination),
         .read(
             96, "sintercard", -3, [], .set, since: "7.0.0",
             "Count the members of the intersection of sets",
-            syntax: "key-count key [key ...] [LIMIT limit]", keys: .none, complexity: cost, from: 3,
+            syntax: "key-count key [key ...] [LIMIT limit]", keys: .none, complexity: cost,
+            from: .collections,
             check: { call throws(KVError) in
                 _ = try call.countedKeys()
                 _ = try call.countLimit()
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (keys, limit) = (try call.countedKeys(), try call.countLimit())
-            return try store.combine(.intersection, sets: keys, for: call)
-                .count(upTo: limit, in: store)
-        },
+            return try combine(.intersection, sets: keys, for: call, in: keyspace)
+                .count(upTo: limit, in: keyspace)
+        }.using(KeySpec(.counted(1), .read)).loading(.combination),
     ]
 
     private static let cost: StaticString = "O(N) where N is the number of members of all sets."
@@ -39,11 +53,11 @@ extension CommandSpec {
         .read(
             number, name, -2, [], .set, since: "1.0.0", summary, syntax: "key [key ...]",
             keys: .together,
-            complexity: cost, from: 3, check: answersValues
-        ) { store, call throws(KVError) in
+            complexity: cost, from: .collections, check: answersValues
+        ) { keyspace, call throws(KVError) in
             let keys = call.keys()
-            return try store.combine(operation, sets: keys, for: call)
-                .answer(.name, as: .set, in: store)
+            return try combine(operation, sets: keys, for: call, in: keyspace)
+                .answer(.name, as: .set, in: keyspace)
         }
     }
 
@@ -54,11 +68,12 @@ extension CommandSpec {
         .longWrite(
             number, name, -3, [.denyoom, .expands], .set, since: "1.0.0", summary,
             syntax: "destination key [key ...]", keys: .together,
-            complexity: cost, from: 3
-        ) { store, call throws(KVError) in
+            complexity: cost, from: .collections
+        ) { keyspace, call throws(KVError) in
             let (target, keys) = (call.next().bytes, call.keys())
             return StoredCombination(
-                target: target, combination: try store.combine(operation, sets: keys, for: call))
+                target: target,
+                combination: try combine(operation, sets: keys, for: call, in: keyspace))
         }
     }
 }
@@ -91,7 +106,9 @@ extension CommandCall {
     mutating func countLimit() throws(KVError) -> Int {
         var last: Int?
         while !isEmpty {
-            guard last == nil || isRedis8, take("LIMIT"), !isEmpty else { throw .syntax }
+            guard last == nil || semantics.has(.redis8Options), take("LIMIT"), !isEmpty else {
+                throw .syntax
+            }
             guard let limit = IntegerText.parse(next()), limit >= 0 else {
                 throw KVError("ERR LIMIT can't be negative")
             }
@@ -101,18 +118,20 @@ extension CommandCall {
     }
 }
 
-extension KVStore {
-    fileprivate func combine(
-        _ operation: Combination.Operation, sets keys: [Key], for call: CommandCall
+extension SetOperationCommands {
+    fileprivate static func combine(
+        _ operation: Combination.Operation, sets keys: [Key], for call: CommandCall,
+        in keyspace: borrowing Keyspace
     ) throws(KVError) -> Combination {
         var inputs: [Combination.Input] = []
         var seen: Set<[UInt8]> = []
         for (place, key) in keys.enumerated() {
             // One that is named again adds nothing, and would take time; but of the first one it may be taken away.
             if keys.count > 8, place > 0, !seen.insert(key.bytes.bytes).inserted { continue }
-            inputs.append(Combination.Input(elements: try elements(of: key, .set)))
+            inputs.append(Combination.Input(elements: try keyspace.elements(of: key, .set)))
         }
         return try Combination(
-            operation, of: inputs, as: .set, for: call, semantics(of: call), in: allocator)
+            operation, of: inputs, as: .set, for: call, keyspace.semantics(of: call),
+            in: keyspace.allocator)
     }
 }

@@ -84,14 +84,15 @@ struct Combination {
 
     /// - Throws: If the inputs are so large that other clients would wait for too long.
     init(
-        _ operation: Operation, of inputs: [Input], as type: KVType, _ aggregate: Aggregate = .sum,
+        _ operation: Operation, of inputs: [Input], as type: DataType,
+        _ aggregate: Aggregate = .sum,
         for call: CommandCall, _ semantics: Semantics, in allocator: SlabAllocator
     ) throws(KVError) {
         guard inputs.reduce(0, { $0 + $1.elements.count }) <= Self.mostMembers else {
             throw .tooManyMembers
         }
         var inputs = inputs
-        if type == .sortedSet, operation != .difference, call.hasBoundaryFixes {
+        if type == .sortedSet, operation != .difference, call.semantics.has(.boundaryFixes) {
             // Redis aggregates from the smallest input to the largest. Rounding and sums of infinities depend on the order.
             let counts: [Int] = inputs.map(\.elements.count)
             inputs = inputs.indices.sorted { (counts[$0], $0) < (counts[$1], $1) }.map {
@@ -101,7 +102,7 @@ struct Combination {
         if operation == .intersection {
             let least = inputs.indices.min { inputs[$0].elements.count < inputs[$1].elements.count }
             inputs.swapAt(0, least ?? 0)
-        } else if !semantics.isLegacy {
+        } else if semantics.has(.boundedWork) {
             inputs = [inputs[0]] + inputs.dropFirst().filter { !$0.elements.isEmpty }
         }
         let (all, lookups) = (inputs.reduce(0) { $0 + $1.steps }, inputs[0].steps * inputs.count)
@@ -109,11 +110,12 @@ struct Combination {
             switch operation {
             case .union: .merge
             case .intersection: .filter
-            case .difference: semantics.isLegacy || lookups <= 4 * all ? .filter : .subtract
+            case .difference:
+                semantics.lacks(.boundedWork) || lookups <= 4 * all ? .filter : .subtract
             }
         var bytes = inputs.reduce(0) { $0 + $1.elements.byteCount }
         if method == .filter { bytes = min(bytes, inputs[0].elements.byteCount * inputs.count) }
-        guard semantics.isLegacy || bytes <= KVStore.maximumProcessedBytes else {
+        guard semantics.lacks(.boundedWork) || bytes <= KVStore.maximumProcessedBytes else {
             throw .inputsTooLarge
         }
         result = PackedTree(type, in: allocator)
@@ -125,8 +127,8 @@ struct Combination {
     }
 
     /// See ``LongWork/isReady(for:in:)``.
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(keeping: pinned) { probeSlice(steps) }
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(keeping: pinned) { probeSlice(steps) }
     }
 
     private func probeSlice(_ steps: Int) {
@@ -157,24 +159,24 @@ struct Combination {
         return true
     }
 
-    private var isFull: Bool { !semantics.isLegacy && result.count >= limit }
+    private var isFull: Bool { semantics.has(.boundedWork) && result.count >= limit }
 
     /// - Returns: False if the steps ran out before the member was done.
     private mutating func take(_ member: Element, of input: Input, _ steps: inout Int) -> Bool {
         let name = member.name
-        let price = semantics.isLegacy ? 0 : 1 + semantics.steps(forBytes: name.count)
-        if semantics.isLegacy {
+        let price = semantics.lacks(.boundedWork) ? 0 : 1 + semantics.steps(forBytes: name.count)
+        if semantics.lacks(.boundedWork) {
             steps -= result.type == .set && method == .merge ? 1 : inputs.count
         }
         if probe == 1 { score = input.score(of: member) }
         while method == .filter, probe < inputs.count {
-            guard steps > 0 || semantics.isLegacy else { return false }
+            guard steps > 0 || semantics.lacks(.boundedWork) else { return false }
             steps -= price
             let other = inputs[probe].score(of: name)
             guard (other != nil) == (operation == .intersection) else { return true }
             if let other {
                 score = aggregate.combine(
-                    score, semantics.isRedis8 ? other : Aggregate.number(other))
+                    score, semantics.has(.redis8Replies) ? other : Aggregate.number(other))
             }
             probe += 1
         }
@@ -198,31 +200,33 @@ struct Combination {
 
     /// The number of members, for `SINTERCARD` and `ZINTERCARD`.
     /// - Parameter limit: 0 for none.
-    func count(upTo limit: Int, in store: borrowing KVStore) -> KVAnswer {
+    func count(upTo limit: Int, in keyspace: borrowing Keyspace) -> KVAnswer {
         var combination = self
         if limit > 0 { combination.limit = limit }
-        return combination.answer(in: store) {
+        return combination.answer(in: keyspace) {
             .reply(.integer(Int64(min($0.limit, $0.result.count))))
         }
     }
 
     /// The members as an answer.
     func answer(
-        _ part: ElementAnswer.Part, as grouping: KVGrouping?, in store: borrowing KVStore
+        _ part: ElementAnswer.Part, as grouping: KVGrouping?, in keyspace: borrowing Keyspace
     ) -> KVAnswer {
-        answer(in: store) { combination in
+        answer(in: keyspace) { combination in
             let elements: Elements = combination.result.elements
             if grouping == .set { return .members(of: elements, combination.semantics) }
             return .elements(ElementAnswer(elements, part, as: grouping))
         }
     }
 
-    private func answer(in store: borrowing KVStore, _ finish: @escaping (Combination) -> KVAnswer)
+    private func answer(
+        in keyspace: borrowing Keyspace, _ finish: @escaping (Combination) -> KVAnswer
+    )
         -> KVAnswer
     {
         var combination = self
-        return .inParts(in: store, firstSteps: firstSteps) { store, steps in
-            if store.isTiered, store.allocator.cache?.probe.isActive == true {
+        return .inParts(in: keyspace, firstSteps: firstSteps) { keyspace, steps in
+            if keyspace.isTiered, keyspace.allocator.cache?.probe.isActive == true {
                 combination.probeSlice(steps)
                 return .reply(.null)
             }
@@ -238,14 +242,23 @@ struct StoredCombination: LongWork {
     let target: [UInt8]
     var combination: Combination
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        combination.isReady(for: steps, in: store)
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        combination.isReady(for: steps, in: keyspace)
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard combination.proceed(&steps) else { return nil }
         let result = combination.result
-        unsafe target.withUnsafeBytes { unsafe store.replace(Key(ByteView($0)), with: result) }
+        unsafe target.withUnsafeBytes { unsafe keyspace.replace(Key(ByteView($0)), with: result) }
         return .integer(Int64(result.count))
+    }
+}
+
+extension LoadPlan {
+    /// For a command that combines sets or sorted sets, which it can load slice by slice.
+    static let combination: LoadPlan = .sources { call, keyspace, cache in
+        keyspace.visitKeys(of: call, skippingTargets: true) { $0.requireAllIfFew() }
+        // A read cannot pause before its first slice.
+        if cache.probe.isPartial, cache.probe.missCount == 0 { keyspace.tryRead(call) }
     }
 }

@@ -143,7 +143,7 @@ struct DecimalNumber: Comparable {
     /// The text that an increment stores as its result.
     /// - Throws: If it has too many digits to be read again.
     func storedText(for call: CommandCall) throws(KVError) -> [UInt8] {
-        guard call.hasBoundaryFixes else { return text }
+        guard call.semantics.has(.boundaryFixes) else { return text }
         guard digits.count <= Self.mostDigits else { throw .infiniteSum }
         // Zero has no sign.
         return digits.isEmpty ? DecimalNumber().text : text
@@ -172,7 +172,7 @@ extension CommandCall {
         let text: ByteView = next()
         guard let number = text.double else { throw error }
         // A number that is too small for 64 bits is not zero.
-        if number == 0, isRedis8, text.hasNonzeroMantissa { throw error }
+        if number == 0, semantics.has(.redis8Replies), text.hasNonzeroMantissa { throw error }
         return number
     }
 }

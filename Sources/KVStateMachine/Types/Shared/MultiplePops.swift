@@ -2,47 +2,34 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let multiplePops: [CommandSpec] = [
-        pop(
-            76, "lmpop", .list, "Pop elements from the first non-empty list",
-            syntax: "key-count key [key ...] LEFT|RIGHT [COUNT count]"),
-        pop(
-            112, "zmpop", .sortedSet, "Pop members from the first non-empty sorted set",
-            syntax: "key-count key [key ...] MIN|MAX [COUNT count]"),
-        pop(
-            196, "blmpop", .list, waits: true,
-            "Pop elements from the first non-empty list, or block",
-            syntax: "timeout key-count key [key ...] LEFT|RIGHT [COUNT count]"),
-        pop(
-            197, "bzmpop", .sortedSet, waits: true,
-            "Pop members from the first non-empty sorted set, or block",
-            syntax: "timeout key-count key [key ...] MIN|MAX [COUNT count]"),
-    ]
-
-    private static func pop(
-        _ number: UInt16, _ name: StaticString, _ type: KVType, waits: Bool = false,
+/// `LMPOP` and `ZMPOP`, and the same commands that block.
+enum MultiplePop {
+    static func entry(
+        _ number: UInt16, _ name: StaticString, _ group: CommandSpec.Group, _ type: DataType,
+        waits: Bool = false,
         _ summary: StaticString, syntax: StaticString
     ) -> CommandSpec {
         .write(
             number, name, waits ? -5 : -4, waits ? [.noscript, .blocking] : [],
-            type == .list ? .list : .sortedSet, since: "7.0.0", summary, syntax: syntax,
+            group, since: "7.0.0", summary, syntax: syntax,
             keys: .counted(from: waits ? 3 : 2),
             complexity:
                 "O(N+M*log(L)) where N is the number of keys and M that of elements removed.",
-            from: 4,
+            from: .redis7Commands,
             check: { call throws(KVError) in
                 if waits { _ = try call.next().timeout() }
                 return .elements(try PopOptions(&call, type).count)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             if waits { _ = call.next() }
             let options = try PopOptions(&call, type)
             for key in options.keys {
                 let name = key.bytes.bytes
-                let reply = try store.pop(options.count, at: options.end, of: key, type) {
+                let reply = try PoppedElements.pop(
+                    options.count, at: options.end, of: key, type, in: &keyspace
+                ) {
                     let name = KVReply.bytes($0.name.bytes)
-                    $1.append(type == .list ? name : .array([name, .double($0.score)]))
+                    $1.append(type.layout == .sequence ? name : .array([name, .double($0.score)]))
                 } finish: {
                     $0.map { .array([.bytes(name), .array($0)]) } ?? .noArray
                 }
@@ -59,10 +46,10 @@ private struct PopOptions {
     let end: ListEnd
     private(set) var count = 1
 
-    init(_ call: inout CommandCall, _ type: KVType) throws(KVError) {
+    init(_ call: inout CommandCall, _ type: DataType) throws(KVError) {
         keys = try call.countedKeys(orElse: .syntax)
         guard !call.isEmpty else { throw .syntax }
-        if type == .list {
+        if type.layout == .sequence {
             end = try call.end()
         } else if call.take("MIN") {
             end = .first

@@ -6,7 +6,7 @@ struct PoppedElements: LongWork {
     typealias Tell = (Element, inout [KVReply]) -> Void
 
     private let key: [UInt8]
-    private let type: KVType
+    private let type: DataType
     private let end: ListEnd
     /// The collection as it is, until all are read.
     private var elements: Elements?
@@ -34,17 +34,17 @@ struct PoppedElements: LongWork {
         self.finish = finish
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         if let elements, elements.root == nil { return true }
-        return store.prepareSlice(changing: key) { all in
-            if !unread.isEmpty { all.requireSlice(of: unread, at: end, steps, store.semantics) }
-            if unread.count <= steps { all.probeRemoval(of: places, steps, store.semantics) }
+        return keyspace.prepareSlice(changing: key) { all in
+            if !unread.isEmpty { all.requireSlice(of: unread, at: end, steps, keyspace.semantics) }
+            if unread.count <= steps { all.probeRemoval(of: places, steps, keyspace.semantics) }
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         if let elements {
-            let (part, byteSteps) = store.semantics.slice(
+            let (part, byteSteps) = keyspace.semantics.slice(
                 max(0, steps), of: unread, in: elements, at: end, steps: steps)
             elements.visit(part, isReversed: end == .last) {
                 tell($0, &replies)
@@ -56,7 +56,10 @@ struct PoppedElements: LongWork {
         }
         // What else has a part in the nodes would have them copied.
         elements = nil
-        guard places.isEmpty || store.removeElements(of: key, type, &places, &steps) else {
+        guard
+            places.isEmpty
+                || PoppedElements.removeElements(of: key, type, &places, &steps, in: &keyspace)
+        else {
             return nil
         }
         return finish(replies)
@@ -72,7 +75,7 @@ extension Elements {
     }
 }
 
-extension KVStore {
+extension PoppedElements {
     /// As many elements as are taken out of a collection in one go.
     private static var poppedAtOnce: Int { 256 }
     private static var bytesPoppedAtOnce: Int { 64 << 10 }
@@ -82,29 +85,30 @@ extension KVStore {
     ///   - count: How many; fewer if there are fewer.
     ///   - tell: Adds what is told of an element.
     ///   - finish: Makes the answer of what is told of all; of nil if there is no such key.
-    mutating func pop(
-        _ count: Int, at end: ListEnd, of key: Key, _ type: KVType,
+    static func pop(
+        _ count: Int, at end: ListEnd, of key: Key, _ type: DataType, in keyspace: inout Keyspace,
         _ tell: @escaping PoppedElements.Tell = { $1.append(.bytes($0.name.bytes)) },
         finish: @escaping ([KVReply]?) -> KVReply
     ) throws(KVError) -> KVReply {
         if count <= Self.poppedAtOnce,
-            let reply = try popAtOnce(count, at: end, of: key, type, tell, finish)
+            let reply = try popAtOnce(count, at: end, of: key, type, tell, finish, in: &keyspace)
         {
             return reply
         }
-        let elements = try elements(of: key, type)
+        let elements = try keyspace.elements(of: key, type)
         if elements.isEmpty { return finish(nil) }
-        unfinished = try PoppedElements(count, of: elements, at: end, of: key, tell, finish: finish)
+        keyspace.unfinished = try PoppedElements(
+            count, of: elements, at: end, of: key, tell, finish: finish)
         return .null
     }
 
     /// - Returns: nil if the elements are too long to be popped without a pause.
-    private mutating func popAtOnce(
-        _ count: Int, at end: ListEnd, of key: Key, _ type: KVType, _ tell: PoppedElements.Tell,
-        _ finish: ([KVReply]?) -> KVReply
+    private static func popAtOnce(
+        _ count: Int, at end: ListEnd, of key: Key, _ type: DataType, _ tell: PoppedElements.Tell,
+        _ finish: ([KVReply]?) -> KVReply, in keyspace: inout Keyspace
     ) throws(KVError) -> KVReply? {
-        let limit = semantics.isLegacy ? .max : Self.bytesPoppedAtOnce
-        return try change(key, type) { tree throws(KVError) -> KVReply? in
+        let limit = keyspace.semantics.lacks(.boundedWork) ? .max : Self.bytesPoppedAtOnce
+        return try keyspace.change(key, type) { tree throws(KVError) -> KVReply? in
             if tree.isEmpty { return finish(nil) }
             var replies: [KVReply] = []
             if count == 1 {
@@ -132,13 +136,14 @@ extension KVStore {
     ///   - places: Which; then which are left.
     ///   - steps: How many at most; then how many of that are left over.
     /// - Returns: Whether none is left.
-    mutating func removeElements(
-        of key: [UInt8], _ type: KVType, _ places: inout Range<Int>, _ steps: inout Int
+    static func removeElements(
+        of key: [UInt8], _ type: DataType, _ places: inout Range<Int>, _ steps: inout Int,
+        in keyspace: inout Keyspace
     ) -> Bool {
-        let semantics = semantics
-        places = changeAgain(key, type) { tree in
+        let semantics = keyspace.semantics
+        places = keyspace.changeAgain(key, type) { tree in
             // All of them at once is no work, nor is it where none has to be found by its name.
-            let isQuick = places.count == tree.count || type == .list
+            let isQuick = places.count == tree.count || type.layout == .sequence
             let (part, byteSteps) =
                 isQuick
                 ? (places, 0)

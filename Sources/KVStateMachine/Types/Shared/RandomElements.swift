@@ -21,7 +21,9 @@ struct RandomOptions {
     init(_ call: inout CommandCall) throws(KVError) {
         guard !call.isEmpty else { return }
         let number = try call.signedCount()
-        guard number > Int64.min / 2, number < Int64.max / 2 || call.isRedis8 && call.isEmpty else {
+        guard number > Int64.min / 2,
+            number < Int64.max / 2 || call.semantics.has(.redis8Replies) && call.isEmpty
+        else {
             throw KVError("ERR value is out of range")
         }
         guard number >= -Int64(Self.mostRepeated) else { throw .replyTooLarge }
@@ -35,32 +37,21 @@ struct RandomOptions {
     }
 }
 
-extension KVStore {
-    /// What random choices are made by: in the log a function of it, beside it another one each time.
-    /// - Parameter index: The entry's, if the command has not reached this database yet.
-    func generator(for call: CommandCall, _ key: Key, index: LogIndex? = nil) -> SplitMix64 {
-        let lookups = unsafe lookups.count
-        var seed =
-            call.isLogged
-            ? (index ?? self.index).rawValue ^ shards[key.hash].digest ^ UInt64(call.turn) << 32
-            : lookups.hits &+ lookups.misses &<< 32
-        if !call.isLogged, let fixed = allocator.cache?.probe.seed { seed = fixed }
-        return SplitMix64(
-            seed: ValueDigest.folded(
-                seed ^ 0x9E37_79B9_7F4A_7C15, key.hash.rawValue ^ 0xC2B2_AE3D_27D4_EB4F))
-    }
-
+enum RandomElements {
     /// `HRANDFIELD`, `SRANDMEMBER`, `ZRANDMEMBER`: `key [count [WITHVALUES]]`
-    func randomElements(_ call: inout CommandCall, _ type: KVType) throws(KVError) -> KVAnswer {
+    static func choose(_ call: inout CommandCall, _ type: DataType, in keyspace: borrowing Keyspace)
+        throws(KVError) -> KVAnswer
+    {
         let key = call.key()
         let options = try RandomOptions(&call)
-        let elements = try self.elements(of: key, type)
-        let fields: HashFields? = type == .hash ? HashFields(elements, at: now) : nil
+        let elements = try keyspace.elements(of: key, type)
+        let fields: HashFields? =
+            type.layout == .fields ? HashFields(elements, at: keyspace.now) : nil
         let size = fields?.count ?? elements.count
         func element(at index: Int) -> Element {
             fields?.element(at: index) ?? elements.element(at: index)
         }
-        var random = generator(for: call, key)
+        var random = keyspace.generator(for: call, key)
         guard let count = options.count else {
             return size == 0
                 ? .reply(.null) : .value(element(at: random.place(below: size)).name)
@@ -76,8 +67,8 @@ extension KVStore {
             Int(count.magnitude), below: size, mayRepeat: count < 0, random)
         var replies: [KVReply] = []
         var bytes = 0
-        let semantics = semantics(of: call)
-        return .inParts(in: self, firstSteps: elements.firstSliceSteps(for: call)) { _, steps in
+        let semantics = keyspace.semantics(of: call)
+        return .inParts(in: keyspace, firstSteps: elements.firstSliceSteps(for: call)) { _, steps in
             while steps > 0 {
                 guard let place = places.next() else {
                     return .reply(options.hasValues ? .grouped(replies, .pairs) : .array(replies))
@@ -85,18 +76,35 @@ extension KVStore {
                 let element: Element = element(at: place)
                 steps -= 1 + semantics.steps(forBytes: element.bytes.count)
                 bytes += element.bytes.count + KVReply.overhead
-                guard bytes <= Self.maximumReplyBytes else { return .reply(.error(.replyTooLarge)) }
+                guard bytes <= KVStore.maximumReplyBytes else {
+                    return .reply(.error(.replyTooLarge))
+                }
                 replies.append(.bytes(element.name.bytes))
                 guard options.hasValues else { continue }
                 replies.append(
-                    type == .sortedSet ? .double(element.score) : .bytes(element.value.bytes))
+                    type.layout == .scores ? .double(element.score) : .bytes(element.value.bytes))
             }
             return nil
-        } isReady: { store, steps in
-            store.prepareSlice(reading: elements) {
+        } isReady: { keyspace, steps in
+            keyspace.prepareSlice(reading: elements) {
                 for place in places.upcoming(steps) { _ = element(at: place) }
             }
         }
+    }
+}
+
+extension Keyspace {
+    /// What random choices are made by: in the log a function of it, beside it another one each time.
+    func generator(for call: CommandCall, _ key: Key) -> SplitMix64 {
+        let lookups = unsafe lookups.count
+        var seed =
+            call.isLogged
+            ? clock.index.rawValue ^ shards[key.hash].digest ^ UInt64(call.turn) << 32
+            : lookups.hits &+ lookups.misses &<< 32
+        if !call.isLogged, let fixed = allocator.cache?.probe.seed { seed = fixed }
+        return SplitMix64(
+            seed: ValueDigest.folded(
+                seed ^ 0x9E37_79B9_7F4A_7C15, key.hash.rawValue ^ 0xC2B2_AE3D_27D4_EB4F))
     }
 }
 

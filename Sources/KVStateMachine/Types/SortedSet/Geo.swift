@@ -3,23 +3,24 @@
 internal import Raft
 
 // Members of sorted sets that are places on earth.
-extension CommandSpec {
-    static let geo: [CommandSpec] = [
+enum GeoCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             220, "geoadd", -5, .denyoom, .sortedSet, since: "3.2.0",
             "Add members with coordinates to a geospatial index",
             syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
             keys: .elements(of: 3),
-            complexity: "O(N*log(M)) where N is the number of places, and M that of all.", from: 5,
+            complexity: "O(N*log(M)) where N is the number of places, and M that of all.",
+            from: .geo,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try AddOptions(ofPlaces: &call)
                 while !call.isEmpty { (_, _) = (try call.geoPoint(), call.next()) }
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, options) = (call.key(), try AddOptions(ofPlaces: &call))
-            return try store.change(key, .sortedSet) { tree throws(KVError) in
+            return try keyspace.change(key, .sortedSet) { tree throws(KVError) in
                 var (added, changed): (Int64, Int64) = (0, 0)
                 while !call.isEmpty {
                     let (place, member) = (try call.geoPoint(), call.next())
@@ -31,31 +32,32 @@ extension CommandSpec {
                 }
                 return .integer(options.count(added: added, changed: changed))
             }
-        },
+        }.inCategory(.geo).keyFlags("RW update").loading(.coordinates),
         places(221, "geopos", "Get the longitudes and latitudes of members", missing: .noArray) {
             .array([.double($0.longitude), .double($0.latitude)])
-        },
-        places(222, "geohash", "Get the geohashes of members", missing: .null) { .bytes($0.name) },
+        }.inCategory(.geo),
+        places(222, "geohash", "Get the geohashes of members", missing: .null) { .bytes($0.name) }
+            .inCategory(.geo),
         .read(
             223, "geodist", -4, [], .sortedSet, since: "3.2.0",
             "Get the distance between two members of a geospatial index",
             syntax: "key member member [M|KM|FT|MI]", complexity: "O(log(N))",
-            from: 5,
+            from: .geo,
             check: { call throws(KVError) in
                 (_, _, _) = (call.next(), call.next(), call.next())
                 if !call.isEmpty { _ = try call.geoUnit() }
                 guard call.isEmpty else { throw .syntax }
                 return .small
             }
-        ) { store, call throws(KVError) in
-            let members = try store.elements(of: call.key(), .sortedSet)
+        ) { keyspace, call throws(KVError) in
+            let members = try keyspace.elements(of: call.key(), .sortedSet)
             let (one, other) = (members.score(of: call.next()), members.score(of: call.next()))
             let unit = call.isEmpty ? 1 : try call.geoUnit()
             guard call.isEmpty else { throw .syntax }
             guard let one, let other else { return .reply(.null) }
             let distance = GeoPoint(score: one).distance(to: GeoPoint(score: other))
             return .reply(.distance(distance / unit))
-        },
+        }.inCategory(.geo),
         search(
             224, "geosearch", -7, "6.2.0", .search,
             syntax: """
@@ -64,32 +66,49 @@ extension CommandSpec {
                 | BYPOLYGON vertex-count longitude latitude longitude latitude longitude latitude \
                 [longitude latitude ...]> [ASC | DESC] \
                 [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]
-                """),
+                """
+        ).inCategory(.geo),
         search(
             225, "georadius_ro", -6, "3.2.10", .radius,
             syntax: """
                 key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] \
                 [COUNT count [ANY]] [ASC | DESC]
-                """),
+                """
+        ).inCategory(.geo),
         search(
             226, "georadiusbymember_ro", -5, "3.2.10", .radiusByMember,
             syntax: """
                 key member radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] \
                 [ASC | DESC]
-                """),
+                """
+        ).inCategory(.geo),
         // With STORE or STOREDIST, `RadiusStore` turns these two into GEOSEARCHSTORE.
         search(
             227, "georadius", -6, "3.2.0", .radius,
             syntax: """
                 key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] \
                 [COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]
-                """),
+                """
+        )
+        .inCategory(.geo)
+        .using(
+            .at(1, .read), KeySpec(.after("STORE", from: 6), .overwrite),
+            KeySpec(.after("STOREDIST", from: 6), .overwrite)
+        )
+        .reporting(flags: "write denyoom"),
         search(
             228, "georadiusbymember", -5, "3.2.0", .radiusByMember,
             syntax: """
                 key member radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] \
                 [ASC | DESC] [STORE key | STOREDIST key]
-                """),
+                """
+        )
+        .inCategory(.geo)
+        .using(
+            .at(1, .read), KeySpec(.after("STORE", from: 5), .overwrite),
+            KeySpec(.after("STOREDIST", from: 5), .overwrite)
+        )
+        .reporting(flags: "write denyoom"),
         .longWrite(
             229, "geosearchstore", -8, [.denyoom, .expands], .sortedSet, since: "6.2.0",
             "Store the members of a sorted set that are in an area",
@@ -100,21 +119,25 @@ extension CommandSpec {
                 [longitude latitude ...]> [ASC | DESC] \
                 [COUNT count [ANY]] [STOREDIST]
                 """, keys: .two, complexity: cost,
-            from: 5,
+            from: .geo,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
                 _ = try GeoSearch(&call, .store)
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let target = call.next().bytes
-            let members = try store.elements(of: call.key(), .sortedSet)
+            let members = try keyspace.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, .store)
             return StoredPlaces(
                 target,
-                try PlacesFound(search, members, isStored: true, store.semantics, in: store),
-                in: store.allocator)
-        },
+                try PlacesFound(search, members, isStored: true, keyspace.semantics, in: keyspace),
+                in: keyspace.allocator)
+        }
+        .inCategory(.geo)
+        .using(.at(1, .overwrite), .at(2, .read))
+        .notifying(onRemoval: .del)
+        .loading(.area),
     ]
 
     private static let cost: StaticString =
@@ -126,9 +149,9 @@ extension CommandSpec {
     ) -> CommandSpec {
         .read(
             number, name, -2, [], .sortedSet, since: "3.2.0", summary, syntax: "key [member ...]",
-            keys: .elements(of: 1), from: 5, check: answersValues
-        ) { store, call throws(KVError) in
-            let members = try store.elements(of: call.key(), .sortedSet)
+            keys: .elements(of: 1), from: .geo, check: answersValues
+        ) { keyspace, call throws(KVError) in
+            let members = try keyspace.elements(of: call.key(), .sortedSet)
             var answers: [KVAnswer] = []
             while !call.isEmpty {
                 let score = members.score(of: call.next())
@@ -145,21 +168,21 @@ extension CommandSpec {
         .read(
             number, name, arity, [], .sortedSet, since: since,
             "Get the members of a sorted set that are in an area", syntax: syntax, complexity: cost,
-            from: 5,
+            from: .geo,
             check: { call throws(KVError) in
                 _ = call.next()
                 return try GeoSearch(&call, form).limit.map { .elements($0) } ?? .values
             }
-        ) { store, call throws(KVError) in
-            let members = try store.elements(of: call.key(), .sortedSet)
+        ) { keyspace, call throws(KVError) in
+            let members = try keyspace.elements(of: call.key(), .sortedSet)
             let search = try GeoSearch(&call, form)
-            let semantics = store.semantics(of: call)
-            var found = try PlacesFound(search, members, isStored: false, semantics, in: store)
+            let semantics = keyspace.semantics(of: call)
+            var found = try PlacesFound(search, members, isStored: false, semantics, in: keyspace)
             var replies: [KVReply] = []
-            return .inParts(in: store) { _, steps in
+            return .inParts(in: keyspace) { _, steps in
                 guard found.proceed(&steps) else { return nil }
                 for place in found.result.dropFirst(replies.count) {
-                    if !semantics.isLegacy {
+                    if semantics.has(.boundedWork) {
                         guard steps > 0 else { return nil }
                         steps -= 4 + semantics.steps(forBytes: place.name.count)
                     }
@@ -174,16 +197,16 @@ extension CommandSpec {
     }
 }
 
-extension KVStore {
+extension GeoCommands {
     /// Reaches, during a probe, for what `GEOSEARCHSTORE` looks up before its first slice.
-    func probeArea(ofSearch call: CommandCall) {
+    static func probeArea(ofSearch call: CommandCall, in keyspace: borrowing Keyspace) {
         var rest: CommandCall = call
         rest.position = 0
         _ = rest.next()
-        guard let members = try? elements(of: rest.key(), .sortedSet),
+        guard let members = try? keyspace.elements(of: rest.key(), .sortedSet),
             let search = try? GeoSearch(&rest, .store)
         else { return }
-        _ = try? PlacesFound(search, members, isStored: true, semantics, in: self)
+        _ = try? PlacesFound(search, members, isStored: true, keyspace.semantics, in: keyspace)
     }
 }
 
@@ -230,7 +253,7 @@ private struct PlacesFound {
 
     init(
         _ search: GeoSearch, _ members: Elements, isStored: Bool, _ semantics: Semantics,
-        in store: borrowing KVStore
+        in keyspace: borrowing Keyspace
     ) throws(KVError) {
         // The first of some are the nearest, if nothing else was said. What is stored is ordered by its scores anyway.
         isOrdered =
@@ -240,7 +263,7 @@ private struct PlacesFound {
         self.semantics = semantics
         self.search = search
         self.members = members
-        arena = ScratchArena(in: store.allocator)
+        arena = ScratchArena(in: keyspace.allocator)
         switch search.centre {
         case _ where members.isEmpty: centre = nil
         case .place(let place): centre = place
@@ -262,7 +285,7 @@ private struct PlacesFound {
             place($0.lowerBound)..<place($0.upperBound)
         }
         let nearby: Int = left.reduce(0) { $0 + $1.count }
-        try store.sortLimit.admit(
+        try keyspace.sortLimit.admit(
             search.takesAny ? min(nearby, search.limit ?? .max) : nearby, of: members)
     }
 
@@ -270,8 +293,8 @@ private struct PlacesFound {
 
     var pinned: PinnedValues { arena?.pinned(reading: members) ?? .all }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(keeping: pinned) {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(keeping: pinned) {
             var count: Int = isEnough ? 0 : steps / stepsEach + 1
             for range in left.reversed() where count > 0 && !range.isEmpty {
                 members.require(range.prefix(count))
@@ -287,8 +310,8 @@ private struct PlacesFound {
         guard isOrdered else { return true }
         let (isDescending, semantics) = (search.isDescending ?? false, semantics)
         // Earlier versions sorted for free.
-        var left = semantics.isLegacy ? .max : steps
-        defer { if !semantics.isLegacy { steps = left } }
+        var left = semantics.lacks(.boundedWork) ? .max : steps
+        defer { if semantics.has(.boundedWork) { steps = left } }
         return found.proceed(&left) { a, b, steps in
             let (one, other) = isDescending ? (b, a) : (a, b)
             guard one.distance == other.distance else { return one.distance < other.distance }
@@ -337,10 +360,10 @@ private struct StoredPlaces: LongWork {
         self.found = found
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        guard !result.isEmpty else { return found.isReady(for: steps, in: store) }
-        return store.prepareSlice(
-            keeping: store.pinned(whileBuilding: result, otherwise: found.pinned)
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        guard !result.isEmpty else { return found.isReady(for: steps, in: keyspace) }
+        return keyspace.prepareSlice(
+            keeping: keyspace.pinned(whileBuilding: result, otherwise: found.pinned)
         ) {
             result.elements.probeChange()
             for place in found.result.dropFirst(result.count).prefix(steps) {
@@ -353,14 +376,14 @@ private struct StoredPlaces: LongWork {
         found.search.storesDistances ? place.distance / found.search.unit : place.score
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard found.proceed(&steps) else { return nil }
         for place in found.result.dropFirst(result.count) {
             guard steps > 0 else { return nil }
-            steps -= 1 + store.semantics.steps(forBytes: place.name.count)
+            steps -= 1 + keyspace.semantics.steps(forBytes: place.name.count)
             result.setScore(of: place.name, from: nil, to: score(of: place))
         }
-        unsafe target.withUnsafeBytes { unsafe store.replace(Key(ByteView($0)), with: result) }
+        unsafe target.withUnsafeBytes { unsafe keyspace.replace(Key(ByteView($0)), with: result) }
         return .integer(Int64(result.count))
     }
 }

@@ -22,7 +22,7 @@ struct GeoSearch {
 
     let centre: Centre
     private let area: Area
-    private let isRedis8: Bool
+    private let roundsAsRedis: Bool
     /// How many metres the client's unit has.
     let unit: Double
     private(set) var isDescending: Bool?
@@ -69,7 +69,8 @@ struct GeoSearch {
                 area = try call.geoCircle()
             } else if area == nil, call.take("BYBOX"), call.count >= 3 {
                 area = try call.geoBox()
-            } else if call.isRedis8, centre == nil, area == nil, call.has(2), call.take("BYPOLYGON")
+            } else if call.semantics.has(.redis8Replies), centre == nil, area == nil, call.has(2),
+                call.take("BYPOLYGON")
             {
                 let polygon = try GeoPolygon(&call)
                 (centre, area) = (.middle(of: polygon), (.polygon(polygon), 1))
@@ -94,7 +95,7 @@ struct GeoSearch {
             throw KVError("ERR the ANY argument requires COUNT argument")
         }
         self.centre = centre
-        isRedis8 = call.isRedis8
+        roundsAsRedis = call.semantics.has(.redis8Replies)
         (self.area, unit) = area
     }
 
@@ -105,7 +106,7 @@ struct GeoSearch {
 
     /// How far it is to a place of the area, in metres; nil if that is outside.
     func distance(from centre: GeoPoint, to place: GeoPoint) -> Double? {
-        let distance = isRedis8 ? centre.redisDistance(to: place) : centre.distance(to: place)
+        let distance = roundsAsRedis ? centre.redisDistance(to: place) : centre.distance(to: place)
         switch area {
         case .circle(let radius): return distance <= radius ? distance : nil
         case .box(let width, let height):

@@ -51,7 +51,7 @@ final class IndexRunBuilder {
         Elements(.sortedSet, page: page).visit { member in
             let key: ElementKey = ElementKey(member.name)
             guard key.word >= firstWord, key.word <= lastWord else { return true }
-            let element: [UInt8] = key.withElement(.hash, member.value) { $0.bytes }
+            let element: [UInt8] = key.withElement(.nameIndex, member.value) { $0.bytes }
             members.append((key.word, member.name.bytes, element))
             return true
         }
@@ -61,6 +61,6 @@ final class IndexRunBuilder {
         let sorted = members.sorted {
             $0.word != $1.word ? $0.word < $1.word : $0.name.lexicographicallyPrecedes($1.name)
         }
-        return extent.find(in: sorted.flatMap(\.element), .hash)
+        return extent.find(in: sorted.flatMap(\.element), .nameIndex)
     }
 }

@@ -31,7 +31,7 @@ struct ScoreIndex {
         index.spill(Elements(root, secondary: nil), count: count)
         defer { for address in index.spilled.joined() { cache.files.release(address) } }
         var builder: TreeBuilder = TreeBuilder(
-            .hash, byteCount: bytes + count * Element.hashBytes, in: root.allocator)
+            .nameIndex, byteCount: bytes + count * Element.hashBytes, in: root.allocator)
         for range in 0..<rangeCount {
             guard index.load(range), index.append(to: &builder) else { return nil }
         }
@@ -43,7 +43,7 @@ struct ScoreIndex {
         while next < count {
             let end: Int = members.end(ofBytes: cache.runBytes, from: next)
             members.visit(next..<end) { element in
-                ElementKey(element.name).withElement(.hash, element.value) {
+                ElementKey(element.name).withElement(.nameIndex, element.value) {
                     unsafe copies.append(contentsOf: $0.buffer)
                 }
                 return true
@@ -74,7 +74,8 @@ struct ScoreIndex {
                         next == first || writer.bytes.count < limit
                     {
                         unsafe writer.bytes.append(
-                            contentsOf: elements.element(at: order[next].offset, .hash).bytes.buffer
+                            contentsOf: elements.element(at: order[next].offset, .nameIndex).bytes
+                                .buffer
                         )
                         next += 1
                     }
@@ -102,11 +103,11 @@ struct ScoreIndex {
         order.removeAll(keepingCapacity: true)
         unsafe copies.withUnsafeBytes { bytes in
             let elements: ByteView = unsafe ByteView(bytes)
-            func name(_ offset: Int) -> ByteView { elements.element(at: offset, .hash).name }
+            func name(_ offset: Int) -> ByteView { elements.element(at: offset, .nameIndex).name }
             var offset: Int = 0
             while offset < elements.count {
                 order.append((elements[elements.run(at: offset)].leadingWord, offset))
-                offset = elements.endOfElement(at: offset, .hash)
+                offset = elements.endOfElement(at: offset, .nameIndex)
             }
             order.sort {
                 $0.word != $1.word ? $0.word < $1.word : name($0.offset) < name($1.offset)
@@ -121,7 +122,7 @@ struct ScoreIndex {
             let elements: ByteView = unsafe ByteView(bytes)
             var last: ByteView?
             for (_, offset) in order {
-                let element: Element = elements.element(at: offset, .hash)
+                let element: Element = elements.element(at: offset, .nameIndex)
                 if let last, last == element.name { return false }
                 last = element.name
                 builder.append(element.bytes)

@@ -2,59 +2,73 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let sortedSetOperations: [CommandSpec] = [
+enum SortedSetOperationCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         store(
             140, "zunionstore", "2.0.0", "Store the union of sorted sets",
             syntax: """
                 destination key-count key [key ...] [WEIGHTS weight [weight ...]] \
                 [AGGREGATE SUM|MIN|MAX|COUNT]
                 """, .union
-        ),
+        )
+        .using(.at(1, .overwrite), KeySpec(.counted(2), .read))
+        .notifying(onRemoval: .del)
+        .loading(.combination),
         store(
             141, "zinterstore", "2.0.0", "Store the intersection of sorted sets",
             syntax: """
                 destination key-count key [key ...] [WEIGHTS weight [weight ...]] \
                 [AGGREGATE SUM|MIN|MAX|COUNT]
                 """,
-            .intersection),
+            .intersection
+        )
+        .using(.at(1, .overwrite), KeySpec(.counted(2), .read))
+        .notifying(onRemoval: .del)
+        .loading(.combination),
         store(
             142, "zdiffstore", "6.2.0",
             "Store the difference between the first sorted set and the others",
-            syntax: "destination key-count key [key ...]", .difference),
+            syntax: "destination key-count key [key ...]", .difference
+        )
+        .using(.at(1, .overwrite), KeySpec(.counted(2), .read))
+        .notifying(onRemoval: .del)
+        .loading(.combination),
         combine(
             143, "zunion", "Get the union of sorted sets",
             syntax: """
                 key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] \
                 [WITHSCORES]
-                """, .union),
+                """, .union
+        ).using(KeySpec(.counted(1), .read)).loading(.combination),
         combine(
             144, "zinter", "Get the intersection of sorted sets",
             syntax: """
                 key-count key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] \
                 [WITHSCORES]
-                """, .intersection),
+                """, .intersection
+        ).using(KeySpec(.counted(1), .read)).loading(.combination),
         combine(
             145, "zdiff", "Get the difference between the first sorted set and the others",
             syntax: "key-count key [key ...] [WITHSCORES]",
-            .difference),
+            .difference
+        ).using(KeySpec(.counted(1), .read)).loading(.combination),
         .read(
             146, "zintercard", -3, [], .sortedSet, since: "7.0.0",
             "Count the members of the intersection of sorted sets",
             syntax: "key-count key [key ...] [LIMIT limit]", keys: .none, complexity: cost,
-            from: 4,
+            from: .redis7Commands,
             check: { call throws(KVError) in
                 _ = try call.inputKeys()
                 _ = try call.countLimit()
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let keys = try call.inputKeys()
             let limit = try call.countLimit()
             let weights = Array(repeating: 1.0, count: keys.count)
-            return try store.combine(.intersection, keys, weights: weights, .sum, for: call)
-                .count(upTo: limit, in: store)
-        },
+            return try combine(.intersection, keys, weights: weights, .sum, for: call, in: keyspace)
+                .count(upTo: limit, in: keyspace)
+        }.using(KeySpec(.counted(1), .read)).loading(.combination),
     ]
 
     private static let cost: StaticString =
@@ -69,17 +83,18 @@ extension CommandSpec {
             number, name, -4, [.denyoom, .expands], .sortedSet, since: since, summary,
             syntax: syntax,
             complexity: cost,
-            from: 3,
+            from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try ScoreOptions(&call, operation, answers: false)
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let target = call.next().bytes
             let options = try ScoreOptions(&call, operation, answers: false)
-            let combination = try store.combine(
-                operation, options.keys, weights: options.weights, options.aggregate, for: call)
+            let combination = try combine(
+                operation, options.keys, weights: options.weights, options.aggregate, for: call,
+                in: keyspace)
             return StoredCombination(target: target, combination: combination)
         }
     }
@@ -90,17 +105,19 @@ extension CommandSpec {
     ) -> CommandSpec {
         .read(
             number, name, -3, [], .sortedSet, since: "6.2.0", summary, syntax: syntax, keys: .none,
-            complexity: cost, from: 3,
+            complexity: cost, from: .collections,
             check: { call throws(KVError) in
                 _ = try ScoreOptions(&call, operation, answers: true)
                 return .values
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let options = try ScoreOptions(&call, operation, answers: true)
-            let combination = try store.combine(
-                operation, options.keys, weights: options.weights, options.aggregate, for: call)
+            let combination = try combine(
+                operation, options.keys, weights: options.weights, options.aggregate, for: call,
+                in: keyspace)
             return combination.answer(
-                options.hasScores ? .both : .name, as: options.hasScores ? .pairs : nil, in: store)
+                options.hasScores ? .both : .name, as: options.hasScores ? .pairs : nil,
+                in: keyspace)
         }
     }
 }
@@ -131,7 +148,7 @@ private struct ScoreOptions {
                     aggregate = .least
                 } else if call.take("MAX") {
                     aggregate = .greatest
-                } else if call.isRedis8, call.take("COUNT") {
+                } else if call.semantics.has(.redis8Options), call.take("COUNT") {
                     aggregate = .count
                 } else {
                     throw .syntax
@@ -161,21 +178,22 @@ extension CommandCall {
     }
 }
 
-extension KVStore {
-    fileprivate func combine(
+extension SortedSetOperationCommands {
+    fileprivate static func combine(
         _ operation: Combination.Operation, _ keys: [Key], weights: [Double],
-        _ aggregate: Combination.Aggregate, for call: CommandCall
+        _ aggregate: Combination.Aggregate, for call: CommandCall, in keyspace: borrowing Keyspace
     ) throws(KVError) -> Combination {
         var inputs: [Combination.Input] = []
         for (key, weight) in zip(keys, weights) {
-            let isSet = peek(key, at: now)?.type == .set
-            let elements = try elements(of: key, isSet ? .set : .sortedSet)
+            let isSet = keyspace.peek(key)?.type == .set
+            let elements = try keyspace.elements(of: key, isSet ? .set : .sortedSet)
             inputs.append(
                 Combination.Input(
                     elements: elements, weight: weight, usesScores: aggregate != .count))
         }
         return try Combination(
-            operation, of: inputs, as: .sortedSet, aggregate, for: call, semantics(of: call),
-            in: allocator)
+            operation, of: inputs, as: .sortedSet, aggregate, for: call,
+            keyspace.semantics(of: call),
+            in: keyspace.allocator)
     }
 }

@@ -2,8 +2,8 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let sortedSetRanges: [CommandSpec] = [
+enum SortedSetRangeCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         range(
             120, "zrange", -4, "1.2.0", "Get members in a range of ranks, scores or names",
             syntax: "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
@@ -38,30 +38,37 @@ extension CommandSpec {
             "Count the members in a lexicographical range", .name),
         remove(
             128, "zremrangebyrank", "2.0.0", "Remove members in a range of ranks",
-            syntax: "key start stop", .place),
+            syntax: "key start stop", .place
+        ).keyFlags("RW delete").loading(.rangeRemoval(by: .place)),
         remove(
             129, "zremrangebyscore", "1.2.0", "Remove members in a range of scores",
-            syntax: "key min max", .score),
+            syntax: "key min max", .score
+        ).keyFlags("RW delete").loading(.rangeRemoval(by: .score)),
         remove(
             130, "zremrangebylex", "2.8.9",
-            "Remove members in a lexicographical range", syntax: "key min max", .name),
+            "Remove members in a lexicographical range", syntax: "key min max", .name
+        ).keyFlags("RW delete").loading(.rangeRemoval(by: .name)),
         .longWrite(
             131, "zrangestore", -5, [.denyoom, .expands], .sortedSet, since: "6.2.0",
             "Store members in a range of ranks, scores or names",
             syntax: "destination source start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
             keys: .two, complexity: cost,
-            from: 3,
+            from: .collections,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
                 _ = try MemberRange(&call, .init(), [.order, .limit])
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let target = call.next().bytes
-            let elements = try store.elements(of: call.key(), .sortedSet)
+            let elements = try keyspace.elements(of: call.key(), .sortedSet)
             let range = try MemberRange(&call, .init(), [.order, .limit])
-            return StoredMembers(target, elements, range.places(in: elements), in: store.allocator)
-        },
+            return StoredMembers(
+                target, elements, range.places(in: elements), in: keyspace.allocator)
+        }
+        .using(.at(1, .overwrite), .at(2, .read))
+        .notifying(onRemoval: .del)
+        .loading(.rangeCopy),
     ]
 
     private static let cost: StaticString =
@@ -74,15 +81,15 @@ extension CommandSpec {
     ) -> CommandSpec {
         .read(
             number, name, arity, [], .sortedSet, since: since, summary, syntax: syntax,
-            complexity: cost, from: 3,
+            complexity: cost, from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 return try MemberRange(&call, order, options).answerSize
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let range = try MemberRange(&call, order, options)
-            let elements = try store.elements(of: key, .sortedSet)
+            let elements = try keyspace.elements(of: key, .sortedSet)
             return .elements(
                 ElementAnswer(
                     elements, range.hasScores ? .both : .name, range.places(in: elements),
@@ -96,12 +103,12 @@ extension CommandSpec {
     ) -> CommandSpec {
         .read(
             number, name, 4, .fast, .sortedSet, since: since, summary, syntax: "key min max",
-            complexity: "O(log(N)) where N is the number of members.", from: 3,
+            complexity: "O(log(N)) where N is the number of members.", from: .collections,
             check: afterKey { call throws(KVError) in _ = try MemberRange(&call, .init(kind), []) }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let range = try MemberRange(&call, .init(kind), [])
-            let elements = try store.elements(of: key, .sortedSet)
+            let elements = try keyspace.elements(of: key, .sortedSet)
             return .reply(.integer(Int64(range.places(in: elements).count)))
         }
     }
@@ -115,12 +122,12 @@ extension CommandSpec {
             number, name, 4, [], .sortedSet, since: since, summary, syntax: syntax,
             complexity:
                 "O(log(N)*M) where N is the number of members, and M that of those removed.",
-            from: 3,
+            from: .collections,
             check: afterKey { call throws(KVError) in _ = try MemberRange(&call, .init(kind), []) }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let range = try MemberRange(&call, .init(kind), [])
-            let elements = try store.elements(of: key, .sortedSet)
+            let elements = try keyspace.elements(of: key, .sortedSet)
             return RemovedMembers(key.bytes.bytes, range.places(in: elements))
         }
     }
@@ -164,18 +171,19 @@ struct MemberRange {
         self.order = order
         let (first, second) = (call.next(), call.next())
         // Redis parses these options for all range commands, and refuses wrong combinations afterwards.
-        let isRedis8: Bool = call.isRedis8
+        let followsRedis8: Bool = call.semantics.has(.redis8Replies)
         let options: Options =
-            isRedis8 && call.command.kind == .read ? options.union([.scores, .limit]) : options
+            followsRedis8 && call.command.kind == .read
+            ? options.union([.scores, .limit]) : options
         while !call.isEmpty {
             let takesOrder: Bool = options.contains(.order)
-            let takesKind: Bool = takesOrder && !(isRedis8 && self.order.kind != .place)
+            let takesKind: Bool = takesOrder && !(followsRedis8 && self.order.kind != .place)
             if options.contains(.scores), call.take("WITHSCORES") {
                 hasScores = true
             } else if options.contains(.limit), call.take("LIMIT") {
                 guard call.has(2) else { throw .syntax }
                 limit = (try call.integer(), try call.integer())
-            } else if takesOrder, !(isRedis8 && self.order.isReversed), call.take("REV") {
+            } else if takesOrder, !(followsRedis8 && self.order.isReversed), call.take("REV") {
                 self.order.isReversed = true
             } else if takesKind, call.take("BYSCORE") {
                 self.order.kind = .score
@@ -185,12 +193,12 @@ struct MemberRange {
                 throw .syntax
             }
         }
-        if self.order.kind == .place, let limit, limit.count != -1 || !isRedis8 {
+        if self.order.kind == .place, let limit, limit.count != -1 || !followsRedis8 {
             throw KVError(
                 "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"
             )
         }
-        if options.contains(.order) || isRedis8, self.order.kind == .name, hasScores {
+        if options.contains(.order) || followsRedis8, self.order.kind == .name, hasScores {
             throw KVError(
                 "ERR syntax error, WITHSCORES not supported in combination with BYLEX")
         }
@@ -203,8 +211,8 @@ struct MemberRange {
                 throw .notAnInteger
             }
         case .score:
-            guard Self.score(lower, isLenient: isRedis8) != nil,
-                Self.score(upper, isLenient: isRedis8) != nil
+            guard Self.score(lower, isLenient: followsRedis8) != nil,
+                Self.score(upper, isLenient: followsRedis8) != nil
             else {
                 throw KVError("ERR min or max is not a float")
             }
@@ -322,13 +330,15 @@ private struct RemovedMembers: LongWork {
         count = places.count
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changing: key) { $0.probeRemoval(of: places, steps, store.semantics) }
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changing: key) {
+            $0.probeRemoval(of: places, steps, keyspace.semantics)
+        }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard !places.isEmpty else { return .integer(0) }
-        return store.removeElements(of: key, .sortedSet, &places, &steps)
+        return PoppedElements.removeElements(of: key, .sortedSet, &places, &steps, in: &keyspace)
             ? .integer(Int64(count)) : nil
     }
 }
@@ -348,9 +358,10 @@ private struct StoredMembers: LongWork {
         self.places = places
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(reading: elements) {
-            elements.visit(elements.requireSlice(of: places, at: .first, steps, store.semantics)) {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(reading: elements) {
+            elements.visit(elements.requireSlice(of: places, at: .first, steps, keyspace.semantics))
+            {
                 member in
                 result.elements.probeMember(member.name) { _ in member.score }
                 return true
@@ -358,8 +369,9 @@ private struct StoredMembers: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        let (part, byteSteps) = store.semantics.slice(steps, of: places, in: elements, steps: steps)
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
+        let (part, byteSteps) = keyspace.semantics.slice(
+            steps, of: places, in: elements, steps: steps)
         elements.visit(part) {
             result.setScore(of: $0.name, from: nil, to: $0.score)
             return true
@@ -367,7 +379,7 @@ private struct StoredMembers: LongWork {
         steps -= part.count + byteSteps
         places = places.removing(part, at: .first)
         guard places.isEmpty else { return nil }
-        unsafe target.withUnsafeBytes { unsafe store.replace(Key(ByteView($0)), with: result) }
+        unsafe target.withUnsafeBytes { unsafe keyspace.replace(Key(ByteView($0)), with: result) }
         return .integer(Int64(result.count))
     }
 }

@@ -2,13 +2,13 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let sortedSets: [CommandSpec] = [
+enum SortedSetCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             100, "zadd", -4, [.denyoom, .fast], .sortedSet, since: "1.2.0",
             "Add members to a sorted set, or change their scores",
             syntax: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
-            keys: .elements(of: 2), from: 3,
+            keys: .elements(of: 2), from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try AddOptions(&call).validated(call)
@@ -18,69 +18,76 @@ extension CommandSpec {
                 }
                 return .small
             }
-        ) { store, call throws(KVError) in try store.addMembers(&call) },
+        ) { keyspace, call throws(KVError) in try addMembers(&call, in: &keyspace) }.keyFlags(
+            "RW update"
+        ).loading(.scores),
         .write(
             101, "zrem", -3, .fast, .sortedSet, since: "1.2.0", "Remove members from a sorted set",
             syntax: "key member [member ...]",
-            keys: .elements(of: 1), from: 3
-        ) { store, call throws(KVError) in try store.removeElements(&call, .sortedSet) },
+            keys: .elements(of: 1), from: .collections
+        ) { keyspace, call throws(KVError) in try keyspace.removeElements(&call, .sortedSet) }
+        .keyFlags("RW delete").loading(.scoredMembers),
         .read(
             102, "zscore", 3, .fast, .sortedSet, since: "1.2.0", "Get the score of a member",
             syntax: "key member",
-            from: 3
-        ) { store, call throws(KVError) in
-            .reply(try store.elements(of: call.key(), .sortedSet).scoreReply(of: call.next()))
+            from: .collections
+        ) { keyspace, call throws(KVError) in
+            .reply(try keyspace.elements(of: call.key(), .sortedSet).scoreReply(of: call.next()))
         },
         .read(
             103, "zmscore", -3, .fast, .sortedSet, since: "6.2.0", "Get the scores of members",
             syntax: "key member [member ...]",
-            keys: .elements(of: 1), from: 3
-        ) { store, call throws(KVError) in
-            let elements = try store.elements(of: call.key(), .sortedSet)
+            keys: .elements(of: 1), from: .collections
+        ) { keyspace, call throws(KVError) in
+            let elements = try keyspace.elements(of: call.key(), .sortedSet)
             var answers: [KVAnswer] = []
             while !call.isEmpty { answers.append(.reply(elements.scoreReply(of: call.next()))) }
             return .array(answers)
         },
         .read(
             104, "zcard", 2, .fast, .sortedSet, since: "1.2.0",
-            "Get the number of members of a sorted set", syntax: "key", from: 3
-        ) { store, call throws(KVError) in
-            .reply(.integer(Int64(try store.elements(of: call.key(), .sortedSet).count)))
-        },
+            "Get the number of members of a sorted set", syntax: "key", from: .collections
+        ) { keyspace, call throws(KVError) in
+            .reply(.integer(Int64(try keyspace.elements(of: call.key(), .sortedSet).count)))
+        }.keyFlags(.inspect),
         .write(
             105, "zincrby", 4, [.denyoom, .fast], .sortedSet, since: "1.2.0",
-            "Add to the score of a member", syntax: "key increment member", from: 3,
+            "Add to the score of a member", syntax: "key increment member", from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.double() }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, increment, member) = (call.key(), try call.double(), call.next())
-            return try store.change(key, .sortedSet) { tree throws(KVError) in
+            return try keyspace.change(key, .sortedSet) { tree throws(KVError) in
                 var options = AddOptions()
                 options.increments = true
                 _ = try tree.add(member, increment, options)
                 return tree.elements.scoreReply(of: member)
             }
-        },
+        }.notifying("zincr").loading(.scoreIncrement),
         rank(106, "zrank", "Get the rank of a member, from the lowest score", false),
         rank(107, "zrevrank", "Get the rank of a member, from the highest score", true),
-        pop(108, "zpopmin", "Pop the members with the lowest scores", .first),
-        pop(109, "zpopmax", "Pop the members with the highest scores", .last),
+        pop(108, "zpopmin", "Pop the members with the lowest scores", .first).keyFlags(.take)
+            .loading(.scoreEnd(.first, hasCount: true)),
+        pop(109, "zpopmax", "Pop the members with the highest scores", .last).keyFlags(.take)
+            .loading(.scoreEnd(.last, hasCount: true)),
         .read(
             110, "zscan", -3, [], .sortedSet, since: "2.8.0",
             "Iterate over the members of a sorted set with a cursor",
             syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
-            complexity: "O(N) where N is the number of members asked for.", from: 3,
+            complexity: "O(N) where N is the number of members asked for.", from: .collections,
             check: ScanOptions.checkElements
-        ) { store, call throws(KVError) in
-            let elements = try store.elements(of: call.key(), .sortedSet)
+        ) { keyspace, call throws(KVError) in
+            let elements = try keyspace.elements(of: call.key(), .sortedSet)
             let options = try ScanOptions(&call, ofKeys: false)
-            return store.scan(elements, options.charged(by: store.semantics(of: call)))
-        },
+            return options.charged(by: keyspace.semantics(of: call)).scan(elements, in: keyspace)
+        }.withTips(.varies),
         .read(
             111, "zrandmember", -2, [], .sortedSet, since: "6.2.0",
             "Get random members of a sorted set", syntax: "key [count [WITHSCORES]]",
-            complexity: "O(N) where N is the number of members asked for.", from: 3,
+            complexity: "O(N) where N is the number of members asked for.", from: .collections,
             check: RandomOptions.check
-        ) { store, call throws(KVError) in try store.randomElements(&call, .sortedSet) },
+        ) { keyspace, call throws(KVError) in
+            try RandomElements.choose(&call, .sortedSet, in: keyspace)
+        }.withTips(.varies),
     ]
 
     private static func rank(
@@ -89,12 +96,12 @@ extension CommandSpec {
         .read(
             number, name, -3, .fast, .sortedSet, since: "2.0.0", summary,
             syntax: "key member [WITHSCORE]",
-            complexity: "O(log(N)) where N is the number of members.", from: 3,
+            complexity: "O(log(N)) where N is the number of members.", from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.rankedMember() }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let name: Key = call.key()
             let (member, hasScore) = try call.rankedMember()
-            let elements = try store.elements(of: name, .sortedSet)
+            let elements = try keyspace.elements(of: name, .sortedSet)
             guard let score = elements.score(of: member) else {
                 return .reply(hasScore ? .noArray : .null)
             }
@@ -102,7 +109,7 @@ extension CommandSpec {
             let place = elements.search(key).place
             let rank: KVReply = .integer(Int64(isReversed ? elements.count - 1 - place : place))
             return .reply(hasScore ? .array([rank, .double(score)]) : rank)
-        }.withOptions(from: KVStore.redis8Version)
+        }.withOptions(from: .redis8Commands)
     }
 
     private static func pop(
@@ -110,14 +117,15 @@ extension CommandSpec {
     ) -> CommandSpec {
         .write(
             number, name, -2, .fast, .sortedSet, since: "5.0.0", summary, syntax: "key [count]",
-            complexity: "O(log(N)*M) where M is the number of members asked for.", from: 3,
+            complexity: "O(log(N)*M) where M is the number of members asked for.",
+            from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 return .elements(try call.popCount() ?? 1)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, count) = (call.key(), try call.popCount())
-            return try store.pop(count ?? 1, at: end, of: key, .sortedSet) {
+            return try PoppedElements.pop(count ?? 1, at: end, of: key, .sortedSet, in: &keyspace) {
                 $1.append(.bytes($0.name.bytes))
                 $1.append(.double($0.score))
             } finish: {
@@ -217,9 +225,11 @@ struct AddOptions {
     func count(added: Int64, changed: Int64) -> Int64 { countsChanged ? added + changed : added }
 }
 
-extension KVStore {
+extension SortedSetCommands {
     /// `ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …]`
-    fileprivate mutating func addMembers(_ call: inout CommandCall) throws(KVError) -> KVReply {
+    fileprivate static func addMembers(_ call: inout CommandCall, in keyspace: inout Keyspace)
+        throws(KVError) -> KVReply
+    {
         let key = call.key()
         let options = try AddOptions(&call).validated(call)
         // Nothing changes if one of the scores is none.
@@ -228,12 +238,12 @@ extension KVStore {
             _ = try rest.double()
             _ = rest.next()
         }
-        return try change(key, .sortedSet) { tree throws(KVError) in
+        return try keyspace.change(key, .sortedSet) { tree throws(KVError) in
             var (added, changed): (Int64, Int64) = (0, 0)
             while !call.isEmpty {
                 let (score, member) = (try call.double(), call.next())
                 // With NX, nothing is added to an existing score, so the sum cannot be NaN.
-                if options.increments, !options.updates, call.hasBoundaryFixes,
+                if options.increments, !options.updates, call.semantics.has(.boundaryFixes),
                     tree.elements.score(of: member) != nil
                 {
                     return .null

@@ -3,7 +3,8 @@
 /// How many more stream entries fit the reply of a command that delivers them.
 struct EntryRoom {
     private var bytes: Int
-    private let isLegacy: Bool
+    /// False if only the bytes of the entries count, and not the items of the reply.
+    private let countsItems: Bool
     /// What each item of the reply counts as. Transactions and scripts drop a reply that has too many.
     private let itemBytes: Int
     /// The items of an entry besides its fields and values.
@@ -12,9 +13,9 @@ struct EntryRoom {
 
     init(for call: CommandCall, _ semantics: Semantics, hasClaimFields: Bool = false) {
         fixedItems = hasClaimFields ? 5 : 3
-        isLegacy = semantics.isLegacy
+        countsItems = semantics.has(.boundedWork)
         // A little is left for the keys of the streams.
-        bytes = KVStore.maximumReplyBytes - (isLegacy ? KVStore.maximumValueBytes : 1 << 20)
+        bytes = KVStore.maximumReplyBytes - (countsItems ? 1 << 20 : KVStore.maximumValueBytes)
         itemBytes = call.turn > 0 ? 256 : call.isInTransaction ? KVReply.overhead : 0
     }
 
@@ -27,7 +28,7 @@ struct EntryRoom {
     mutating func take(_ entry: Element?) -> Bool {
         guard !isUsedUp else { return false }
         bytes -= entry?.bytes.count ?? 0
-        if isLegacy { return true }
+        guard countsItems else { return true }
         bytes -= KVReply.overhead
         if itemBytes > 0 { bytes -= itemBytes * (fixedItems + (entry?.wordCount ?? 0)) }
         defer { isEmpty = false }
@@ -76,7 +77,7 @@ struct GroupRead: LongWork {
     init(_ request: StreamRequest, for call: CommandCall, _ semantics: Semantics) {
         group = request.group.bytes
         consumer = request.consumer.bytes
-        count = request.count ?? (semantics.isLegacy ? StreamRequest.usualCount : .max)
+        count = request.count ?? (semantics.lacks(.boundedWork) ? StreamRequest.usualCount : .max)
         isPending = request.isPending
         self.semantics = semantics
         minimumIdle = request.minimumIdle
@@ -85,22 +86,22 @@ struct GroupRead: LongWork {
             var id: EntryID?
             if case .entries(let its) = stream.start { id = its }
             streams.append((stream.key.bytes, id))
-            if let id, !semantics.isLegacy { unmeasured.append((stream.key.bytes, id)) }
+            if let id, semantics.has(.boundedWork) { unmeasured.append((stream.key.bytes, id)) }
         }
         claim = newClaim
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(keeping: .nothing) {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(keeping: .nothing) {
             var (left, skipped): (Int, Int) = (steps, measuredCount)
             for (key, id) in unmeasured.suffix(steps).reversed() where left > 0 {
                 left -= probe(
-                    (key, id), skipping: exchange(&skipped, with: 0), nil, left, in: store)
+                    (key, id), skipping: exchange(&skipped, with: 0), nil, left, in: keyspace)
             }
             var claim: IdleEntryClaim? = claim
             for stream in streams.suffix(steps).reversed() where left > 0 {
                 left -= probe(
-                    stream, skipping: 0, exchange(&claim, with: newClaim), left, in: store)
+                    stream, skipping: 0, exchange(&claim, with: newClaim), left, in: keyspace)
             }
         }
     }
@@ -109,10 +110,10 @@ struct GroupRead: LongWork {
     /// - Returns: The fewest steps that they take.
     private func probe(
         _ stream: Stream, skipping skipped: Int, _ claim: IdleEntryClaim?, _ steps: Int,
-        in store: borrowing KVStore
+        in keyspace: borrowing Keyspace
     ) -> Int {
         var places: Range<Int> = 0..<0
-        store.probeStream(stream.key) { elements, probe in
+        keyspace.probeStream(stream.key) { elements, probe in
             guard let group = withMember({ elements.group($0.group) }) else { return }
             let owner: UInt64 = probe.number(ofConsumer: consumer, of: group.number)
             probe.ends(of: group.number)
@@ -131,17 +132,19 @@ struct GroupRead: LongWork {
         return max(1, min(places.count, count - entries.count))
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         while let (key, id) = unmeasured.last {
             guard steps > 0 else { return nil }
             steps -= priceOfStream(key)
-            let fits = store.changeAgain(key, .stream) { measure($0.elements, after: id, &steps) }
+            let fits = keyspace.changeAgain(key, .stream) {
+                measure($0.elements, after: id, &steps)
+            }
             guard fits else { return .error(.replyTooLarge) }
         }
-        while let stream = streams.last, !semantics.isLegacy || !room.isUsedUp {
+        while let stream = streams.last, semantics.has(.boundedWork) || !room.isUsedUp {
             guard steps > 0 else { return nil }
-            guard claimIdleEntries(of: stream, &steps, in: &store), steps > 0 else { return nil }
-            guard read(stream, &steps, in: &store) else { continue }
+            guard claimIdleEntries(of: stream, &steps, in: &keyspace), steps > 0 else { return nil }
+            guard read(stream, &steps, in: &keyspace) else { continue }
             streams.removeLast()
             if stream.id != nil || !entries.isEmpty {
                 found += [.bytes(stream.key), .array(entries)]
@@ -159,12 +162,12 @@ struct GroupRead: LongWork {
     /// Continues with the `CLAIM` option, which does not apply to a read of the consumer's own pending entries.
     /// - Returns: Whether nothing is left to claim in this stream.
     private mutating func claimIdleEntries(
-        of stream: Stream, _ steps: inout Int, in store: inout KVStore
+        of stream: Stream, _ steps: inout Int, in keyspace: inout Keyspace
     ) -> Bool {
         guard stream.id == nil, var work = claim.take() else { return true }
-        let now: Int64 = store.now
+        let now: Int64 = keyspace.now
         var room: EntryRoom = room
-        let isDone: Bool = store.changeAgain(stream.key, .stream) { tree in
+        let isDone: Bool = keyspace.changeAgain(stream.key, .stream) { tree in
             withMember { work.proceed(for: $0, in: tree, at: now, &room, &steps) }
         }
         self.room = room
@@ -205,19 +208,19 @@ struct GroupRead: LongWork {
 
     /// Reads some more entries of a stream.
     /// - Returns: Whether the stream is done.
-    private mutating func read(_ stream: Stream, _ steps: inout Int, in store: inout KVStore)
+    private mutating func read(_ stream: Stream, _ steps: inout Int, in keyspace: inout Keyspace)
         -> Bool
     {
-        let (now, most, budget) = (store.now, min(steps, count - entries.count), steps)
+        let (now, most, budget) = (keyspace.now, min(steps, count - entries.count), steps)
         var (room, byteSteps, isPaused) = (room, 0, false)
         func admits(_ entry: Element?) -> Bool {
             isPaused = byteSteps >= budget
-            let isMeasured = stream.id != nil && !semantics.isLegacy
+            let isMeasured = stream.id != nil && semantics.has(.boundedWork)
             guard !isPaused, isMeasured || room.take(entry) else { return false }
             byteSteps += semantics.steps(forBytes: entry?.bytes.count ?? 0)
             return true
         }
-        let part = store.changeAgain(stream.key, .stream) { tree in
+        let part = keyspace.changeAgain(stream.key, .stream) { tree in
             withMember { member in
                 guard let id = stream.id else {
                     return tree.deliver(
@@ -236,7 +239,7 @@ struct GroupRead: LongWork {
         steps -= part.replies.count + byteSteps + priceOfStream(stream.key)
         if stream.id != nil, let last = part.last { streams[streams.count - 1].id = last }
         return part.replies.count < most && !isPaused || entries.count == count
-            || semantics.isLegacy && room.isUsedUp
+            || semantics.lacks(.boundedWork) && room.isUsedUp
     }
 
     private func withMember<Result>(_ body: (StreamMember) -> Result) -> Result {

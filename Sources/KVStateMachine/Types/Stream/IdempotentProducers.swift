@@ -3,15 +3,15 @@
 internal import CSwiftRaftChecksum
 internal import Raft
 
-extension CommandSpec {
-    static let idempotentProducers: [CommandSpec] = [
+enum ProducerCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             493, "xcfgset", -2, .fast, .stream, since: "8.6.0",
             "Set how long a stream remembers idempotent IDs, and how many",
             syntax: "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
-            complexity: "O(log(N)) where N is the number of entries.", from: KVStore.redis8Version
-        ) { store, call throws(KVError) in
-            try store.change(call.key(), .stream) { tree throws(KVError) in
+            complexity: "O(log(N)) where N is the number of entries.", from: .redis8Commands
+        ) { keyspace, call throws(KVError) in
+            try keyspace.change(call.key(), .stream) { tree throws(KVError) in
                 guard !tree.isEmpty else { throw .noKey }
                 let old: IdempotencySettings = tree.elements.idempotency
                 let new: IdempotencySettings = try old.changed(by: &call)
@@ -20,20 +20,20 @@ extension CommandSpec {
                 tree.removeAllRecords()
                 return .ok
             }
-        },
+        }.keyFlags("RW update").withoutNotifications.loading(.streamIDs()),
         .write(
             494, "xidmprecord", 5, [.denyoom, .fast], .stream, since: "8.6.2",
             "Record the idempotent ID of an existing stream entry",
             syntax: "key producer idempotent-id id",
-            complexity: "O(log(N)) where N is the number of entries.", from: KVStore.redis8Version
-        ) { store, call throws(KVError) in
+            complexity: "O(log(N)) where N is the number of entries.", from: .redis8Commands
+        ) { keyspace, call throws(KVError) in
             let (key, producer, token) = (call.key(), try call.name(), try call.name())
             guard producer.count > 0 else { throw KVError("ERR producer ID must be non-empty") }
             guard token.count > 0 else { throw KVError("ERR idempotent ID must be non-empty") }
             let id: EntryID = try call.entryID()
             let record = ProducerToken(producer: producer.bytes, token: token.bytes)
-            store.charge(elements: ProducerToken.cost, bytes: record.handledBytes)
-            return try store.change(key, .stream) { tree throws(KVError) in
+            keyspace.charge(elements: ProducerToken.cost, bytes: record.handledBytes)
+            return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard !tree.isEmpty else { throw .noKey }
                 guard tree.elements.entry(id) != nil else {
                     throw KVError("ERR No such message in stream")
@@ -48,7 +48,7 @@ extension CommandSpec {
                 }
                 return .ok
             }
-        },
+        }.keyFlags("RW update").withoutNotifications.loading(.streamIDs()),
     ]
 }
 
@@ -107,11 +107,11 @@ struct IdempotencyOption {
     }
 
     /// - Parameter fields: A call that has the entry's fields and values left.
-    func token(for fields: CommandCall, in store: borrowing KVStore) -> ProducerToken {
+    func token(for fields: CommandCall, in keyspace: borrowing Keyspace) -> ProducerToken {
         let result = ProducerToken(
             producer: producer.bytes, token: token?.bytes ?? Self.digest(of: fields))
         let hashedBytes: Int = token == nil ? fields.arguments.count + 512 * fields.count : 0
-        store.charge(elements: ProducerToken.cost, bytes: result.handledBytes + 4 * hashedBytes)
+        keyspace.charge(elements: ProducerToken.cost, bytes: result.handledBytes + 4 * hashedBytes)
         return result
     }
 

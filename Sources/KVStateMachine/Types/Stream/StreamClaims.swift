@@ -2,8 +2,8 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let streamClaims: [CommandSpec] = [
+enum StreamClaimCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .longWrite(
             413, "xclaim", -6, [.fast, .expands], .stream, since: "5.0.0",
             "Transfer pending entries to another consumer",
@@ -12,42 +12,52 @@ extension CommandSpec {
                 [TIME unix-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]
                 """,
             complexity: "O(log(N)) for each id, where N is the number of entries.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: { call throws(KVError) in .elements(try ClaimRequest(&call).ids.count) }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let request = try ClaimRequest(&call)
-            let group = try store.group(request.group, of: request.key)
+            let group = try group(request.group, of: request.key, in: keyspace)
             var work = ClaimedEntries(
-                Claim(request, of: group.number, at: call.now, store.semantics), request,
-                EntryRoom(for: call, store.semantics))
-            if store.semantics.isLegacy { work.moveGroup(in: &store) }
+                Claim(request, of: group.number, at: call.now, keyspace.semantics), request,
+                EntryRoom(for: call, keyspace.semantics))
+            if keyspace.semantics.lacks(.boundedWork) { work.moveGroup(in: &keyspace) }
             return work
-        },
+        }
+        .keyFlags("RW update")
+        .requiring { _ in .all }
+        .withoutNotifications
+        .loading(.streamIDs())
+        .withTips(.varies),
         .longWrite(
             414, "xautoclaim", -6, [.fast, .expands], .stream, since: "6.2.0",
             "Transfer idle pending entries to another consumer",
             syntax: "key group consumer min-idle-milliseconds start [COUNT count] [JUSTID]",
             complexity: "O(log(N)) for each entry looked at, where N is their number.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: { call throws(KVError) in
                 .elements(try ClaimRequest(&call, isAutomatic: true).count)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let request = try ClaimRequest(&call, isAutomatic: true)
-            let group = try store.group(request.group, of: request.key).number
+            let group = try group(request.group, of: request.key, in: keyspace).number
             return ClaimedRange(
-                Claim(request, of: group, at: call.now, store.semantics),
+                Claim(request, of: group, at: call.now, keyspace.semantics),
                 from: request.ids.first ?? .zero,
                 request.count)
-        },
+        }
+        .keyFlags("RW delete")
+        .requiring { _ in .all }
+        .withoutNotifications
+        .loading(.autoClaim)
+        .withTips(.varies),
     ]
 }
 
-extension KVStore {
-    fileprivate func group(
-        _ name: ByteView, of key: ByteView
+extension StreamClaimCommands {
+    fileprivate static func group(
+        _ name: ByteView, of key: ByteView, in keyspace: borrowing Keyspace
     ) throws(KVError) -> StreamGroup {
-        guard let group = try elements(of: Key(key), .stream).group(name) else {
+        guard let group = try keyspace.elements(of: Key(key), .stream).group(name) else {
             throw .noGroup(name, of: key)
         }
         return group
@@ -209,9 +219,9 @@ private struct Claim {
     }
 
     /// From machine version 11 on, the consumer exists and has been seen even if it has claimed nothing.
-    func finish(in store: inout KVStore) {
-        guard semantics.isRedis8, number == nil else { return }
-        _ = store.changeAgain(key, .stream) { noteConsumer(in: $0, isActive: false) }
+    func finish(in keyspace: inout Keyspace) {
+        guard semantics.has(.consumerActivity), number == nil else { return }
+        _ = keyspace.changeAgain(key, .stream) { noteConsumer(in: $0, isActive: false) }
     }
 
     private func noteConsumer(in tree: PackedTree, isActive: Bool = true) -> UInt64 {
@@ -236,24 +246,24 @@ private struct ClaimedEntries: LongWork {
     init(_ claim: Claim, _ request: ClaimRequest, _ room: EntryRoom) {
         (self.claim, self.room) = (claim, room)
         (ids, group, lastID) = (request.ids, request.group.bytes, request.lastID)
-        measuredCount = claim.semantics.isLegacy || claim.onlyIDs ? ids.count : 0
+        measuredCount = claim.semantics.lacks(.boundedWork) || claim.onlyIDs ? ids.count : 0
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changingStream: claim.key) { _, stream in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changingStream: claim.key) { _, stream in
             let measured: ArraySlice<EntryID> = ids[measuredCount...].prefix(steps)
             claim.probe(measured + ids[next...].prefix(steps - measured.count), stream)
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         if measuredCount < ids.count {
-            let fits = store.changeAgain(claim.key, .stream) { measure($0.elements, &steps) }
+            let fits = keyspace.changeAgain(claim.key, .stream) { measure($0.elements, &steps) }
             guard fits else { return .error(.replyTooLarge) }
             guard measuredCount == ids.count else { return nil }
         }
-        moveGroup(in: &store)
-        store.changeAgain(claim.key, .stream) { tree in
+        moveGroup(in: &keyspace)
+        keyspace.changeAgain(claim.key, .stream) { tree in
             while steps > 0, !isDone {
                 if case .taken(let reply) = claim.take(ids[next], from: tree, &steps) {
                     taken.append(reply)
@@ -262,12 +272,14 @@ private struct ClaimedEntries: LongWork {
             }
         }
         guard isDone else { return nil }
-        claim.finish(in: &store)
+        claim.finish(in: &keyspace)
         return .array(taken)
     }
 
     /// Earlier machine versions stop when the reply is half full.
-    private var isDone: Bool { next == ids.count || claim.semantics.isLegacy && claim.room <= 0 }
+    private var isDone: Bool {
+        next == ids.count || claim.semantics.lacks(.boundedWork) && claim.room <= 0
+    }
 
     /// - Returns: Whether the entries so far fit the reply.
     private mutating func measure(_ elements: Elements, _ steps: inout Int) -> Bool {
@@ -285,9 +297,9 @@ private struct ClaimedEntries: LongWork {
     }
 
     /// Carries out `LASTID`, once.
-    mutating func moveGroup(in store: inout KVStore) {
+    mutating func moveGroup(in keyspace: inout Keyspace) {
         guard let last = lastID.take(), last > .zero else { return }
-        store.changeAgain(claim.key, .stream) { tree in
+        keyspace.changeAgain(claim.key, .stream) { tree in
             unsafe group.withUnsafeBytes {
                 let name = unsafe ByteView($0)
                 guard var group = tree.elements.group(name), last > group.last else { return }
@@ -315,15 +327,15 @@ private struct ClaimedRange: LongWork {
         attempts = 10 * count
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changingStream: claim.key) { elements, stream in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changingStream: claim.key) { elements, stream in
             let places: Range<Int> = elements.deliveries(of: claim.group, from: next ?? .greatest)
             claim.probe(stream.ids(at: places.prefix(min(steps, attempts))), stream)
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        let isDone = store.changeAgain(claim.key, .stream) { tree in
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
+        let isDone = keyspace.changeAgain(claim.key, .stream) { tree in
             while steps > 0 {
                 next = firstDelivery(in: tree.elements)
                 guard let id = next, attempts > 0, count > 0, claim.room > 0 else { return true }
@@ -339,7 +351,7 @@ private struct ClaimedRange: LongWork {
             return false
         }
         guard isDone else { return nil }
-        claim.finish(in: &store)
+        claim.finish(in: &keyspace)
         return .array([.bytes((next ?? .zero).text), .array(taken), .array(gone)])
     }
 

@@ -2,40 +2,40 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let streamDeletion: [CommandSpec] = [
+enum StreamDeletionCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .longWrite(
             490, "xdelex", -5, .fast, .stream, since: "8.2.0",
             "Delete entries of a stream, with a policy for their consumer groups",
             syntax: "key [KEEPREF|DELREF|ACKED] IDS numids id [id ...]", complexity: cost,
-            from: KVStore.redis8Version,
+            from: .redis8Commands,
             check: { call throws(KVError) in
                 _ = call.next()
                 return .elements(try DeletionRequest(&call).ids.count)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, request) = (call.next(), try DeletionRequest(&call))
-            guard try !store.elements(of: Key(key), .stream).isEmpty else {
+            guard try !keyspace.elements(of: Key(key), .stream).isEmpty else {
                 return request.noneFound
             }
             return DeletedEntries(key, request, acknowledgingIn: nil)
-        },
+        }.keyFlags("RW delete").notifying("xdel").loading(.streamIDs()),
         .longWrite(
             491, "xackdel", -6, .fast, .stream, since: "8.2.0",
             "Acknowledge entries of a consumer group and delete them",
             syntax: "key group [KEEPREF|DELREF|ACKED] IDS numids id [id ...]", complexity: cost,
-            from: KVStore.redis8Version,
+            from: .redis8Commands,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), try call.name())
                 return .elements(try DeletionRequest(&call).ids.count)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, name, request) = (call.next(), call.next(), try DeletionRequest(&call))
-            guard let group = try store.elements(of: Key(key), .stream).group(name) else {
+            guard let group = try keyspace.elements(of: Key(key), .stream).group(name) else {
                 return request.noneFound
             }
             return DeletedEntries(key, request, acknowledgingIn: group.number)
-        },
+        }.keyFlags("RW update delete").notifying("xdel").loading(.streamIDs()),
     ]
 
     private static let cost: StaticString =
@@ -118,8 +118,8 @@ private struct DeletedEntries: LongWork {
         references = GroupReferences(request.policy)
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changingStream: key) { elements, stream in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changingStream: key) { elements, stream in
             let next: ArraySlice<EntryID> = ids.dropFirst(replies.count).prefix(steps)
             for id in next {
                 _ = elements.entry(id)
@@ -129,8 +129,8 @@ private struct DeletedEntries: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        store.changeAgain(key, .stream) { tree in
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
+        keyspace.changeAgain(key, .stream) { tree in
             guard references.survey(tree.elements, &steps) else { return }
             while steps > 0, replies.count < ids.count {
                 guard let reply = delete(ids[replies.count], from: tree, &steps) else { return }

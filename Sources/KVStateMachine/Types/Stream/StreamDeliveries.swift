@@ -19,10 +19,10 @@ struct StreamProgress {
     /// The id of the first entry.
     let first: EntryID
     /// Earlier machine versions count as Redis 7.0 does, which overlooks entries that were trimmed before a group read them.
-    private let isLegacy: Bool
+    private let hasFixes: Bool
 
     init(_ elements: Elements, _ semantics: Semantics) {
-        isLegacy = semantics.isLegacy
+        hasFixes = semantics.has(.streamCounterFixes)
         head = elements.stream
         let entries = elements.entries()
         count = entries.count
@@ -32,14 +32,14 @@ struct StreamProgress {
     /// Whether an entry was deleted from an id on.
     private func hasGap(from id: EntryID) -> Bool {
         count > 0 && head.lastDeleted > .zero && id <= head.lastDeleted
-            && (!isLegacy || first <= head.lastDeleted)
+            && (hasFixes || first <= head.lastDeleted)
     }
 
     /// How many entries there were up to an id.
     private func added(through id: EntryID) -> Int64? {
         if head.added == 0 { return 0 }
         if count == 0, id <= head.last { return head.added }
-        if !isLegacy, id > .zero, id < head.lastDeleted { return nil }
+        if hasFixes, id > .zero, id < head.lastDeleted { return nil }
         if id == head.last { return head.added }
         guard id < head.last, id <= first else { return nil }
         guard head.lastDeleted == .zero || head.lastDeleted < first else { return nil }
@@ -48,7 +48,8 @@ struct StreamProgress {
 
     /// Has a group pass an entry.
     func pass(_ id: EntryID, _ group: inout StreamGroup) {
-        let isNext = isLegacy ? !hasGap(from: id) : group.last >= first && !hasGap(from: group.last)
+        let isNext =
+            !hasFixes ? !hasGap(from: id) : group.last >= first && !hasGap(from: group.last)
         group.last = id
         if let read = group.read, isNext {
             group.read = read.oneMore
@@ -61,7 +62,7 @@ struct StreamProgress {
     func lag(of group: StreamGroup) -> Int64? {
         if head.added == 0 { return 0 }
         // An empty stream has no lag; a group that is behind the first entry has all of them left to read.
-        if !isLegacy, count == 0 || group.last < first && head.lastDeleted < first {
+        if hasFixes, count == 0 || group.last < first && head.lastDeleted < first {
             return Int64(count)
         }
         if let read = group.read, !hasGap(from: group.last) { return head.added - read }
@@ -92,7 +93,7 @@ extension PackedTree {
             return true
         }
         guard !ids.isEmpty else {
-            if semantics.isRedis8 {
+            if semantics.has(.consumerActivity) {
                 noteConsumer(member.consumer, of: group.number, at: now, isActive: false)
             }
             return ([], nil)
@@ -100,7 +101,8 @@ extension PackedTree {
         for id in ids { progress.pass(id, &group) }
         setGroup(member.group, group)
         let consumer = noteConsumer(
-            member.consumer, of: group.number, at: now, isActive: isPending || !semantics.isRedis8)
+            member.consumer, of: group.number, at: now,
+            isActive: isPending || semantics.lacks(.consumerActivity))
         if isPending {
             setDeliveries(
                 of: ids, to: group.number, Delivery(consumer: consumer, time: now, count: 1))
@@ -117,7 +119,7 @@ extension PackedTree {
     ) -> Delivered {
         guard let group = elements.group(member.group)?.number else { return ([], nil) }
         let consumer = noteConsumer(
-            member.consumer, of: group, at: now, isActive: !semantics.isRedis8)
+            member.consumer, of: group, at: now, isActive: semantics.lacks(.consumerActivity))
         var ids: [EntryID] = []
         if let first = id.next {
             elements.visit(elements.pending(of: consumer, in: group, from: first)) { element in

@@ -2,8 +2,8 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let streamGroups: [CommandSpec] = [
+enum StreamGroupCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .longWrite(
             409, "xgroup", -2, .denyoom, .stream, since: "5.0.0",
             "Manage the consumer groups of a stream",
@@ -17,64 +17,78 @@ extension CommandSpec {
             keys: KeyPositions(first: 2, last: 2, step: 1),
             complexity:
                 "O(log(N)), for DELCONSUMER for each of the entries that the consumer has.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: { call throws(KVError) in
                 _ = try GroupChange(&call)
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let change = try GroupChange(&call)
             if case .removeConsumer(let name) = change.action {
-                let elements = try store.elements(of: Key(change.key), .stream)
+                let elements = try keyspace.elements(of: Key(change.key), .stream)
                 let group = try change.group(in: elements)
                 guard let consumer = elements.consumer(name, of: group.number) else {
                     return FinishedWork(reply: .integer(0))
                 }
                 return RemovedConsumer(change.key, group.number, name, consumer.number)
             }
-            let semantics = store.semantics
-            let reply: KVReply = try store.change(Key(change.key), .stream) {
+            let semantics = keyspace.semantics
+            let reply: KVReply = try keyspace.change(Key(change.key), .stream) {
                 tree throws(KVError) in
                 try change.carryOut(on: tree, at: call.now, semantics)
             }
             return FinishedWork(reply: reply)
-        },
+        }
+        .using(.at(2, "RW update"))
+        .withoutNotifications
+        .loading(.streamGroup)
+        .containing(
+            .init("create", -5, "write denyoom", [.stream, .write], key: "RW insert"),
+            .init("setid", -5, "write", [.stream, .write], key: "RW update"),
+            .init("destroy", 4, "write", [.stream, .write], key: "RW delete"),
+            .init("createconsumer", 5, "write denyoom", [.stream, .write], key: "RW insert"),
+            .init("delconsumer", 5, "write", [.stream, .write], key: "RW delete"),
+            .init("help", 2, "loading stale", .stream, from: .redis8Scripting)
+        ),
         .write(
             410, "xack", -4, .fast, .stream, since: "5.0.0",
             "Acknowledge entries of a consumer group", syntax: "key group id [id ...]",
-            keys: .elements(of: 1, behind: 1), from: KVStore.streamVersion,
+            keys: .elements(of: 1, behind: 1), from: .streams,
             check: afterKey { call throws(KVError) in
                 _ = call.next()
                 _ = try call.entryIDs()
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, name, ids) = (call.key(), call.next(), try call.entryIDs())
-            return try store.change(key, .stream) { tree throws(KVError) in
+            return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard let group = tree.elements.group(name)?.number else { return .integer(0) }
                 var count: Int64 = 0
                 for id in ids { count += tree.removeDelivery(of: id, to: group) ? 1 : 0 }
                 return .integer(count)
             }
-        },
+        }
+        .keyFlags("RW update")
+        .withoutNotifications
+        .loading(.streamIDs(usesEntries: false, hasSlices: false)),
         .read(
             411, "xpending", -3, [], .stream, since: "5.0.0",
             "Get the unacknowledged entries of a consumer group",
             syntax: "key group [[IDLE milliseconds] start end count [consumer]]",
             complexity: "O(N) where N is the number of consumers, or of entries looked at.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
                 return .elements(call.isEmpty ? 100 : try PendingRange(&call).count)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, name) = (call.next(), call.next())
             let range = call.isEmpty ? nil : try PendingRange(&call)
-            let elements = try store.elements(of: Key(key), .stream)
+            let elements = try keyspace.elements(of: Key(key), .stream)
             guard let group = elements.group(name)?.number else { throw .noGroup(name, of: key) }
-            let semantics = store.semantics(of: call)
-            return range?.answer(of: elements, group, at: call.now, in: store, semantics)
-                ?? store.summary(of: elements, group, semantics)
-        },
+            let semantics = keyspace.semantics(of: call)
+            return range?.answer(of: elements, group, at: call.now, in: keyspace, semantics)
+                ?? summary(of: elements, group, semantics, in: keyspace)
+        }.withTips(.varies),
         .read(
             412, "xinfo", -2, [], .stream, since: "5.0.0",
             "Describe a stream, its groups or their consumers",
@@ -85,18 +99,25 @@ extension CommandSpec {
                 """,
             keys: KeyPositions(first: 2, last: 2, step: 1),
             complexity: "O(N) where N is the number of things told of.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: { call throws(KVError) in
                 _ = try StreamQuestion(&call)
                 return .elements(100)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let question = try StreamQuestion(&call)
-            guard store.entry(of: Key(question.key)) != nil else { throw .noKey }
-            let elements = try store.elements(of: Key(question.key), .stream)
+            guard keyspace.entry(of: Key(question.key)) != nil else { throw .noKey }
+            let elements = try keyspace.elements(of: Key(question.key), .stream)
             return try question.answer(
-                of: elements, at: call.now, in: store, store.semantics(of: call))
-        },
+                of: elements, at: call.now, in: keyspace, keyspace.semantics(of: call))
+        }
+        .using(.at(2, .read))
+        .containing(
+            .init("stream", -3, "readonly", [.stream, .read], key: .read),
+            .init("groups", 3, "readonly", [.stream, .read], key: .read),
+            .init("consumers", 4, "readonly", [.stream, .read], key: .read, tips: [.varies]),
+            .init("help", 2, "loading stale", .stream, from: .redis8Scripting)
+        ),
     ]
 }
 
@@ -139,7 +160,8 @@ private struct GroupChange {
         case _:
             let isStart = subcommand == "setid" && call.take("-")
             let isEnd: Bool =
-                subcommand == "setid" && !isStart && call.hasBoundaryFixes && call.take("+")
+                subcommand == "setid" && !isStart && call.semantics.has(.boundaryFixes)
+                && call.take("+")
             let id: EntryID? =
                 isStart ? .zero : isEnd ? .greatest : call.take("$") ? nil : try call.entryID()
             var makesStream = false
@@ -176,7 +198,9 @@ private struct GroupChange {
     ) throws(KVError) -> KVReply {
         let elements = tree.elements
         // A group cannot have read more entries than were ever added.
-        let read = semantics.isLegacy ? read : read.map { min($0, elements.stream.added) }
+        let read =
+            semantics.lacks(.streamCounterFixes)
+            ? read : read.map { min($0, elements.stream.added) }
         switch action {
         case .create(let id, let makesStream):
             guard makesStream || !tree.isEmpty else { throw Self.noStream }
@@ -199,7 +223,8 @@ private struct GroupChange {
         case .addConsumer(let consumer):
             let number = try group(in: elements).number
             guard elements.consumer(consumer, of: number) == nil else { return .integer(0) }
-            tree.noteConsumer(consumer, of: number, at: now, isActive: !semantics.isRedis8)
+            tree.noteConsumer(
+                consumer, of: number, at: now, isActive: semantics.lacks(.consumerActivity))
             return .integer(1)
         case .removeConsumer: preconditionFailure("a consumer is removed in parts")
         }
@@ -232,8 +257,8 @@ private struct RemovedConsumer: LongWork {
         self.number = number
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changingStream: key) { elements, stream in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changingStream: key) { elements, stream in
             stream.ends(of: group)
             for id in stream.ids(at: elements.pending(of: number, in: group).prefix(steps)) {
                 stream.delivery(of: id, to: group)
@@ -241,10 +266,10 @@ private struct RemovedConsumer: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard steps > 0 else { return nil }
         let most = steps
-        let removed = store.changeAgain(key, .stream) { tree in
+        let removed = keyspace.changeAgain(key, .stream) { tree in
             let removed = tree.removeDeliveries(to: number, of: group, most: most)
             guard removed < most else { return removed }
             unsafe name.withUnsafeBytes {
@@ -260,9 +285,12 @@ private struct RemovedConsumer: LongWork {
 
 // MARK: - XPENDING
 
-extension KVStore {
+extension StreamGroupCommands {
     /// How much a group was given, from where to where, and who has how much of it.
-    fileprivate func summary(of elements: Elements, _ group: UInt64, _ semantics: Semantics)
+    fileprivate static func summary(
+        of elements: Elements, _ group: UInt64, _ semantics: Semantics,
+        in keyspace: borrowing Keyspace
+    )
         -> KVAnswer
     {
         let all = elements.deliveries(of: group)
@@ -272,7 +300,7 @@ extension KVStore {
         let edges = [all.lowerBound, all.upperBound - 1].map {
             KVReply.bytes(elements.element(at: $0).entryID.text)
         }
-        return .list(elements, elements.consumers(of: group), in: self, semantics) {
+        return .list(elements, elements.consumers(of: group), in: keyspace, semantics) {
             .array([.integer(Int64(all.count))] + edges + [.array($0)])
         } _: { element in
             let count = elements.pending(of: element.consumer.number, in: group).count
@@ -300,7 +328,7 @@ private struct PendingRange {
     }
 
     func answer(
-        of elements: Elements, _ group: UInt64, at now: Int64, in store: borrowing KVStore,
+        of elements: Elements, _ group: UInt64, at now: Int64, in keyspace: borrowing Keyspace,
         _ semantics: Semantics
     ) -> KVAnswer {
         var places = elements.deliveries(of: group, from: first, through: last)
@@ -311,7 +339,7 @@ private struct PendingRange {
             places = elements.pending(of: number, in: group, from: first, through: last)
         }
         let (idle, areDeliveries) = (idle, consumer == nil)
-        return .list(elements, places, most: count, in: store, semantics) { element in
+        return .list(elements, places, most: count, in: keyspace, semantics) { element in
             let id = element.entryID
             guard let its = areDeliveries ? element.delivery : elements.delivery(of: id, to: group)
             else { return nil }

@@ -43,19 +43,21 @@ struct StreamQuestion {
     }
 
     func answer(
-        of elements: Elements, at now: Int64, in store: borrowing KVStore, _ semantics: Semantics
+        of elements: Elements, at now: Int64, in keyspace: borrowing Keyspace,
+        _ semantics: Semantics
     ) throws(KVError) -> KVAnswer {
         let progress = StreamProgress(elements, semantics)
         switch subject {
         case .stream(let full):
             var outline = Self.outline(of: elements, progress)
-            if semantics.isRedis8 { outline += Self.idempotency(of: elements, at: now) }
+            if semantics.has(.redis8Replies) { outline += Self.idempotency(of: elements, at: now) }
             guard let full else {
                 return .reply(.grouped(outline + Self.edges(of: elements), .map))
             }
-            return StreamReport(elements, most: full, semantics).answer(after: outline, in: store)
+            return StreamReport(elements, most: full, semantics).answer(
+                after: outline, in: keyspace)
         case .groups:
-            return .list(elements, elements.groups, in: store, semantics) { element in
+            return .list(elements, elements.groups, in: keyspace, semantics) { element in
                 let group = element.group
                 return .grouped(
                     [
@@ -71,14 +73,15 @@ struct StreamQuestion {
             guard let group = elements.group(name)?.number else {
                 throw .noGroup(name, ofStream: key)
             }
-            return .list(elements, elements.consumers(of: group), in: store, semantics) { element in
+            return .list(elements, elements.consumers(of: group), in: keyspace, semantics) {
+                element in
                 let consumer = element.consumer
                 var fields: [KVReply] = [
                     .word("name"), .bytes(element.name(after: 9).bytes),
                     .word("pending"), .count(elements.pending(of: consumer.number, in: group)),
                     .word("idle"), .integer(max(0, now - consumer.seen)),
                 ]
-                if semantics.isRedis8 {
+                if semantics.has(.redis8Replies) {
                     fields += [
                         .word("inactive"), .integer(consumer.active.map { max(0, now - $0) } ?? -1),
                     ]
@@ -145,21 +148,21 @@ private struct StreamReport {
     init(_ elements: Elements, most: Int, _ semantics: Semantics) {
         (self.elements, self.semantics) = (elements, semantics)
         progress = StreamProgress(elements, semantics)
-        cap = semantics.isLegacy ? 1000 : .max
+        cap = semantics.lacks(.boundedWork) ? 1000 : .max
         self.most = min(most, cap)
     }
 
-    func answer(after outline: [KVReply], in store: borrowing KVStore) -> KVAnswer {
+    func answer(after outline: [KVReply], in keyspace: borrowing Keyspace) -> KVAnswer {
         let entries = ElementAnswer(elements, .entry, shownEntries)
-        guard semantics.isLegacy else {
+        guard semantics.lacks(.boundedWork) else {
             let report = Self.map(
                 outline + [.word("entries")], .answer(.elements(entries)),
                 .answer(.reply(.word("groups"))), list(elements.groups, group))
             let builder = ReplyBuilder(report, semantics, limit: KVStore.maximumReplyBytes)
-            return .inParts(in: store) { builder.proceed(&$1).map(KVAnswer.reply) }
+            return .inParts(in: keyspace) { builder.proceed(&$1).map(KVAnswer.reply) }
         }
         let head = outline + [.word("entries"), KVReply(.elements(entries)), .word("groups")]
-        return .list(elements, elements.groups, stepsEach: most + 10, in: store, semantics) {
+        return .list(elements, elements.groups, stepsEach: most + 10, in: keyspace, semantics) {
             .grouped(head + [.array($0)], .map)
         } _: {
             ReplyBuilder.whole(group($0))
@@ -168,7 +171,7 @@ private struct StreamReport {
 
     private var shownEntries: Range<Int> {
         let places = elements.entries().prefix(most)
-        guard semantics.isLegacy else { return places }
+        guard semantics.lacks(.boundedWork) else { return places }
         var (count, room) = (0, KVStore.maximumValueBytes)
         elements.visit(places) { element in
             (count, room) = (count + 1, room - element.bytes.count)
@@ -208,7 +211,7 @@ private struct StreamReport {
 
     /// A field that machine versions before 11 leave out.
     private func newerField(_ name: StaticString, _ value: KVReply) -> [KVReply] {
-        semantics.isRedis8 ? [.word(name), value] : []
+        semantics.has(.redis8Replies) ? [.word(name), value] : []
     }
 
     private func delivery(_ element: Element, of group: UInt64, withOwner: Bool) -> Part {

@@ -1,15 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
+extension LoadPlan {
+    static let streamTrimming: LoadPlan = stream { $0.probeTrimming(&$1) }
+    static let groupRead: LoadPlan = stream { plan, _ in plan.probeGroupRead() }
+    static let autoClaim: LoadPlan = stream { $0.probeAutoClaim(&$1) }
+    static let streamGroup: LoadPlan = stream { plan, _ in plan.probeGroup() }
+
+    /// For a command that names entries by their ids, after the name of a group if it uses one.
+    /// - Parameter hasSlices: Whether it prepares its later slices itself.
+    static func streamIDs(usesGroups: Bool = true, usesEntries: Bool = true, hasSlices: Bool = true)
+        -> LoadPlan
+    {
+        stream {
+            $0.probeIDs(&$1, usesGroups: usesGroups, usesEntries: usesEntries, hasSlices: hasSlices)
+        }
+    }
+
+    private static func stream(_ probe: @escaping @Sendable (StreamPlan, inout CommandCall) -> Void)
+        -> LoadPlan
+    {
+        .collection(.stream) { probe(StreamPlan($0), &$1) }
+    }
+}
+
 /// Reaches, during a probe, for the runs of a large stream that a write will use: see ``CollectionPlan``.
-struct StreamPlan {
+private struct StreamPlan {
     private let call: CommandCall
     private let key: ByteView
     private let elements: Elements
     private let cache: ValueCache
     private let stream: StreamProbe
 
-    init(_ call: CommandCall, key: ByteView, _ elements: Elements, _ cache: ValueCache) {
-        (self.call, self.key, self.elements, self.cache) = (call, key, elements, cache)
+    init(_ plan: CollectionPlan) {
+        (call, key, elements, cache) = (plan.call, plan.key, plan.elements, plan.cache)
         stream = StreamProbe(elements)
     }
 
@@ -18,60 +41,59 @@ struct StreamPlan {
     /// Has the first slice prepared like the others, because only the command knows all that it will use.
     private func leaveRestToSlices() { cache.probe.isPartial = true }
 
-    func probe() {
+    func probeTrimming(_ rest: inout CommandCall) {
+        let options: StreamOptions? = try? StreamOptions(
+            &rest, ofAddition: call.command.makesDataGrow)
+        if options?.idempotency != nil || options?.groupPolicy != nil { stream.groups() }
+        if let trimming = options?.trimming {
+            probe(trimming, looksAtEntries: options?.groupPolicy != nil)
+        }
+    }
+
+    func probeGroupRead() {
         var rest: CommandCall = call
         rest.position = 0
-        switch call.command.name {
-        case "xadd", "xtrim":
-            _ = rest.next()
-            let options: StreamOptions? = try? StreamOptions(
-                &rest, ofAddition: call.command.makesDataGrow, isRedis8: call.isRedis8)
-            if options?.idempotency != nil || options?.groupPolicy != nil { stream.groups() }
-            if let trimming = options?.trimming {
-                probe(trimming, looksAtEntries: options?.groupPolicy != nil)
-            }
-        case "xreadgroup":
-            guard let request = try? StreamRequest(&rest) else { return }
-            stream.groups()
-            for stream in request.streams where stream.key == key {
-                probe(request, from: stream.start)
-            }
-        case "xautoclaim":
-            stream.groups()
-            _ = rest.next()
-            guard let group = elements.group(rest.next()), isCertain else { return }
-            (_, _) = (rest.next(), rest.next())
-            let start: EntryID = (try? rest.entryBound(isUpper: false)) ?? .zero
-            var count: Int = 100
-            while !rest.isEmpty {
-                guard rest.next().matches("COUNT"), !rest.isEmpty else { continue }
-                count = Int(min(max(1, (try? rest.integer()) ?? 1), 1 << 20))
-            }
-            // It looks at ten times as many as it may claim.
-            probePending(
-                elements.deliveries(of: group.number, from: start).prefix(10 * count + 1), of: group
-            )
-        case "xgroup":
-            stream.groups()
-            leaveRestToSlices()
-            guard rest.has(3) else { return }
-            (_, _) = (rest.next(), rest.next())
-            if let group = elements.group(rest.next()) { stream.ends(of: group.number) }
-        case let name:
-            if name != "xdel", name != "xsetid" { stream.groups() }
-            _ = elements.entries()
-            _ = rest.next()
-            let group: StreamGroup? = rest.isEmpty ? nil : elements.group(rest.peek())
-            let hasSlices: Bool = name != "xdel" && name != "xack"
-            if hasSlices { leaveRestToSlices() }
-            var left: Int =
-                hasSlices ? CollectionPlan.lookupsPerSlice : CollectionPlan.maximumLookups
-            while left > 0, !rest.isEmpty {
-                left -= 1
-                guard let id = EntryID(rest.next()) else { continue }
-                if name != "xack" { _ = elements.entry(id) }
-                if let group { stream.delivery(of: id, to: group.number) }
-            }
+        guard let request = try? StreamRequest(&rest) else { return }
+        stream.groups()
+        for stream in request.streams where stream.key == key { probe(request, from: stream.start) }
+    }
+
+    func probeAutoClaim(_ rest: inout CommandCall) {
+        stream.groups()
+        guard let group = elements.group(rest.next()), isCertain else { return }
+        (_, _) = (rest.next(), rest.next())
+        let start: EntryID = (try? rest.entryBound(isUpper: false)) ?? .zero
+        var count: Int = 100
+        while !rest.isEmpty {
+            guard rest.next().matches("COUNT"), !rest.isEmpty else { continue }
+            count = Int(min(max(1, (try? rest.integer()) ?? 1), 1 << 20))
+        }
+        // It looks at ten times as many as it may claim.
+        probePending(
+            elements.deliveries(of: group.number, from: start).prefix(10 * count + 1), of: group)
+    }
+
+    func probeGroup() {
+        stream.groups()
+        leaveRestToSlices()
+        var rest: CommandCall = call
+        rest.position = 0
+        guard rest.has(3) else { return }
+        (_, _) = (rest.next(), rest.next())
+        if let group = elements.group(rest.next()) { stream.ends(of: group.number) }
+    }
+
+    func probeIDs(_ rest: inout CommandCall, usesGroups: Bool, usesEntries: Bool, hasSlices: Bool) {
+        if usesGroups { stream.groups() }
+        _ = elements.entries()
+        let group: StreamGroup? = rest.isEmpty ? nil : elements.group(rest.peek())
+        if hasSlices { leaveRestToSlices() }
+        var left: Int = hasSlices ? CollectionPlan.lookupsPerSlice : CollectionPlan.maximumLookups
+        while left > 0, !rest.isEmpty {
+            left -= 1
+            guard let id = EntryID(rest.next()) else { continue }
+            if usesEntries { _ = elements.entry(id) }
+            if let group { stream.delivery(of: id, to: group.number) }
         }
     }
 

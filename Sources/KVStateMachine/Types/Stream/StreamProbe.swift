@@ -82,7 +82,7 @@ struct StreamProbe {
     }
 }
 
-extension KVStore {
+extension Keyspace {
     /// ``prepareSlice(changing:_:)`` for a stream.
     func prepareSlice(changingStream key: [UInt8], _ probe: (Elements, StreamProbe) -> Void) -> Bool
     {

@@ -2,21 +2,21 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let streamReads: [CommandSpec] = [
+enum StreamReadCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .read(
             407, "xread", -4, [.blocking, .movablekeys], .stream, since: "5.0.0",
             "Read new entries from streams, or block until there are some",
             syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
-            keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
+            keys: .inStreams, complexity: cost, from: .streams,
             check: { call throws(KVError) in
-                try StreamRequest(&call, isRedis8: call.isRedis8).answerSize
+                try StreamRequest(&call).answerSize
             }
-        ) { store, call throws(KVError) in
-            let request = try StreamRequest(&call, isRedis8: store.semantics(of: call).isRedis8)
+        ) { keyspace, call throws(KVError) in
+            let request = try StreamRequest(&call)
             var found: [StreamAnswer] = []
             for stream in request.streams {
-                let elements = try store.elements(of: Key(stream.key), .stream)
+                let elements = try keyspace.elements(of: Key(stream.key), .stream)
                 let places: Range<Int> =
                     switch stream.start {
                     case .entries(let id): elements.entries(after: id).prefix(request.count ?? .max)
@@ -29,7 +29,7 @@ extension CommandSpec {
                         key: stream.key.bytes, entries: ElementAnswer(elements, .entry, places)))
             }
             return found.isEmpty ? .reply(.noArray) : .streams(found)
-        },
+        }.using(KeySpec(.streams(from: 1), .read)),
         .longWrite(
             408, "xreadgroup", -7, [.blocking, .movablekeys, .expands], .stream, since: "5.0.0",
             "Read entries as a consumer of a group, or block until there are some",
@@ -37,21 +37,24 @@ extension CommandSpec {
                 GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-milliseconds] \
                 [NOACK] STREAMS key [key ...] >|id [id ...]
                 """,
-            keys: .inStreams, complexity: cost, from: KVStore.streamVersion,
+            keys: .inStreams, complexity: cost, from: .streams,
             check: { call throws(KVError) in
-                try StreamRequest(&call, isRedis8: call.isRedis8).answerSize
+                try StreamRequest(&call).answerSize
             }
-        ) { store, call throws(KVError) in
-            let request = try StreamRequest(&call, isRedis8: store.semantics.isRedis8)
+        ) { keyspace, call throws(KVError) in
+            let request = try StreamRequest(&call)
             for stream in request.streams {
-                let elements = try store.elements(of: Key(stream.key), .stream)
+                let elements = try keyspace.elements(of: Key(stream.key), .stream)
                 guard elements.group(request.group) != nil else {
                     throw .noGroup(
                         request.group, of: stream.key, " in XREADGROUP with GROUP option")
                 }
             }
-            return GroupRead(request, for: call, store.semantics)
-        },
+            return GroupRead(request, for: call, keyspace.semantics)
+        }
+        .using(KeySpec(.streams(from: 4), .read))
+        .withoutNotifications
+        .loading(.groupRead),
     ]
 
     private static let cost: StaticString =
@@ -93,7 +96,8 @@ struct StreamRequest {
     /// The most streams of one command: each is looked at before any is read.
     static let mostStreams = 1024
 
-    init(_ call: inout CommandCall, isRedis8: Bool = true) throws(KVError) {
+    init(_ call: inout CommandCall) throws(KVError) {
+        let hasNewOptions: Bool = call.semantics.has(.redis8Options)
         hasGroup = call.command.kind == .write
         var isGrouped = false
         while !call.take("STREAMS") {
@@ -101,7 +105,7 @@ struct StreamRequest {
                 let number = try call.integer()
                 count = number > 0 ? Int(number) : nil
             } else if call.take("BLOCK"), !call.isEmpty {
-                guard isRedis8 || call.turn == 0 else {
+                guard hasNewOptions || call.turn == 0 else {
                     throw KVError(
                         "ERR \(call.command.name) command is not allowed with BLOCK option from scripts"
                     )
@@ -114,7 +118,7 @@ struct StreamRequest {
             } else if call.take("NOACK") {
                 guard hasGroup else { throw Self.onlyWithGroup("NOACK") }
                 isPending = false
-            } else if isRedis8, call.take("CLAIM"), !call.isEmpty {
+            } else if hasNewOptions, call.take("CLAIM"), !call.isEmpty {
                 guard hasGroup else { throw Self.onlyWithGroup("CLAIM") }
                 minimumIdle = try Self.idleTime(call.next())
             } else {
@@ -124,8 +128,9 @@ struct StreamRequest {
         let number = call.count
         guard number > 0 else { throw .syntax }
         guard number.isMultiple(of: 2) else {
-            let name: String = isRedis8 ? "'\(call.command.name)'" : "XREAD"
-            let ids: String = !isRedis8 ? "ID or '$'" : hasGroup ? "ID or '>'" : "ID, '+', or '$'"
+            let name: String = hasNewOptions ? "'\(call.command.name)'" : "XREAD"
+            let ids: String =
+                !hasNewOptions ? "ID or '$'" : hasGroup ? "ID or '>'" : "ID, '+', or '$'"
             throw KVError(
                 "ERR Unbalanced \(name) list of streams: for each stream key an \(ids) must be specified."
             )
@@ -137,17 +142,18 @@ struct StreamRequest {
         var keys: [ByteView] = []
         for _ in 0..<number / 2 { keys.append(try call.name()) }
         for key in keys {
-            var start: Start = try start(call.next(), isRedis8: isRedis8)
+            var start: Start = try start(call.next(), acceptsLast: hasNewOptions)
             // In Redis, the greatest id is another spelling of `>`.
-            if case .entries(after: .greatest) = start, hasGroup, call.hasBoundaryFixes {
+            if case .entries(after: .greatest) = start, hasGroup, call.semantics.has(.boundaryFixes)
+            {
                 start = .undelivered
             }
             streams.append((key, start))
         }
     }
 
-    private func start(_ text: ByteView, isRedis8: Bool) throws(KVError) -> Start {
-        if text.matches("$") || isRedis8 && text.matches("+") {
+    private func start(_ text: ByteView, acceptsLast: Bool) throws(KVError) -> Start {
+        if text.matches("$") || acceptsLast && text.matches("+") {
             guard !hasGroup else {
                 throw KVError(
                     "ERR The \(text.text) ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The \(text.text) ID would just return an empty result set."

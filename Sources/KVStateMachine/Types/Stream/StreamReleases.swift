@@ -2,22 +2,22 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let streamReleases: [CommandSpec] = [
+enum StreamReleaseCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .longWrite(
             492, "xnack", -7, .fast, .stream, since: "8.8.0",
             "Release pending entries, so that any consumer can claim them at once",
             syntax: "key group SILENT|FAIL|FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
             complexity: "O(log(N)) for each id, where N is the number of entries.",
-            from: KVStore.redis8Version
-        ) { store, call throws(KVError) in
+            from: .redis8Commands
+        ) { keyspace, call throws(KVError) in
             // As in Redis, a missing group is reported before invalid options.
             let (key, name) = (call.next(), try call.name())
-            guard let group = try store.elements(of: Key(key), .stream).group(name) else {
+            guard let group = try keyspace.elements(of: Key(key), .stream).group(name) else {
                 throw .noGroup(name, of: key)
             }
             return try ReleasedEntries(key, group.number, &call)
-        }
+        }.keyFlags("RW update").withoutNotifications.loading(.streamIDs())
     ]
 }
 
@@ -82,15 +82,15 @@ private struct ReleasedEntries: LongWork {
         ids = try list.parse()[...]
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(changingStream: key) { _, stream in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(changingStream: key) { _, stream in
             stream.ends(of: group)
             stream.entries(ids.prefix(steps), of: group, owner: Delivery.noConsumer)
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
-        store.changeAgain(key, .stream) { tree in
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
+        keyspace.changeAgain(key, .stream) { tree in
             while steps > 0, let id = ids.popFirst() {
                 steps -= 1
                 let old: Delivery? = tree.elements.delivery(of: id, to: group)

@@ -4,7 +4,7 @@ internal import SwiftRaftRDB
 
 /// Builds a stream from the parts of a payload, and checks what the decoder cannot: duplicates, and the owners of pending entries.
 final class StreamRestorer {
-    private let tree: PackedTree
+    let tree: PackedTree
     /// The current group's pending entries whose owner has not come yet. A tree, unlike a dictionary, never pauses to grow.
     private let unowned: PackedTree
     private(set) var hasGroups: Bool = false
@@ -17,7 +17,7 @@ final class StreamRestorer {
 
     init(_ tree: PackedTree) {
         self.tree = tree
-        unowned = PackedTree(.stream, in: tree.allocator)
+        unowned = PackedTree(.orderedIndex, in: tree.allocator)
     }
 
     func add(_ part: RDBStreamElement) throws(KVError) {
@@ -69,7 +69,7 @@ final class StreamRestorer {
     }
 
     /// The bytes that ``add(_:)`` handles for a part, in addition to the part's own.
-    func extraBytes(for part: RDBStreamElement) -> Int {
+    func extraBytes(forPart part: RDBStreamElement) -> Int {
         if case .producerEntry = part { producer.count } else { 0 }
     }
 

@@ -10,7 +10,7 @@ struct StreamOptions {
     /// The policy, if trimming has to look at the consumer groups.
     var groupPolicy: ReferencePolicy? { policy == .keep ? nil : policy }
 
-    init(_ call: inout CommandCall, ofAddition isAddition: Bool, isRedis8: Bool) throws(KVError) {
+    init(_ call: inout CommandCall, ofAddition isAddition: Bool) throws(KVError) {
         var limit: Int64?
         while !call.isEmpty {
             let isLength = call.take("MAXLEN")
@@ -27,9 +27,13 @@ struct StreamOptions {
                 limit = number
             } else if isAddition, call.take("NOMKSTREAM") {
                 createsStream = false
-            } else if isRedis8, policy == nil, let named = ReferencePolicy(&call) {
+            } else if call.semantics.has(.redis8Options), policy == nil,
+                let named = ReferencePolicy(&call)
+            {
                 policy = named
-            } else if isRedis8, isAddition, let option = try IdempotencyOption(&call) {
+            } else if call.semantics.has(.redis8Options), isAddition,
+                let option = try IdempotencyOption(&call)
+            {
                 guard idempotency == nil else {
                     throw KVError("ERR syntax error, IDMP/IDMPAUTO specified multiple times")
                 }
@@ -136,10 +140,10 @@ struct TrimmingByReference: LongWork {
         references = GroupReferences(policy)
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
         // The command's plan has loaded what the addition needs.
-        store.prepareSlice(keeping: addition == nil ? .nothing : .all) {
-            store.probeStream(key) { elements, stream in
+        keyspace.prepareSlice(keeping: addition == nil ? .nothing : .all) {
+            keyspace.probeStream(key) { elements, stream in
                 var trial: TrimmingByReference = self
                 trial.references = references.probeSurvey(elements, steps)
                 let places: Range<Int> = trial.candidates(in: elements)
@@ -152,9 +156,9 @@ struct TrimmingByReference: LongWork {
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         guard steps > 0 else { return nil }
-        let isDone: Bool = store.changeAgain(key, .stream) { tree in
+        let isDone: Bool = keyspace.changeAgain(key, .stream) { tree in
             addition.take()?.add(to: tree)
             return references.survey(tree.elements, &steps) && trim(tree, &steps)
         }

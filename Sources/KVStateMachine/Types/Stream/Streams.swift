@@ -2,8 +2,8 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let streams: [CommandSpec] = [
+enum StreamCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             400, "xadd", -5, [.denyoom, .fast], .stream, since: "5.0.0",
             "Append an entry to a stream",
@@ -11,10 +11,10 @@ extension CommandSpec {
                 key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer | IDMP producer idempotent-id] \
                 [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...]
                 """,
-            complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
+            complexity: "O(log(N)) where N is the number of entries.", from: .streams,
             check: { call throws(KVError) in
                 _ = call.next()
-                let options = try StreamOptions(&call, ofAddition: true, isRedis8: call.isRedis8)
+                let options = try StreamOptions(&call, ofAddition: true)
                 if case .first = try NewEntryID(&call), options.idempotency != nil {
                     throw KVError(
                         "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
@@ -22,17 +22,17 @@ extension CommandSpec {
                 try call.checkWords()
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
-            return try store.addEntry(to: key, &call)
-        },
+            return try addEntry(to: key, &call, in: &keyspace)
+        }.keyFlags("RW update").loading(.streamTrimming).withTips(.varies),
         .read(
             401, "xlen", 2, .fast, .stream, since: "5.0.0",
-            "Get the number of entries of a stream", syntax: "key", from: KVStore.streamVersion
-        ) { store, call throws(KVError) in
-            let elements = try store.elements(of: call.key(), .stream)
+            "Get the number of entries of a stream", syntax: "key", from: .streams
+        ) { keyspace, call throws(KVError) in
+            let elements = try keyspace.elements(of: call.key(), .stream)
             return .reply(.integer(Int64(elements.entries().count)))
-        },
+        }.keyFlags(.inspect),
         range(
             402, "xrange", "Get the entries of a stream from one id to another",
             syntax: "key start end [COUNT count]"),
@@ -43,53 +43,55 @@ extension CommandSpec {
         .write(
             404, "xdel", -3, .fast, .stream, since: "5.0.0", "Delete entries of a stream",
             syntax: "key id [id ...]",
-            keys: .elements(of: 1), from: KVStore.streamVersion,
+            keys: .elements(of: 1), from: .streams,
             check: afterKey { call throws(KVError) in _ = try call.entryIDs() }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, ids) = (call.key(), try call.entryIDs())
-            return try store.change(key, .stream) { tree throws(KVError) in
+            return try keyspace.change(key, .stream) { tree throws(KVError) in
                 .integer(Int64(tree.delete(ids)))
             }
-        },
+        }
+        .keyFlags("RW delete")
+        .loading(.streamIDs(usesGroups: false, hasSlices: false)),
         .write(
             405, "xtrim", -4, [], .stream, since: "5.0.0",
             "Remove the oldest entries of a stream",
             syntax: "key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]",
             complexity:
                 "O(log(N)) where N is the number of entries. With DELREF or ACKED, that for each entry and group.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: afterKey { call throws(KVError) in
-                _ = try StreamOptions(&call, ofAddition: false, isRedis8: call.isRedis8)
+                _ = try StreamOptions(&call, ofAddition: false)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let options = try StreamOptions(
-                &call, ofAddition: false, isRedis8: store.semantics.isRedis8)
+                &call, ofAddition: false)
             if let trimming = options.trimming, let policy = options.groupPolicy {
-                guard try !store.elements(of: key, .stream).isEmpty else { return .integer(0) }
-                store.unfinished = TrimmingByReference(key.bytes, trimming, policy)
+                guard try !keyspace.elements(of: key, .stream).isEmpty else { return .integer(0) }
+                keyspace.unfinished = TrimmingByReference(key.bytes, trimming, policy)
                 return .null
             }
-            return try store.change(key, .stream) { tree throws(KVError) in
+            return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard !tree.isEmpty, let trimming = options.trimming else { return .integer(0) }
                 return .integer(Int64(tree.trim(trimming)))
             }
-        },
+        }.keyFlags("RW delete").loading(.streamTrimming).withTips(.varies),
         .write(
             406, "xsetid", -3, [.denyoom, .fast], .stream, since: "5.0.0",
             "Set the last id of a stream",
             syntax: "key last-id [ENTRIESADDED count] [MAXDELETEDID id]",
-            complexity: "O(log(N)) where N is the number of entries.", from: KVStore.streamVersion,
+            complexity: "O(log(N)) where N is the number of entries.", from: .streams,
             check: afterKey { call throws(KVError) in _ = try StreamState(&call) }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, state) = (call.key(), try StreamState(&call))
-            let semantics = store.semantics
-            return try store.change(key, .stream) { tree throws(KVError) in
+            let semantics = keyspace.semantics
+            return try keyspace.change(key, .stream) { tree throws(KVError) in
                 guard !tree.isEmpty else { throw .noKey }
                 tree.setStream(try state.head(of: tree.elements, semantics))
                 return .ok
             }
-        },
+        }.keyFlags("RW update").loading(.streamIDs(usesGroups: false)),
     ]
 
     private static func range(
@@ -99,15 +101,15 @@ extension CommandSpec {
         .read(
             number, name, -4, [], .stream, since: "5.0.0", summary, syntax: syntax,
             complexity: "O(log(N)+M) where N is the number of entries, and M that of those meant.",
-            from: KVStore.streamVersion,
+            from: .streams,
             check: { call throws(KVError) in
                 _ = call.next()
                 return try EntryRange(&call, isReversed: isReversed).count.map { .elements($0) }
                     ?? .values
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, range) = (call.key(), try EntryRange(&call, isReversed: isReversed))
-            let elements = try store.elements(of: key, .stream)
+            let elements = try keyspace.elements(of: key, .stream)
             guard elements.isEmpty || range.count != 0 else { return .reply(.noArray) }
             var places = elements.entries(from: range.first, through: range.last)
             if let count = range.count, count < places.count {
@@ -136,17 +138,19 @@ struct StreamAddition {
     }
 }
 
-extension KVStore {
+extension StreamCommands {
     /// - Parameter call: Has the arguments after the key left.
-    fileprivate mutating func addEntry(to key: Key, _ call: inout CommandCall) throws(KVError)
+    fileprivate static func addEntry(
+        to key: Key, _ call: inout CommandCall, in keyspace: inout Keyspace
+    ) throws(KVError)
         -> KVReply
     {
-        let options = try StreamOptions(&call, ofAddition: true, isRedis8: semantics.isRedis8)
+        let options = try StreamOptions(&call, ofAddition: true)
         let wanted = try NewEntryID(&call)
         var token: ProducerToken?
-        if let option = options.idempotency { token = option.token(for: call, in: self) }
+        if let option = options.idempotency { token = option.token(for: call, in: keyspace) }
         var work: TrimmingByReference?
-        let reply: KVReply = try change(key, .stream) { tree throws(KVError) in
+        let reply: KVReply = try keyspace.change(key, .stream) { tree throws(KVError) in
             guard options.createsStream || !tree.isEmpty else { return .null }
             // Redis sends its replicas the id that it has chosen. It has added that entry, so the entry is no duplicate.
             if case .any = wanted, let known = token?.recordedID(in: tree.elements, at: call.now) {
@@ -165,7 +169,7 @@ extension KVStore {
             if let trimming = options.trimming { _ = tree.trim(trimming) }
             return .bytes(id.text)
         }
-        if let work { unfinished = work }
+        if let work { keyspace.unfinished = work }
         return reply
     }
 }
@@ -186,7 +190,7 @@ private enum NewEntryID {
             self = .any
         } else if text.count > 2, text[text.count - 2..<text.count].matches("-*") {
             guard let milliseconds = EntryID.number(text[0..<text.count - 2]),
-                text.count <= EntryID.longestText || !call.hasBoundaryFixes
+                text.count <= EntryID.longestText || call.semantics.lacks(.boundaryFixes)
             else {
                 throw .invalidEntryID
             }
@@ -300,7 +304,7 @@ private struct StreamState {
     }
 
     func head(of elements: Elements, _ semantics: Semantics) throws(KVError) -> StreamHead {
-        guard !semantics.isRedis8 || last >= elements.stream.lastDeleted else {
+        guard semantics.lacks(.redis8Replies) || last >= elements.stream.lastDeleted else {
             throw KVError(
                 "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
         }

@@ -3,8 +3,8 @@
 internal import Raft
 
 // Numbers of any width, anywhere in a string.
-extension CommandSpec {
-    static let bitFields: [CommandSpec] = [
+enum BitFieldCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             213, "bitfield", -2, [.denyoom, .expands], .string, since: "3.2.0",
             "Get, set and increment integer fields within a string",
@@ -12,39 +12,45 @@ extension CommandSpec {
                 key [GET type offset | SET type offset value | INCRBY type offset increment \
                 | OVERFLOW WRAP|SAT|FAIL ...]
                 """,
-            complexity: "O(1) for each operation.", from: 5,
+            complexity: "O(1) for each operation.", from: .bitmaps,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try call.bitFields()
                 return .values
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, operations) = (call.key(), try call.bitFields())
-            let position = store.find(key)
+            let position = keyspace.find(key)
             guard position?.entry.isString ?? true else { throw .wrongType }
-            store.lookups.pass(16 * operations.count)
+            keyspace.lookups.pass(16 * operations.count)
             // Every operation looks the key up again.
-            store.charge(bytes: key.bytes.count * operations.count)
+            keyspace.charge(bytes: key.bytes.count * operations.count)
             // Even what changes nothing in the end has bits to stand in.
             if let end = operations.filter(\.writes).map(\.end).max(),
                 end > position?.entry.valueLength ?? 0
             {
-                store.overwrite(key, from: end, with: .empty)
+                keyspace.overwrite(key, from: end, with: .empty)
             }
-            return .array(operations.map { store.carryOut($0, on: key) })
-        },
+            return .array(operations.map { carryOut($0, on: key, in: &keyspace) })
+        }
+        .inCategory(.bitmap)
+        .keyFlags("RW access update variable_flags")
+        .requiring {
+            $0.dropFirst().contains { $0.matches("SET") || $0.matches("INCRBY") } ? .all : .read
+        }
+        .notifying("setbit"),
         .read(
             214, "bitfield_ro", -2, .fast, .string, since: "6.0.0",
             "Get integer fields within a string", syntax: "key [GET type offset ...]",
-            complexity: "O(1) for each operation.", from: 5,
+            complexity: "O(1) for each operation.", from: .bitmaps,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try call.bitFields(mayWrite: false)
                 return .values
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (entry, operations) = (
-                store.entry(of: call.key()), try call.bitFields(mayWrite: false)
+                keyspace.entry(of: call.key()), try call.bitFields(mayWrite: false)
             )
             guard entry?.isString ?? true else { throw .wrongType }
             return .reply(
@@ -53,7 +59,7 @@ extension CommandSpec {
                         var bytes = $0.bytes(of: entry)
                         return $0.carryOut(on: &bytes)
                     }))
-        },
+        }.inCategory(.bitmap),
     ]
 }
 
@@ -92,15 +98,17 @@ extension CommandCall {
     }
 }
 
-extension KVStore {
+extension BitFieldCommands {
     /// Does one operation where the value lies.
-    fileprivate mutating func carryOut(_ field: BitField, on key: Key) -> KVReply {
-        let old = field.bytes(of: find(key)?.entry)
+    fileprivate static func carryOut(_ field: BitField, on key: Key, in keyspace: inout Keyspace)
+        -> KVReply
+    {
+        let old = field.bytes(of: keyspace.find(key)?.entry)
         var bytes = old
         let reply = field.carryOut(on: &bytes)
         if bytes != old {
             unsafe bytes.withUnsafeBytes {
-                overwrite(key, from: field.start, with: unsafe ByteView($0))
+                keyspace.overwrite(key, from: field.start, with: unsafe ByteView($0))
             }
         }
         return reply

@@ -3,36 +3,38 @@
 internal import Raft
 
 // What is about many bits of strings at once.
-extension CommandSpec {
-    static let bitRanges: [CommandSpec] = [
+enum BitRangeCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .read(
             210, "bitcount", -2, [], .string, since: "2.6.0",
             "Count the set bits of a string, or of a range of it",
             syntax: "key [start end [BYTE|BIT]]",
-            complexity: valueCost, from: 5,
+            complexity: valueCost, from: .bitmaps,
             check: afterKey { call throws(KVError) in _ = try BitRange(&call, isClosed: true) }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, range) = (call.key(), try BitRange(&call, isClosed: true))
-            guard let entry = store.entry(of: key) else { return .reply(.integer(0)) }
+            guard let entry = keyspace.entry(of: key) else { return .reply(.integer(0)) }
             guard entry.isString else { throw .wrongType }
-            store.lookups.pass(bytes: entry.valueLength)
+            keyspace.lookups.pass(bytes: entry.valueLength)
             let bits = range.isReversed ? 0..<0 : range.bits(ofBytes: entry.valueLength)
             return .reply(.integer(Int64(entry.value.countSetBits(in: bits))))
-        },
+        }.inCategory(.bitmap).loading(.wholeKeys),
         .read(
             211, "bitpos", -3, [], .string, since: "2.8.7",
             "Find the first set or clear bit of a string",
             syntax: "key 0|1 [start [end [BYTE|BIT]]]",
-            complexity: valueCost, from: 5,
+            complexity: valueCost, from: .bitmaps,
             check: afterKey { call throws(KVError) in
                 _ = try call.soughtBit()
                 _ = try BitRange(&call)
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, isSet, range) = (call.key(), try call.soughtBit(), try BitRange(&call))
-            guard let entry = store.entry(of: key) else { return .reply(.integer(isSet ? -1 : 0)) }
+            guard let entry = keyspace.entry(of: key) else {
+                return .reply(.integer(isSet ? -1 : 0))
+            }
             guard entry.isString else { throw .wrongType }
-            store.lookups.pass(bytes: entry.valueLength)
+            keyspace.lookups.pass(bytes: entry.valueLength)
             let bits = range.bits(ofBytes: entry.valueLength)
             if let place = entry.value.firstBit(isSet, in: bits) {
                 return .reply(.integer(Int64(place)))
@@ -40,13 +42,13 @@ extension CommandSpec {
             // Behind a value that nobody has said the end of, all is zero.
             let isBehind = !isSet && range.end == nil && !bits.isEmpty
             return .reply(.integer(isBehind ? Int64(bits.upperBound) : -1))
-        },
+        }.inCategory(.bitmap).loading(.wholeKeys),
         .longWrite(
             212, "bitop", -4, [.denyoom, .expands], .string, since: "2.6.0",
             "Combine the bits of strings and store the result",
             syntax: "AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE destination key [key ...]",
             keys: .from(2, through: -1),
-            complexity: "O(N) where N is the length of the longest value.", from: 5,
+            complexity: "O(N) where N is the length of the longest value.", from: .bitmaps,
             check: { call throws(KVError) in
                 let operation = try CombinedBits.Operation(&call)
                 _ = call.next()
@@ -60,15 +62,19 @@ extension CommandSpec {
                 }
                 return .small
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (operation, target) = (try CombinedBits.Operation(&call), call.next().bytes)
             let sources = call.keys()
             guard operation != .not || sources.count == 1 else { throw .syntax }
-            for source in sources where store.entry(of: source)?.isString == false {
+            for source in sources where keyspace.entry(of: source)?.isString == false {
                 throw .wrongType
             }
             return CombinedBits(operation, target, sources.map(\.bytes.bytes))
-        },
+        }
+        .inCategory(.bitmap)
+        .using(.at(2, .overwrite), .from(3, .read))
+        .notifying("set")
+        .loading(.strings),
     ]
 
     private static let valueCost: StaticString = "O(N) where N is the length of the value."
@@ -178,13 +184,13 @@ private struct CombinedBits: LongWork {
                 self = .xor
             } else if call.take("NOT") {
                 self = .not
-            } else if call.isRedis8, call.take("ONE") {
+            } else if call.semantics.has(.redis8Options), call.take("ONE") {
                 self = .one
-            } else if call.isRedis8, call.take("DIFF") {
+            } else if call.semantics.has(.redis8Options), call.take("DIFF") {
                 self = .onlyFirst
-            } else if call.isRedis8, call.take("DIFF1") {
+            } else if call.semantics.has(.redis8Options), call.take("DIFF1") {
                 self = .onlyOthers
-            } else if call.isRedis8, call.take("ANDOR") {
+            } else if call.semantics.has(.redis8Options), call.take("ANDOR") {
                 self = .firstAndOthers
             } else {
                 throw .syntax
@@ -209,36 +215,36 @@ private struct CombinedBits: LongWork {
         self.sources = operation.setsFirstApart ? Array(sources[1...]) + [sources[0]] : sources
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(forStrings: sources[taken...], steps: steps) {
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(forStrings: sources[taken...], steps: steps) {
             1 + 16 * $1 / CommandCall.bytesPerStep
         }
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         while taken < sources.count {
             guard steps > 0 else { return nil }
             let before = byteCount
             unsafe sources[taken].withUnsafeBytes { key in
-                let entry = unsafe store.entry(of: Key(ByteView(key)))
+                let entry = unsafe keyspace.entry(of: Key(ByteView(key)))
                 byteCount += entry?.valueLength ?? 0
                 combine(entry?.value ?? .empty)
             }
             guard byteCount <= KVStore.maximumBitOperationBytes else { return .error(.tooManyBits) }
             // Fresh memory takes longer than what is done in it.
-            let bytes = store.semantics.isLegacy ? result.count : byteCount - before
+            let bytes = keyspace.semantics.lacks(.boundedWork) ? result.count : byteCount - before
             steps -= 1 + 16 * bytes / CommandCall.bytesPerStep
             taken += 1
         }
         unsafe target.withUnsafeBytes { target in
             let key = unsafe Key(ByteView(target))
-            let position = store.find(key)
+            let position = keyspace.find(key)
             if !result.isEmpty {
                 unsafe result.withUnsafeBytes {
-                    unsafe store.store(key, at: position, ByteView($0), deadline: nil)
+                    unsafe keyspace.store(key, at: position, ByteView($0), deadline: nil)
                 }
             } else if let position {
-                store.remove(key, at: position)
+                keyspace.remove(key, at: position)
             }
         }
         return .integer(Int64(result.count))

@@ -3,19 +3,20 @@
 internal import Raft
 
 // Bits of a string are counted from the highest one of the first byte.
-extension CommandSpec {
-    static let bits: [CommandSpec] = [
+enum BitCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             166, "setbit", 4, [.denyoom, .expands], .string, since: "2.2.0",
             "Set or clear a bit of a string and return the old bit", syntax: "key offset 0|1",
-            complexity: "O(1), O(N) where N is the length of a value that grows.", from: 4,
+            complexity: "O(1), O(N) where N is the length of a value that grows.",
+            from: .redis7Commands,
             check: afterKey { call throws(KVError) in
                 _ = try call.bitOffset()
                 _ = try call.bit()
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, offset, isSet) = (call.key(), try call.bitOffset(), try call.bit())
-            let position = store.find(key)
+            let position = keyspace.find(key)
             guard position?.entry.isString ?? true else { throw .wrongType }
             let (place, mask) = (offset / 8, UInt8(0x80) >> UInt8(offset % 8))
             let length = position?.entry.valueLength ?? 0
@@ -23,23 +24,24 @@ extension CommandSpec {
             let wasSet = old & mask != 0
             if wasSet != isSet || place >= length {
                 unsafe withUnsafeBytes(of: isSet ? old | mask : old & ~mask) {
-                    store.overwrite(key, from: place, with: unsafe ByteView($0))
+                    keyspace.overwrite(key, from: place, with: unsafe ByteView($0))
                 }
             }
             return .integer(wasSet ? 1 : 0)
-        },
+        }.inCategory(.bitmap),
         .read(
             167, "getbit", 3, .fast, .string, since: "2.2.0", "Get a bit of a key's value",
             syntax: "key offset",
-            from: 4, check: afterKey { call throws(KVError) in _ = try call.bitOffset() }
-        ) { store, call throws(KVError) in
+            from: .redis7Commands,
+            check: afterKey { call throws(KVError) in _ = try call.bitOffset() }
+        ) { keyspace, call throws(KVError) in
             let (key, offset) = (call.key(), try call.bitOffset())
-            guard let entry = store.entry(of: key) else { return .reply(.integer(0)) }
+            guard let entry = keyspace.entry(of: key) else { return .reply(.integer(0)) }
             guard entry.isString else { throw .wrongType }
             guard offset / 8 < entry.valueLength else { return .reply(.integer(0)) }
             let isSet = entry.value[offset / 8] & UInt8(0x80) >> UInt8(offset % 8) != 0
             return .reply(.integer(isSet ? 1 : 0))
-        },
+        }.inCategory(.bitmap),
     ]
 }
 

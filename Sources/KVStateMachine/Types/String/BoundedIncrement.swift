@@ -2,20 +2,20 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let boundedIncrements: [CommandSpec] = [
+enum BoundedIncrementCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .write(
             454, "increx", -2, [.denyoom, .fast, .expands], .string, since: "8.8.0",
             "Add to the number stored at a key within bounds, and set its time to live",
             syntax: """
                 key [BYFLOAT increment | BYINT increment] [SATURATE] [LBOUND lower] [UBOUND upper] \
                 [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST] [ENX]
-                """, from: KVStore.redis8Version,
+                """, from: .redis8Commands,
             check: afterKey { call throws(KVError) in _ = try BoundedIncrement(&call) }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key: Key = call.key()
-            return try BoundedIncrement(&call).apply(to: key, in: &store)
-        }
+            return try BoundedIncrement(&call).apply(to: key, in: &keyspace)
+        }.notifying("incrby")
     ]
 }
 
@@ -37,7 +37,7 @@ private struct BoundedIncrement {
 
     /// Takes what follows the key. Each option may be given once.
     init(_ call: inout CommandCall) throws(KVError) {
-        refusesInfinity = call.hasBoundaryFixes
+        refusesInfinity = call.semantics.has(.boundaryFixes)
         var (hasAmount, persists) = (false, false)
         var (lower, upper): (ByteView?, ByteView?)
         var time: (unit: CommandCall.TimeUnit, call: CommandCall)?
@@ -107,14 +107,15 @@ private struct BoundedIncrement {
 
     /// - Returns: The key's number afterwards, and how much was added. A sum outside the bounds changes nothing, not even
     ///   the TTL, unless the command saturates.
-    func apply(to key: Key, in store: inout KVStore) throws(KVError) -> KVReply {
-        let position: KeyTable.Position? = store.find(key)
+    func apply(to key: Key, in keyspace: inout Keyspace) throws(KVError) -> KVReply {
+        let position: KeyTable.Position? = keyspace.find(key)
         guard position?.entry.isString ?? true else { throw .wrongType }
         let (text, reply) = try outcome(for: position?.entry.value)
         guard let text else { return .array(reply) }
         let keepsTTL: Bool = keepsExistingTTL && position?.entry.hasDeadline == true
         unsafe text.withUnsafeBytes {
-            store.store(key, at: position, unsafe ByteView($0), expiry: keepsTTL ? .keep : expiry)
+            keyspace.store(
+                key, at: position, unsafe ByteView($0), expiry: keepsTTL ? .keep : expiry)
         }
         return .array(reply)
     }

@@ -2,31 +2,33 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let commonSubsequences: [CommandSpec] = [
+enum SubsequenceCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .read(
             455, "lcs", -3, [], .string, since: "7.0.0",
             "Find the longest common subsequence of two strings",
             syntax: "key key [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]", keys: .two,
             complexity: "O(N*M) where N and M are the lengths of the values.",
-            from: KVStore.redis8Version,
+            from: .redis8Commands,
             check: { call throws(KVError) in
                 (_, _) = (call.next(), call.next())
                 _ = try SubsequenceOptions(&call)
                 return .values
             }
-        ) { store, call throws(KVError) in
-            let entries: [Entry?] = [store.entry(of: call.key()), store.entry(of: call.key())]
+        ) { keyspace, call throws(KVError) in
+            let entries: [Entry?] = [
+                keyspace.entry(of: call.key()), keyspace.entry(of: call.key()),
+            ]
             guard entries.allSatisfy({ $0?.isString ?? true }) else {
                 throw KVError("ERR The specified keys must contain string values")
             }
             let options = try SubsequenceOptions(&call)
             let search = try CommonSubsequence(
                 entries[0]?.value ?? .empty, entries[1]?.value ?? .empty)
-            return .inParts(in: store) { _, steps in
+            return .inParts(in: keyspace) { _, steps in
                 search.proceed(&steps) ? .reply(options.reply(for: search)) : nil
             }
-        }
+        }.loading(.wholeKeys)
     ]
 }
 

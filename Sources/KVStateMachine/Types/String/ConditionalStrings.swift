@@ -3,37 +3,38 @@
 internal import Raft
 
 // The string commands that write only if a condition holds, and DIGEST, which gives the operand for such a condition.
-extension CommandSpec {
-    static let conditionalStrings: [CommandSpec] = [
+enum ConditionalStringCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .read(
             450, "digest", 2, .fast, .string, since: "8.4.0", "Get the XXH3 hash of a key's value",
             syntax: "key", complexity: "O(N) where N is the length of the value.",
-            from: KVStore.redis8Version
-        ) { store, call throws(KVError) in
-            guard let entry = store.entry(of: call.key()) else { return .reply(.null) }
+            from: .redis8Commands
+        ) { keyspace, call throws(KVError) in
+            guard let entry = keyspace.entry(of: call.key()) else { return .reply(.null) }
             guard entry.isString else { throw .wrongType }
-            return .reply(.bytes(Array(store.hexDigest(of: entry.value).utf8)))
-        },
+            return .reply(.bytes(Array(keyspace.hexDigest(of: entry.value).utf8)))
+        }.loading(.wholeKeys),
         .write(
             451, "delex", -2, .fast, .string, since: "8.4.0",
             "Delete a key if its value or its digest meets a condition",
             syntax: "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
-            complexity: "O(N) where N is the length of the value.", from: KVStore.redis8Version,
+            complexity: "O(N) where N is the length of the value.", from: .redis8Commands,
             check: afterKey { call throws(KVError) in try call.checkConditionCount() }
-        ) { store, call throws(KVError) in try store.deleteConditionally(&call) },
+        ) { keyspace, call throws(KVError) in try deleteConditionally(&call, in: &keyspace) }
+        .keyFlags("RW delete variable_flags"),
         .write(
             452, "delifeq", 3, .fast, .string, since: "9.0.0",
             "Delete a key if it has a given value",
             syntax: "key value", complexity: "O(N) where N is the length of the value.",
-            from: KVStore.redis8Version
-        ) { store, call throws(KVError) in
+            from: .redis8Commands
+        ) { keyspace, call throws(KVError) in
             let key: Key = call.key()
-            guard let position = store.find(key) else { return .integer(0) }
+            guard let position = keyspace.find(key) else { return .integer(0) }
             guard position.entry.isString else { throw .wrongType }
             guard position.entry.value == call.next() else { return .integer(0) }
-            store.remove(key, at: position)
+            keyspace.remove(key, at: position)
             return .integer(1)
-        },
+        }.keyFlags("RM delete"),
         .longWrite(
             453, "msetex", -4, [.denyoom, .movablekeys], .string, since: "8.4.0",
             "Set the values of keys, with one time to live for all",
@@ -41,7 +42,7 @@ extension CommandSpec {
                 key-count key value [key value ...] [NX | XX] [EX seconds | PX milliseconds \
                 | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]
                 """, keys: .none, complexity: "O(N) where N is the number of keys.",
-            from: KVStore.redis8Version,
+            from: .redis8Commands,
             check: { call throws(KVError) in
                 _ = try call.countedPairs()
                 return .small
@@ -49,7 +50,11 @@ extension CommandSpec {
         ) { _, call throws(KVError) in
             let (pairs, options) = try call.countedPairs()
             return PairWrites(KeptArguments(pairs), options)
-        },
+        }
+        .using(KeySpec(.counted(1, step: 2), .overwrite))
+        .notifying("set")
+        .loading(.nothing)
+        .withTips(.byKey, .allSucceed),
     ]
 }
 
@@ -80,14 +85,16 @@ extension CommandCall {
     }
 }
 
-extension KVStore {
+extension ConditionalStringCommands {
     /// `DELEX`. As in Redis, the condition is examined only if the key exists.
-    fileprivate mutating func deleteConditionally(_ call: inout CommandCall) throws(KVError)
+    fileprivate static func deleteConditionally(
+        _ call: inout CommandCall, in keyspace: inout Keyspace
+    ) throws(KVError)
         -> KVReply
     {
         let key: Key = call.key()
         try call.checkConditionCount()
-        guard let position = find(key) else { return .integer(0) }
+        guard let position = keyspace.find(key) else { return .integer(0) }
         if !call.isEmpty {
             guard position.entry.isString else {
                 throw KVError("ERR Key should be of string type if conditions are specified")
@@ -96,11 +103,11 @@ extension KVStore {
                 throw KVError("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")
             }
             let condition = ValueCondition(kind: kind, operand: call.next())
-            guard try condition.holds(for: position.entry.value, in: self) else {
+            guard try condition.holds(for: position.entry.value, in: keyspace) else {
                 return .integer(0)
             }
         }
-        remove(key, at: position)
+        keyspace.remove(key, at: position)
         return .integer(1)
     }
 }
@@ -117,13 +124,13 @@ struct PairWrites: LongWork {
         isChecked = options.condition == .always
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         let options: SetArguments = options
         if !isChecked {
             let isRefused: Bool = pairs.take { call in
                 while steps > 0, !call.isEmpty {
                     steps -= 1
-                    let exists: Bool = store.find(call.key()) != nil
+                    let exists: Bool = keyspace.find(call.key()) != nil
                     if exists != (options.condition == .ifPresent) { return true }
                     _ = call.next()
                 }
@@ -138,9 +145,9 @@ struct PairWrites: LongWork {
             while steps > 0, !call.isEmpty {
                 let (key, value) = (call.key(), call.next())
                 steps -= 1 + value.count / CommandCall.bytesPerStep
-                let before: UInt64? = store.mark(of: key, in: 0)
-                store.store(key, at: store.find(key), value, expiry: options.expiry)
-                store.note(key, in: 0, since: before, by: Change.Cause(call.command))
+                keyspace.recordingChange(of: key, by: Change.Cause(call.command)) {
+                    $0.store(key, at: $0.find(key), value, expiry: options.expiry)
+                }
             }
         }
         return pairs.isEmpty ? .integer(1) : nil

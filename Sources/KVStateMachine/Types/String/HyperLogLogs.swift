@@ -2,27 +2,27 @@
 
 internal import Raft
 
-extension CommandSpec {
-    static let hyperLogLogs: [CommandSpec] = [
+enum HyperLogLogCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         .longWrite(
             215, "pfadd", -2, [.denyoom, .fast, .expands], .string, since: "2.8.9",
             "Add elements to a HyperLogLog", syntax: "key [element ...]",
-            complexity: "O(N) where N is the number of elements.", from: 5
-        ) { store, call throws(KVError) in
+            complexity: "O(N) where N is the number of elements.", from: .hyperLogLogs
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
-            let position = store.find(key)
+            let position = keyspace.find(key)
             let log = try position.map { at throws(KVError) in try HyperLogLog(of: at.entry) }
             return SeenElements(key.bytes.bytes, log, KeptArguments(call))
-        }.pausingBetweenArguments,
+        }.pausingBetweenArguments.inCategory(.hyperLogLog).keyFlags("RW insert"),
         .read(
             216, "pfcount", -2, [], .string, since: "2.8.9",
             "Estimate the number of distinct elements in HyperLogLogs", syntax: "key [key ...]",
-            keys: .together, from: 5
-        ) { store, call throws(KVError) in
-            var merged = MergedLogs(call.keys(), store.semantics(of: call))
-            return .inParts(in: store) { store, steps in
+            keys: .together, from: .hyperLogLogs
+        ) { keyspace, call throws(KVError) in
+            var merged = MergedLogs(call.keys(), keyspace.semantics(of: call))
+            return .inParts(in: keyspace) { keyspace, steps in
                 do throws(KVError) {
-                    guard try merged.proceed(&steps, in: store) else { return nil }
+                    guard try merged.proceed(&steps, in: keyspace) else { return nil }
                     return .reply(.integer(merged.log.estimate))
                 } catch {
                     return .reply(.error(error))
@@ -30,19 +30,23 @@ extension CommandSpec {
             } isReady: {
                 merged.isReady(for: $1, in: $0)
             }
-        },
+        }.inCategory(.hyperLogLog).keyFlags("RW access").loading(.strings),
         .longWrite(
             217, "pfmerge", -2, [.denyoom, .expands], .string, since: "2.8.9",
             "Merge HyperLogLogs into one", syntax: "destination [source ...]", keys: .together,
-            complexity: "O(N) where N is the number of keys.", from: 5
-        ) { store, call in
+            complexity: "O(N) where N is the number of keys.", from: .hyperLogLogs
+        ) { keyspace, call in
             var all = call
-            return StoredLogs(call.next().bytes, MergedLogs(all.keys(), store.semantics))
-        },
+            return StoredLogs(call.next().bytes, MergedLogs(all.keys(), keyspace.semantics))
+        }
+        .inCategory(.hyperLogLog)
+        .using(.at(1, "RW access insert"), .from(2, .read))
+        .notifying("pfadd")
+        .loading(.strings),
     ]
 }
 
-extension KVStore {
+extension Keyspace {
     fileprivate mutating func store(
         _ log: HyperLogLog, _ key: Key, at position: KeyTable.Position?
     ) {
@@ -67,21 +71,23 @@ private struct MergedLogs {
         self.semantics = semantics
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        store.prepareSlice(forStrings: keys[taken...], steps: steps) { key, _ in
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        keyspace.prepareSlice(forStrings: keys[taken...], steps: steps) { key, _ in
             merged.contains(key) ? 1 : Self.stepsEach
         }
     }
 
     /// - Returns: Whether all are in it.
-    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) throws(KVError) -> Bool {
+    mutating func proceed(_ steps: inout Int, in keyspace: borrowing Keyspace) throws(KVError)
+        -> Bool
+    {
         while taken < keys.count {
             guard steps > 0 else { return false }
             let entry = unsafe keys[taken].withUnsafeBytes {
-                store.entry(of: unsafe Key(ByteView($0)))
+                keyspace.entry(of: unsafe Key(ByteView($0)))
             }
             let isNew = entry != nil && merged.insert(keys[taken]).inserted
-            steps -= isNew || semantics.isLegacy ? Self.stepsEach : 1
+            steps -= isNew || semantics.lacks(.boundedWork) ? Self.stepsEach : 1
             if let entry, isNew { log.merge(try HyperLogLog(of: entry)) }
             taken += 1
         }
@@ -99,19 +105,19 @@ private struct StoredLogs: LongWork {
         self.merged = merged
     }
 
-    func isReady(for steps: Int, in store: borrowing KVStore) -> Bool {
-        merged.isReady(for: steps, in: store)
+    func isReady(for steps: Int, in keyspace: borrowing Keyspace) -> Bool {
+        merged.isReady(for: steps, in: keyspace)
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         do throws(KVError) {
-            guard try merged.proceed(&steps, in: store) else { return nil }
+            guard try merged.proceed(&steps, in: keyspace) else { return nil }
         } catch {
             return .error(error)
         }
         unsafe target.withUnsafeBytes {
             let key = unsafe Key(ByteView($0))
-            store.store(merged.log, key, at: store.find(key))
+            keyspace.store(merged.log, key, at: keyspace.find(key))
         }
         return .ok
     }
@@ -131,7 +137,7 @@ private struct SeenElements: LongWork {
         isChanged = log == nil
     }
 
-    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+    mutating func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         elements.take { call in
             while steps > 0, !call.isEmpty {
                 let element = call.next()
@@ -145,7 +151,7 @@ private struct SeenElements: LongWork {
         guard isChanged else { return .integer(0) }
         unsafe key.withUnsafeBytes {
             let key = unsafe Key(ByteView($0))
-            store.store(log, key, at: store.find(key))
+            keyspace.store(log, key, at: keyspace.find(key))
         }
         return .integer(1)
     }

@@ -49,7 +49,9 @@ extension SetArguments {
                 guard time?.unit ?? unit == unit, !call.isEmpty else { throw .syntax }
                 time = (unit, call)
                 _ = call.next()
-            } else if call.isRedis8, condition == .always, let kind = call.takeConditionKind() {
+            } else if call.semantics.has(.redis8Options), condition == .always,
+                let kind = call.takeConditionKind()
+            {
                 guard comparison?.kind ?? kind == kind, !call.isEmpty else { throw .syntax }
                 comparison = ValueCondition(kind: kind, operand: call.next())
             } else {
@@ -68,10 +70,10 @@ extension SetArguments.Expiry {
             self = .keep
         } else if call.take("PERSIST") {
             self = .none
-            while call.isRedis8, call.take("PERSIST") {}
+            while call.semantics.has(.redis8Options), call.take("PERSIST") {}
         } else if let unit = call.takeUnit(), !call.isEmpty {
             // The option may be repeated, and the last time counts.
-            while call.isRedis8, call.has(3) {
+            while call.semantics.has(.redis8Options), call.has(3) {
                 _ = call.next()
                 guard call.takeUnit() == unit else { throw .syntax }
             }

@@ -3,69 +3,75 @@
 internal import Raft
 
 // What else can be done with strings.
-extension CommandSpec {
-    static let stringParts: [CommandSpec] = [
+enum StringPartCommands: CommandFamily {
+    static let all: [CommandSpec] = [
         getRange(160, "getrange", since: "2.4.0"),
         getRange(161, "substr", since: "1.0.0"),
         .write(
             162, "setrange", 4, [.denyoom, .expands], .string, since: "2.2.0",
             "Overwrite a part of a key's value", syntax: "key offset value",
             complexity: "O(N) where N is the length of what is written, or of a value that grows.",
-            from: 3, check: afterKey { call throws(KVError) in _ = try call.offset() }
-        ) { store, call throws(KVError) in try store.setRange(&call) },
+            from: .collections, check: afterKey { call throws(KVError) in _ = try call.offset() }
+        ) { keyspace, call throws(KVError) in try setRange(&call, in: &keyspace) }.keyFlags(
+            "RW update"),
         .write(
             163, "getex", -2, .fast, .string, since: "6.2.0",
             "Get the value of a key and set its time to live",
             syntax: """
                 key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds \
                 | PERSIST]
-                """, from: 3,
+                """, from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 _ = try SetArguments.Expiry(ofGet: &call)
                 return .values
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let key = call.key()
             let expiry = try SetArguments.Expiry(ofGet: &call)
-            guard let position = store.find(key) else { return .null }
+            guard let position = keyspace.find(key) else { return .null }
             guard position.entry.isString else { throw .wrongType }
-            let value = KVStore.reply(position.entry)
+            let value = Keyspace.reply(position.entry)
             switch expiry {
             case .keep: break
             case .none:
-                if position.entry.hasDeadline { store.setDeadline(of: key, at: position, to: nil) }
-            case .at(let deadline) where deadline <= store.now:
-                store.remove(key, at: position)
-            case .at(let deadline): store.setDeadline(of: key, at: position, to: deadline)
+                if position.entry.hasDeadline {
+                    keyspace.setDeadline(of: key, at: position, to: nil)
+                }
+            case .at(let deadline) where deadline <= keyspace.now:
+                keyspace.remove(key, at: position)
+            case .at(let deadline): keyspace.setDeadline(of: key, at: position, to: deadline)
             }
             return value
-        },
+        }.notifying("persist", withTTL: "expire", as: .generic),
         .longWrite(
             164, "msetnx", -3, .denyoom, .string, since: "1.0.1",
             "Set the values of keys if none of them exists", syntax: "key value [key value ...]",
             keys: .pairsTogether,
-            complexity: "O(N) where N is the number of keys.", from: 3
+            complexity: "O(N) where N is the number of keys.", from: .collections
         ) { PairWrites(KeptArguments($1), SetArguments(condition: .ifAbsent)) }
-        .pausingBetweenArguments,
+        .pausingBetweenArguments.keyFlags("OW insert").notifying("set").loading(.nothing),
         .write(
             165, "incrbyfloat", 3, [.denyoom, .fast, .expands], .string, since: "2.6.0",
-            "Add to the decimal number stored at a key", syntax: "key increment", from: 3,
+            "Add to the decimal number stored at a key", syntax: "key increment",
+            from: .collections,
             check: afterKey { call throws(KVError) in _ = try call.decimal() }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, increment) = (call.key(), try call.decimal())
-            let position = store.find(key)
+            let position = keyspace.find(key)
             var sum = increment
             if let entry = position?.entry {
                 guard entry.isString else { throw .wrongType }
                 guard let old = DecimalNumber(entry.value) else {
-                    guard call.isRedis8, entry.value.isInfinity else { throw .notAFloat }
+                    guard call.semantics.has(.redis8Replies), entry.value.isInfinity else {
+                        throw .notAFloat
+                    }
                     throw .infiniteSum
                 }
                 sum = old + increment
             }
             let text: [UInt8] = try sum.storedText(for: call)
-            unsafe text.withUnsafeBytes { unsafe store.store(key, at: position, ByteView($0)) }
+            unsafe text.withUnsafeBytes { unsafe keyspace.store(key, at: position, ByteView($0)) }
             return .bytes(text)
         },
     ]
@@ -76,15 +82,15 @@ extension CommandSpec {
         .read(
             number, name, 4, [], .string, since: since, "Get a part of a key's value",
             syntax: "key start end",
-            complexity: "O(N) where N is the length of that part.", from: 3,
+            complexity: "O(N) where N is the length of that part.", from: .collections,
             check: { call throws(KVError) in
                 _ = call.next()
                 (_, _) = (try call.integer(), try call.integer())
                 return .values
             }
-        ) { store, call throws(KVError) in
+        ) { keyspace, call throws(KVError) in
             let (key, start, stop) = (call.key(), try call.integer(), try call.integer())
-            guard let entry = store.entry(of: key) else { return .reply(.bytes([])) }
+            guard let entry = keyspace.entry(of: key) else { return .reply(.bytes([])) }
             guard entry.isString else { throw .wrongType }
             return .value(entry.value[entry.value.range(from: start, through: stop)])
         }
@@ -110,21 +116,25 @@ extension ByteView {
     }
 }
 
-extension KVStore {
+extension StringPartCommands {
     /// `SETRANGE key offset value`
-    fileprivate mutating func setRange(_ call: inout CommandCall) throws(KVError) -> KVReply {
+    fileprivate static func setRange(_ call: inout CommandCall, in keyspace: inout Keyspace)
+        throws(KVError) -> KVReply
+    {
         let (key, offset, bytes) = (call.key(), try call.offset(), call.next())
-        let position = find(key)
+        let position = keyspace.find(key)
         guard position?.entry.isString ?? true else { throw .wrongType }
         let length = position?.entry.valueLength ?? 0
         guard bytes.count > 0 else { return .integer(Int64(length)) }
-        guard offset <= Self.maximumValueBytes - bytes.count else {
+        guard offset <= KVStore.maximumValueBytes - bytes.count else {
             throw KVError("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
         }
-        overwrite(key, from: offset, with: bytes)
+        keyspace.overwrite(key, from: offset, with: bytes)
         return .integer(Int64(max(length, offset + bytes.count)))
     }
+}
 
+extension Keyspace {
     /// Overwrites a part of a key's string, which grows with zeros as far as that takes; it may be as long as that.
     /// - Complexity: O(bytes), or O(n) for a string with n bytes that grows, or that somebody needs as it is.
     mutating func overwrite(_ key: Key, from offset: Int, with bytes: ByteView) {

@@ -11,14 +11,14 @@ struct ValueCondition {
     var holdsForMissingKey: Bool { kind == .different || kind == .differentDigest }
 
     /// - Throws: If the operand should be a digest and has another length.
-    func holds(for value: ByteView, in store: borrowing KVStore) throws(KVError) -> Bool {
+    func holds(for value: ByteView, in keyspace: borrowing Keyspace) throws(KVError) -> Bool {
         switch kind {
         case .equal, .different: return (value == operand) == (kind == .equal)
         case .equalDigest, .differentDigest:
             guard operand.count == 16 else {
                 throw KVError("ERR must be exactly 16 hexadecimal characters")
             }
-            return (store.hexDigest(of: value) == operand.text.lowercased())
+            return (keyspace.hexDigest(of: value) == operand.text.lowercased())
                 == (kind == .equalDigest)
         }
     }
@@ -35,7 +35,7 @@ extension CommandCall {
     }
 }
 
-extension KVStore {
+extension Keyspace {
     /// The reply of `DIGEST` for a value: 16 hexadecimal digits.
     func hexDigest(of value: ByteView) -> String {
         lookups.pass(bytes: value.count)

@@ -56,7 +56,7 @@ struct ClientTarget: FuzzTarget {
     /// Sends the writes of two clients to a gateway, which must answer in whole replies and still serve a third.
     private func serve(_ writes: [(client: Int, bytes: [UInt8])]) throws -> Bool {
         let gateway = GatewayHarness()
-        gateway.node.applier.machine.scriptMachine = ScriptMachine(LuaTarget.limits)
+        gateway.node.applier.machine.scripting.machine = ScriptMachine(LuaTarget.limits)
         let clients = [gateway.connect(), gateway.connect()]
         // A client that stops reading bounds the time that large replies take.
         let limit = 1 << 20

@@ -10,7 +10,7 @@ struct LuaTarget: FuzzTarget {
     let name = "lua"
 
     func run(_ input: [UInt8]) throws -> Bool {
-        var machine = LuaMachine(limits: Self.limits, seed: 1, isRedis8: true)
+        var machine = LuaMachine(limits: Self.limits, seed: 1, hasRedis8Libraries: true)
         let words = ["a".bytes, "1".bytes]
         if input.starts(with: "#!lua name".utf8) {
             var meter = CompileMeter()

@@ -20,7 +20,7 @@ final class StorePair {
         var reader = ByteReader(snapshot ?? [])
         var store = snapshot == nil ? KVStore() : try KVStore(restoring: &reader, ())
         try reader.finish()
-        store.scriptMachine = ScriptMachine(LuaTarget.limits)
+        store.scripting.machine = ScriptMachine(LuaTarget.limits)
         return store
     }
 

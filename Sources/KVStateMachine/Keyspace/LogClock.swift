@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// How far the store has applied the log. All its databases share one.
+final class LogClock {
+    /// The time of the newest entry.
+    @safe @exclusivity(unchecked) var time: ClusterTime = .zero
+    /// The newest entry with a command, plus one for each later entry that has purged fields.
+    ///
+    /// It includes ``KVStore/revisionOffset``.
+    @safe @exclusivity(unchecked) var index: LogIndex = .zero
+    /// The machine version that was active at the newest entry with a command.
+    @safe @exclusivity(unchecked) var version: MachineVersion = .first
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Why a key changes.
+enum WriteCause {
+    case command
+    /// The key's TTL has run out.
+    case expiry
+    /// The TTLs of some fields have run out, or those of all fields.
+    case fieldExpiry(removesKey: Bool)
+    case eviction(by: CommandID)
+    /// The key's slot moves to this group, or away from it.
+    case slotArrival, slotDeparture
+}
+
+/// Sees every change of the keys that clients can use. Its calls come in pairs, and it must not change the store.
+///
+/// An entry is valid only during the call, and may be due. A pair may enclose no change, if a command fails or finds nothing to
+/// do. A command that runs in slices causes a pair for each.
+protocol WriteObserver: AnyObject {
+    /// - Parameter entry: nil if the key does not exist.
+    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause)
+    func didChange(_ key: ByteView, to entry: Entry?, in database: UInt8, _ cause: WriteCause)
+    /// All keys of a database are about to be flushed or swapped.
+    func willReplaceKeys(of keyspace: borrowing Keyspace)
+    func didReplaceKeys(of keyspace: borrowing Keyspace)
+}
+
+/// The one place that every write of a ``Keyspace`` passes, before and after it happens.
+///
+/// It feeds the ``ChangeRecorder`` and the observers. A restored store is a new one, and has no observers.
+final class WriteHook {
+    /// A write that has been announced, with a copy of its key, because the write may free the original.
+    struct PendingWrite {
+        fileprivate let key: [UInt8]
+        fileprivate let cause: WriteCause
+        fileprivate let before: UInt64?
+    }
+
+    /// Whether the writes of commands have to be announced. This is all that a write costs while nobody listens.
+    @safe @exclusivity(unchecked) private(set) var isListening: Bool = false
+    private var observers: [any WriteObserver] = []
+    private var recorder: ChangeRecorder
+
+    init(_ news: News) { recorder = ChangeRecorder(news) }
+
+    func add(_ observer: any WriteObserver) {
+        observers.append(observer)
+        isListening = true
+    }
+
+    // MARK: Writes
+
+    /// - Returns: nil if nobody needs to see the result.
+    @inline(never)
+    func willChange(_ key: Key, in keyspace: borrowing Keyspace, _ cause: WriteCause)
+        -> PendingWrite?
+    {
+        guard isListening || recorder.isWatched else { return nil }
+        let entry: Entry? = keyspace.storedEntry(key)
+        for observer in observers {
+            observer.willChange(key.bytes, from: entry, in: keyspace.number, cause)
+        }
+        let needsResult: Bool = recorder.willChange(key, from: entry, in: keyspace.number, cause)
+        guard needsResult || !observers.isEmpty else { return nil }
+        return PendingWrite(
+            key: key.bytes.bytes, cause: cause, before: entry?.stateDigest(key.hash))
+    }
+
+    @inline(never)
+    func didChange(_ write: PendingWrite, in keyspace: borrowing Keyspace) {
+        write.key.withView { bytes in
+            let key: Key = Key(bytes)
+            let entry: Entry? = keyspace.storedEntry(key)
+            if entry?.stateDigest(key.hash) != write.before {
+                recorder.didChange(key, to: entry, in: keyspace.number, write.cause)
+            }
+            for observer in observers {
+                observer.didChange(bytes, to: entry, in: keyspace.number, write.cause)
+            }
+        }
+    }
+
+    func willReplaceKeys(of keyspace: borrowing Keyspace) {
+        for observer in observers { observer.willReplaceKeys(of: keyspace) }
+    }
+
+    func didReplaceKeys(of keyspace: borrowing Keyspace) {
+        recorder.didReplaceKeys(in: keyspace.number)
+        for observer in observers { observer.didReplaceKeys(of: keyspace) }
+    }
+
+    // MARK: Commands
+
+    /// Has the recorder remember the state of each key before a command first changes it.
+    /// - Returns: The keys for ``endCommand(_:in:by:)``; nil if nobody watches.
+    func beginCommand(_ call: CommandCall) -> NamedKeys? {
+        guard recorder.isWatched else { return nil }
+        let keys: NamedKeys = NamedKeys(of: call)
+        if !keys.names.isEmpty {
+            recorder.beginTracking()
+            isListening = true
+        }
+        return keys
+    }
+
+    /// Records what has become of the keys that a command names.
+    /// - Parameter cause: Gives the cause for the first key, and that for the others.
+    func endCommand(
+        _ keys: NamedKeys?, in keyspace: borrowing Keyspace,
+        by cause: (_ isFirst: Bool) -> Change.Cause
+    ) {
+        guard let keys, !keys.names.isEmpty else { return }
+        recorder.endTracking(keys, in: keyspace, by: cause)
+        isListening = !observers.isEmpty
+    }
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+internal import SwiftRaftLua
+
+/// Owns the scripts and the functions of a store, and the Lua machine that runs them.
+struct ScriptEngine {
+    /// The scripts that clients may name.
+    var scripts: ScriptCache = ScriptCache()
+    /// The functions that clients may call.
+    var libraries: FunctionLibraries = FunctionLibraries()
+    /// nil until the first script.
+    var machine: ScriptMachine?
+    /// The steps that the scripts of the current transaction have taken. Together they may take no more than one alone.
+    var transactionSteps: Int?
+    private var secret: PlaceSecret = .none
+    private let clock: LogClock
+    private let lookups: Lookups
+
+    init(beside keyspace: borrowing Keyspace) {
+        clock = keyspace.clock
+        lookups = keyspace.lookups
+    }
+
+    mutating func replaceSecret(by secret: PlaceSecret) { (self.secret, machine) = (secret, nil) }
+
+    private var semantics: Semantics { Semantics(clock.version) }
+
+    /// The rules for scripts, and the wording of their errors, in the active machine version.
+    var revision: LuaRevision {
+        if semantics.has(.boundedCompilation) { return .boundedCompilation }
+        return semantics.has(.boundedWork) ? .boundedWork : .original
+    }
+
+    /// The machine, set up for the active machine version.
+    mutating func preparedMachine() -> ScriptMachine {
+        let machine: ScriptMachine = machine ?? ScriptMachine(secret: secret)
+        machine.use(revision, hasRedis8Libraries: semantics.has(.redis8Scripting))
+        self.machine = machine
+        return machine
+    }
+
+    /// The script with this text, from the cache or newly compiled. Compiling takes about 0.1 µs for a byte.
+    mutating func script(withText text: [UInt8]) throws(KVError) -> LuaScript {
+        if let script = scripts.use(withText: text) { return script }
+        lookups.handledBytes += text.count * 100
+        let revision: LuaRevision = revision
+        let microseconds: Int = text.count / 10
+        if revision != .original { try charge(microseconds: microseconds) }
+        let script: LuaScript = try compile(prepaid: microseconds) { meter throws(KVError) in
+            try ScriptCache.compile(text, in: revision, meter: &meter)
+        }
+        scripts.add(script, text: text)
+        return script
+    }
+
+    /// Runs the compiler, and charges for the work that exceeds the prepaid microseconds, also if it fails.
+    mutating func compile<Compiled>(
+        prepaid: Int, _ body: (inout CompileMeter) throws(KVError) -> Compiled
+    ) throws(KVError) -> Compiled {
+        var meter: CompileMeter = CompileMeter()
+        let result: Result<Compiled, KVError> = Result { () throws(KVError) in try body(&meter) }
+        let excess: Int = meter.steps / ScriptRun.stepsOfMicrosecond - prepaid
+        if excess > 0, revision == .boundedCompilation {
+            lookups.handledBytes += excess * 1024
+            try charge(microseconds: meter.steps / ScriptRun.stepsOfMicrosecond, prepaid: prepaid)
+        }
+        return try result.get()
+    }
+
+    /// Counts work that is about to be done as if a script had taken as long.
+    /// - Parameter prepaid: The microseconds of this work that were already counted.
+    mutating func charge(microseconds: Int, prepaid: Int = 0) throws(KVError) {
+        let steps: Int = microseconds * ScriptRun.stepsOfMicrosecond
+        transactionSteps? += steps - prepaid * ScriptRun.stepsOfMicrosecond
+        let taken: Int = min(transactionSteps ?? steps, LuaLimits().steps)
+        preparedMachine().ended(after: taken)
+        guard transactionSteps ?? 0 <= LuaLimits().steps else {
+            throw .transactionOutOfSteps(revision)
+        }
+    }
+
+    /// Whether a script may call a command with so many words in the active machine version.
+    func accepts(_ command: CommandID, wordCount: Int) -> Bool {
+        command.spec.wordCounts.contains(wordCount)
+            && (semantics.has(.redis8Scripting)
+                || command.version(ofWords: wordCount) < StoreFeature.redis8Commands.version)
+    }
+
+    /// Whether all members know a command that a script calls.
+    func knows(_ command: CommandID) -> Bool {
+        // Clients can use these commands under any version, but older members' scripts do not know them.
+        switch command.spec.action {
+        case .gateway(.operations), .gateway(.replconf), .gateway(.sync), .gateway(.psync):
+            semantics.has(.redis8Commands)
+        case .gateway(.group), .gateway(.forward): semantics.has(.sharding)
+        case .gateway(.scrub): semantics.has(.selfHealing)
+        case .gateway, .read, .write, .longWrite, .storeWrite, .longStoreWrite, .transaction:
+            command.spec.version <= max(clock.version, StoreFeature.scripts.version)
+        }
+    }
+}
+
+extension KVStore {
+    /// The microseconds that the next script may take, going by the recent ones.
+    package var expectedScriptTime: Int {
+        scripting.machine?.expectedTime ?? ScriptMachine.longestTime
+    }
+
+    /// How many scripts clients may name.
+    package var scriptCount: Int { scripting.scripts.count }
+}

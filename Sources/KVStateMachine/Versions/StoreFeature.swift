@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+/// A part of the replicated behavior, and the machine version that introduces it.
+///
+/// A log replays to the same state in every later release, so a feature's version never changes.
+package enum StoreFeature: Sendable {
+    case strings
+    case databases, transactions, pubSub, scanAndGetDel
+    /// Hashes, lists, sets and sorted sets, and the string and key commands that came with them.
+    case collections
+    case scripts
+    /// A secret decides where keys are in their tables.
+    case secretPlacement
+    /// `SORT`, `SETBIT`, `MEMORY`, the `…MPOP` commands and the options of `EXPIRE`.
+    case redis7Commands
+    case streams, bitmaps, hyperLogLogs, geo
+    case users
+    case functions
+    /// A limit on data that is recorded in the log.
+    case dataLimit
+    /// Commands and scripts are charged for all their work, and pause within it.
+    case boundedWork
+    /// Watchers are told of each changed key once, and of no other key.
+    case exactChanges
+    /// The read counters and the lag of consumer groups are those of Redis.
+    case streamCounterFixes
+    case plainErrorTexts
+    /// A limit on data for each member.
+    case memberLimits
+    /// `MEMORY USAGE` estimates real memory in scripts and transactions too.
+    case memoryEstimates
+    /// The new commands, the new options of older commands, and the replies of Redis 8.8 and Valkey 9.1.
+    case redis8Commands, redis8Options, redis8Replies
+    /// Their Lua libraries, conversions and ACL subcommands.
+    case redis8Scripting
+    /// Small hashes keep the order in which their fields were added.
+    case hashInsertionOrder
+    /// Small sets of integers are returned in ascending order.
+    case sortedIntegerSets
+    /// A consumer counts as active only when it gets an entry.
+    case consumerActivity
+    case eviction
+    case sharding
+    /// A limit on the memory of keys for each member.
+    case keyLimit
+    /// Infinite scores, very large increments and special stream ids have the results that they have in Redis.
+    case boundaryFixes
+    /// Compiling a script is charged by its tokens and upvalues.
+    case boundedCompilation
+    /// The repair of a group, backup barriers, stamped routes, and the votes of replicas.
+    ///
+    /// Once the directory has it, all nodes also understand the messages of node protocol 2.
+    case selfHealing
+    /// Members send each other single values.
+    case valueRepair
+    /// The commands that are new in release 0.3.0.
+    case release3Commands
+
+    /// The machine versions that this program can run.
+    static var supportedVersions: ClosedRange<MachineVersion> { .first...release3Commands.version }
+
+    package var version: MachineVersion { MachineVersion(versionNumber) }
+
+    @inline(__always)
+    var versionNumber: UInt32 {
+        switch self {
+        case .strings: 1
+        case .databases, .transactions, .pubSub, .scanAndGetDel: 2
+        case .collections: 3
+        case .scripts, .secretPlacement, .redis7Commands: 4
+        case .streams, .bitmaps, .hyperLogLogs, .geo: 5
+        case .users: 6
+        case .functions: 7
+        case .dataLimit: 8
+        case .boundedWork, .exactChanges, .streamCounterFixes, .plainErrorTexts, .memberLimits: 9
+        case .memoryEstimates: 10
+        case .redis8Commands, .redis8Options, .redis8Replies, .redis8Scripting, .hashInsertionOrder,
+            .sortedIntegerSets, .consumerActivity, .eviction:
+            11
+        case .sharding: 12
+        case .keyLimit: 13
+        case .boundaryFixes, .boundedCompilation: 14
+        case .selfHealing, .valueRepair, .release3Commands: 15
+        }
+    }
+}
