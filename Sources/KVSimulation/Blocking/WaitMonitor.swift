@@ -57,6 +57,8 @@ final class WaitMonitor {
     /// In the order in which the commands were sent.
     private var records: [Record] = []
     private(set) var applied: LogIndex?
+    /// The cluster time of the newest state. An older state stands in while the member replaces its own.
+    private var newestTime: ClusterTime = .zero
     private var iteration = 0
     /// The time of the last iteration, if no call was pending after it.
     private var idleSince: MonotonicTime?
@@ -126,6 +128,7 @@ final class WaitMonitor {
     /// Observes the state after an entry or a snapshot.
     func observe(_ store: borrowing KVStore, at index: LogIndex) {
         applied = max(applied ?? index, index)
+        newestTime = max(newestTime, store.clusterTime)
         if index > committed.value { (committed.value, committed.firstMember) = (index, member) }
         for record in records { count(for: record, in: store, isWhole: true) }
     }
@@ -179,7 +182,8 @@ final class WaitMonitor {
             }
             checkDelays(of: record)
             // With no read pending, the server has replaced `$` by this id or an earlier one.
-            for position in record.wait.targets.indices where isIdle {
+            for position in record.wait.targets.indices
+            where isIdle && store.clusterTime >= newestTime {
                 var target: WaitTarget = record.wait.targets[position]
                 target.resolve { store.query($0, $1) }
                 if !store.hasFailed { record.wait.targets[position] = target }

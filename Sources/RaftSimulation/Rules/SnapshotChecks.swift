@@ -130,12 +130,16 @@ final class SnapshotChecks: GroupPart {
         member.snapshots.append(index)
         // Manifests are frequent, so the log waits for a follower until it is as long as their content.
         let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
-        guard let old = member.snapshots.dropLast(count).last,
+        // Before that, a log of up to a 16th of the content stays for members that return.
+        let keptEntries: Int = member.largestContentBytes / 16 / LogEntry.headerLength
+        guard let last = member.snapshots.dropLast(count).last,
+            let old = member.snapshots.last(where: { $0 <= last && last - $0 >= keptEntries }),
             member.replica?.glanceAtSegments(before: old) == true
         else { return }
         fail(
             "the log that snapshots stand for goes",
-            found: "\(member.id) has segments before \(old), \(count) snapshots after that one",
+            found:
+                "\(member.id) has segments before \(old), at least \(count) snapshots after that one",
             expected: "none")
     }
 }

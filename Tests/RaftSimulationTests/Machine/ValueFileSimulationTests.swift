@@ -89,6 +89,42 @@ import Testing
         #expect(cluster.report.valueMarks[ValueMark.valueRepairedInPlace.rawValue] > 0)
     }
 
+    @Test func `are fetched from peers that return just before the value counts as lost`() throws {
+        let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
+        let victim: SimulatedMember = cluster.group.members[1]
+        let paths: [String] = SnapshotFiles(disk: victim.disk).valuePaths
+        for path in paths { victim.disk.cut(path, to: 0) }
+        victim.trouble.damagedValues = paths
+        cluster.inject(.partition(.isolate(.member(victim.id)), lasting: .milliseconds(2900)))
+        cluster.inject(
+            .crash(.member(victim.id), .powerCut(CrashPolicy(.nothing)), downFor: .milliseconds(1)))
+        cluster.run(for: .seconds(8))
+        #expect(cluster.failure == nil && cluster.isConverged)
+        // A member that rebuilds its state from the log repairs nothing in place.
+        #expect(cluster.report.valueMarks[ValueMark.valueRepairedInPlace.rawValue] > 0)
+    }
+
+    @Test func `do not make the checker resolve $ in a state that is being replaced`() throws {
+        let violations = Violations()
+        let monitor = WaitMonitor(member: member(1), CommittedIndex(), violations)
+        var store = KVStore()
+        let context = ApplyContext(
+            index: LogIndex(1), term: Term(1), now: ClusterTime(milliseconds: 5))
+        _ = store.apply(try command("XADD", "s", "*", "f", "v"), context)
+        let target = WaitTarget(database: 0, key: "s", kind: .entry(after: nil))
+        _ = monitor.begin(
+            Wait(command: ["XREAD"], targets: [target], share: 0, timeout: nil), clientID: 1)
+        monitor.observe(store, at: LogIndex(1))
+        monitor.endIteration(at: .zero, isIdle: true, KVStore()) { _ in true }
+        for step in 1...10 as ClosedRange<UInt64> {
+            monitor.observe(store, at: LogIndex(1))
+            monitor.endIteration(
+                at: MonotonicTime(nanoseconds: step * 40_000_000), isIdle: true, store
+            ) { _ in true }
+        }
+        #expect(violations.first == nil)
+    }
+
     @Test func `offer blocked clients every element of a cold list`() throws {
         let cluster: SimulatedCluster<VersionedStore> = try clusterWithColdValue()
         _ = cluster.propose([try command("RPUSH", "list", "a", "b", "c")], on: cluster.members[0])
