@@ -17,7 +17,12 @@ import Testing
 
     @Test func `the command reference lists every command of the command table`() throws {
         let listed = CommandSpec.all.filter(\.isListed)
-        let sections = Self.sections.map { title, group in
+        var titles = Self.sections
+        // A new data type gets a section under the name of its group.
+        for spec in listed where !titles.contains(where: { $0.group == spec.group }) {
+            titles.append((spec.group.rawValue, spec.group))
+        }
+        let sections = titles.map { title, group in
             let rows = listed.filter { $0.group == group }.map(Self.row).sorted()
             return """
                 ## \(title)
@@ -28,8 +33,6 @@ import Testing
 
                 """
         }
-        let groups = Set(Self.sections.map(\.group))
-        #expect(listed.allSatisfy { groups.contains($0.group) }, "a command group has no section")
         try check("commands.md", endsWith: sections.joined(separator: "\n"))
     }
 
