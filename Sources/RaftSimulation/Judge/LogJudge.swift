@@ -13,6 +13,8 @@ struct LogJudge {
         var chain: UInt64
         var term: Term
         var time: ClusterTime
+        /// The size of the log through this entry.
+        var logBytes: Int = 0
 
         static let start = Mark(chain: 0, term: .zero, time: .zero)
 
@@ -28,6 +30,7 @@ struct LogJudge {
             hash = (hash ^ (hash >> 30)) &* 0xBF58_476D_1CE4_E5B9
             hash = (hash ^ (hash >> 27)) &* 0x94D0_49BB_1331_11EB
             self.init(chain: hash ^ (hash >> 31), term: entry.term, time: entry.time)
+            logBytes = previous.logBytes + entry.bytes.count
         }
     }
 

@@ -131,9 +131,14 @@ final class SnapshotChecks: GroupPart {
         // Manifests are frequent, so the log waits for a follower until it is as long as their content.
         let count = 8 + member.largestContentBytes / max(1, profile.options.snapshotLogBytes)
         // Before that, a log of up to a 16th of the content stays for members that return.
-        let keptEntries: Int = member.largestContentBytes / 16 / LogEntry.headerLength
+        let kept: Int = member.largestContentBytes / 16
+        func logBytes(through index: LogIndex) -> Int {
+            group.checks.logs.committed[Int(index.rawValue)].mark.logBytes
+        }
         guard let last = member.snapshots.dropLast(count).last,
-            let old = member.snapshots.last(where: { $0 <= last && last - $0 >= keptEntries }),
+            let old = member.snapshots.last(where: {
+                logBytes(through: last) - logBytes(through: $0) >= kept
+            }),
             member.replica?.glanceAtSegments(before: old) == true
         else { return }
         fail(

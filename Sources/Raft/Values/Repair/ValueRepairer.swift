@@ -256,6 +256,7 @@ final class ValueRepairer {
         if let last = exchange(&surplus, with: value), last !== value, last.isLost,
             last.waiters.isEmpty
         {
+            output.unobtainable.append(last)
             forget(last)
         }
     }
