@@ -10,9 +10,9 @@ import Testing
 
 /// A trap fails these tests. The quick run takes a sample of the calls, and the long run takes all.
 @Suite struct BoundaryValueTests {
-    private static let groups: [CommandSpec.Group] = [
-        .string, .generic, .list, .set, .hash, .sortedSet, .stream, .server, .pubsub, .scripting,
-    ]
+    private static let groups: [CommandSpec.Group] = Set(CommandSpec.all.map(\.group)).subtracting([
+        .transactions, .connection, .cluster,
+    ]).sorted { $0.rawValue < $1.rawValue }
 
     private static func sample<Item>(_ items: [Item], from start: Int = 0) -> [Item] {
         let step = testSize(quick: 47, full: 1)

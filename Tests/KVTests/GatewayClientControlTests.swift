@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import KVStateMachine
 import Testing
 
 @testable import KVServer
+@testable import KVStateMachine
 @testable import Raft
 
 @Suite struct `CLIENT LIST and KILL` {
@@ -107,6 +107,21 @@ import Testing
                 client.call("AUTH app x", "EVAL \"return redis.acl_check_cmd('client','kill')\" 0")
                     == "+OK|" + answer)
         }
+    }
+
+    @Test func `needs machine version 11 for these subcommands, and for no others`() {
+        let subcommands = CommandID.all.flatMap { command in
+            command.spec.subcommands.filter { $0.feature == .redis8Scripting }.map {
+                "\(command.name)|\($0.name)"
+            }
+        }
+        let later = """
+            client|caching client|capa client|getredir client|kill client|pause client|reply client|tracking \
+            client|trackinginfo client|unpause cluster|help command|help config|help function|dump \
+            function|help function|restore memory|doctor memory|help memory|malloc-stats memory|purge \
+            memory|stats object|freq object|help pubsub|shardchannels pubsub|shardnumsub xgroup|help xinfo|help
+            """
+        #expect(subcommands.sorted().joined(separator: " ") == later)
     }
 }
 

@@ -13,8 +13,6 @@ package import Raft
     package let kind: CommandSpec.Kind
     /// Whether it runs a script: then what it does depends on who has said it.
     package let isScript: Bool
-    /// See ``CommandSpec/hasOnlyFirstKey``.
-    let hasOnlyFirstKey: Bool
     /// 0 to 15.
     package var database: UInt8 = 0
     /// Whether it runs a script that is to add no data, as there is no room. Others are refused then.
@@ -51,7 +49,6 @@ package import Raft
         let spec = unsafe entries[place]
         kind = spec.kind
         isScript = spec.isScripting && spec.subcommands.isEmpty
-        hasOnlyFirstKey = spec.hasOnlyFirstKey
     }
 
     /// The command of that name, in any case; nil if there is none.

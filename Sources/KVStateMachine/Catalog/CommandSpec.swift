@@ -36,7 +36,10 @@ package struct CommandSpec: Sendable {
     var recordsOwnChanges: Bool = false
     /// Whether the command pauses between its arguments, although it cannot be split into smaller commands.
     var pausesBetweenArguments: Bool = false
-    package internal(set) var keySpecs: [KeySpec]
+    package private(set) var keySpecs: [KeySpec] {
+        didSet { hasOnlyFirstKey = keySpecs.areOnlyFirstKey }
+    }
+    private(set) var hasOnlyFirstKey: Bool
     /// The permission for all keys, if it does not follow from ``keySpecs``.
     var keyAccess: (@Sendable (_ arguments: [ByteView]) -> KeyAccess)?
     /// The ACL categories that do not follow from ``flags``.
@@ -112,6 +115,7 @@ package struct CommandSpec: Sendable {
         (self.keys, self.complexity) = (keys, complexity ?? keys.complexity)
         (version, self.action, isScripting) = (feature.version, action, group == .scripting)
         keySpecs = KeySpec(keys, flags.contains(.readonly) ? .read : .update).map { [$0] } ?? []
+        hasOnlyFirstKey = keySpecs.areOnlyFirstKey
         subject = group == .server && number == 0 ? [] : group.category
         // Removing the last element of a collection removes its key.
         events = EventRule(type: group.events, removal: group.type == nil ? .del : .eventAndDel)

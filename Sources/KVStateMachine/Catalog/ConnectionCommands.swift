@@ -42,7 +42,7 @@ extension CommandSpec {
                 """, complexity: subcommand
         )
         .containing(
-            .init("id", 2, "noscript loading stale", .connection, from: .redis8Scripting),
+            .init("id", 2, "noscript loading stale", .connection),
             .init("info", 2, "noscript loading stale", .connection, tips: [.varies]),
             .init("getname", 2, "noscript loading stale", .connection),
             .init(

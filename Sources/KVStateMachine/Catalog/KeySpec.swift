@@ -119,10 +119,10 @@ extension CommandID {
     }
 }
 
-extension CommandSpec {
-    /// True if the command has one key, which is its first argument.
-    var hasOnlyFirstKey: Bool {
-        let found: [KeySpec] = keySpecs.filter(\.findsKeys)
+extension [KeySpec] {
+    /// True if they describe one key, which is the first argument.
+    var areOnlyFirstKey: Bool {
+        let found: [KeySpec] = filter(\.findsKeys)
         if found.count == 1, case .range(1, 0, _) = found[0].search { return true }
         return false
     }

@@ -30,7 +30,7 @@ package enum SlotUse: Equatable {
     ///   - argument: Gives the word at an index from 1 on.
     @inline(__always)
     package init(of command: CommandID, count: Int, argument: (Int) -> UnsafeRawBufferPointer) {
-        if command.hasOnlyFirstKey, count > 1, case .keys = command.spec.routing {
+        if command.spec.hasOnlyFirstKey, count > 1, case .keys = command.spec.routing {
             self = .slot(unsafe KeySlot.of(argument(1)))
         } else {
             self.init(of: command, (1..<max(1, count)).map { unsafe ByteView(argument($0)) })

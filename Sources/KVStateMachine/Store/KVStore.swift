@@ -52,6 +52,10 @@ public struct KVStore: StateMachine, ~Copyable {
     package let answerRoom: AnswerRoom = AnswerRoom()
     /// The values that are being sent to clients.
     package let loans: Loans
+    /// The counters of reads.
+    package let lookups: Lookups
+    /// What the last entry has for this member's clients.
+    package let news: News
 
     /// How many databases there are.
     public static let databaseCount = 16
@@ -68,6 +72,8 @@ public struct KVStore: StateMachine, ~Copyable {
         let databases: Databases = Databases()
         scripting = ScriptEngine(beside: databases.first)
         loans = Loans(databases.first.allocator)
+        lookups = databases.first.lookups
+        news = databases.first.news
         self.databases = databases
     }
 
@@ -96,10 +102,6 @@ public struct KVStore: StateMachine, ~Copyable {
     @inline(__always) var allocator: SlabAllocator { databases.first.allocator }
     /// nil unless the store is part of a sharded cluster.
     @inline(__always) var sharding: ShardState? { databases.first.sharding }
-    /// The counters of reads.
-    @inline(__always) package var lookups: Lookups { databases.first.lookups }
-    /// What the last entry has for this member's clients.
-    @inline(__always) package var news: News { databases.first.news }
 
     /// Lets time pass and purges what has expired, at most ``purgeBound`` keys and as many hash fields of each database.
     ///

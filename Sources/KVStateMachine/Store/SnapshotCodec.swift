@@ -48,6 +48,7 @@ enum SnapshotCodec {
                 }
             }
         }
+        // Only the directory can have a database 1 from before sharding, and it never stages keys.
         return found.sorted { $0.number < $1.number }.map(\.position)
     }
 

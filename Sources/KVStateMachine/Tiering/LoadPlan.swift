@@ -167,7 +167,7 @@ extension Keyspace {
         var rest: CommandCall = call
         rest.position = 0
         guard !rest.isEmpty else { return }
-        guard !call.command.hasOnlyFirstKey else { return peek(rest.key()).map(body) ?? () }
+        guard !call.command.spec.hasOnlyFirstKey else { return peek(rest.key()).map(body) ?? () }
         var arguments: [ByteView] = []
         while !rest.isEmpty, arguments.count < KVStore.maximumUnslicedArguments {
             arguments.append(rest.next())

@@ -60,7 +60,7 @@ final class TypeDescriptor: Sendable {
     let commands: [CommandSpec]
     /// The reply of `OBJECT ENCODING`.
     let encoding: Encoding
-    /// Whether an element from a snapshot is one that the commands can use without checking it.
+    /// Checks an element that comes from a snapshot or a slot move. Commands must still not trap on a ``Placeholder``.
     let isValid: (@Sendable (Element) -> Bool)?
     /// How `DUMP`, `RESTORE` and the RDB export convert a collection. Without it, they refuse the type.
     let rdb: RDBCodec?

@@ -141,7 +141,8 @@ struct GroupDownloader {
         defer { withExtendedLifetime(file) {} }
         try copy(index, from: link, to: file)
         guard let snapshot = try GroupSnapshot(file: path + ".part"), snapshot.group == group else {
-            throw ServerLink.Broken(reason: "the replica has not caught up")
+            throw ServerLink.Broken(
+                reason: "the replica has not caught up, or kvcli is too old to read its snapshot")
         }
         return snapshot
     }
