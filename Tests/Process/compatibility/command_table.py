@@ -110,7 +110,10 @@ def random_calls(names, theirs):
         for _ in range(100 if "movablekeys" in entry["flags"] or name in OPTIONS else 5):
             # Redis guesses the flags of a malformed BITFIELD.
             extra = 0 if entry["arity"] > 0 or name == "bitfield" else chooser.randrange(5)
-            yield head + chooser.choices(words, k=least + extra)
+            call = head + chooser.choices(words, k=least + extra)
+            # Redis takes a destination named STORE for another option.
+            if name != "sort" or "STORE STORE" not in " ".join(call):
+                yield call
         yield head + ["a"] * (least + 1 if entry["arity"] > 0 else max(1, least - 1))
 
 
