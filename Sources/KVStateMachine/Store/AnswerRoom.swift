@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// How many bytes the answers of reads in the log may still take on this member; no part of the state.
+/// Limits the memory that the replies of logged reads take on this member. It is not part of the state.
 ///
-/// Whoever sends a read through the log expects a short answer. This is for values that have grown meanwhile.
-/// Never for what belongs to a command that writes: its answer is the same on all members.
+/// The gateway logs a read only if it expects a short reply, but a value can grow before the read is applied.
+/// The limit never applies to a write, because its reply must be the same on all members.
 package final class AnswerRoom {
     @exclusivity(unchecked) package var bytes = Int.max
 
