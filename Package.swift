@@ -21,8 +21,8 @@ let common: [SwiftSetting] =
 /// For targets whose code must say `unsafe` wherever it leaves the safe language.
 let strict: [SwiftSetting] = common + [.strictMemorySafety()]
 
-/// For the gateway and the simulator, which consist of classes. Checks of exclusive access would take a tenth of their time.
-/// Debug builds, and so all tests, keep the checks.
+/// For the modules on the path of every command. Dynamic checks of exclusive access would take a sixth of their time.
+/// Only debug builds keep the checks, and so `swift test` and the change tier.
 let unchecked: [SwiftSetting] = [
     .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
@@ -46,7 +46,7 @@ let package = Package(
         .systemLibrary(name: "CSwiftRaftLinux", path: "Sources/Platform/CLinux"),
         .target(
             name: "SwiftRaftPlatform", dependencies: ["CSwiftRaftLinux"], path: "Sources/Platform",
-            exclude: ["CLinux"], swiftSettings: common),
+            exclude: ["CLinux"], swiftSettings: common + unchecked),
 
         // JSON values and their text.
         .target(name: "SwiftRaftJSON", swiftSettings: strict),
@@ -61,11 +61,11 @@ let package = Package(
         .target(
             name: "Raft",
             dependencies: ["CSwiftRaftChecksum", "SwiftRaftPlatform", "SwiftRaftSupport"],
-            swiftSettings: strict),
+            swiftSettings: strict + unchecked),
         .target(
             name: "RaftTransport",
             dependencies: ["CSwiftRaftChecksum", "Raft", "SwiftRaftPlatform"],
-            swiftSettings: strict),
+            swiftSettings: strict + unchecked),
         .target(
             name: "RaftSimulation",
             dependencies: ["Raft", "RaftTransport", "SwiftRaftPlatform", "SwiftRaftJSON"],
@@ -75,7 +75,7 @@ let package = Package(
         // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.
         .target(
             name: "SwiftRaftLua", dependencies: ["SwiftRaftDoubleText", "SwiftRaftSHA1"],
-            path: "Sources/Lua", swiftSettings: strict),
+            path: "Sources/Lua", swiftSettings: strict + unchecked),
         .target(name: "SwiftRaftSHA1", path: "Sources/SHA1Digest", swiftSettings: strict),
         .target(name: "SwiftRaftDoubleText", path: "Sources/DoubleText", swiftSettings: strict),
 
@@ -96,7 +96,7 @@ let package = Package(
                 "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftDoubleText", "SwiftRaftLua",
                 "Raft", "SwiftRaftRDB", "SwiftRaftSlots",
             ],
-            swiftSettings: strict),
+            swiftSettings: strict + unchecked),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
         .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
         .target(
@@ -136,7 +136,7 @@ let package = Package(
                 "KVBackup", "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
                 "SwiftRaftPlatform",
             ],
-            swiftSettings: common),
+            swiftSettings: common + unchecked),
         .executableTarget(
             name: "kvcli",
             dependencies: [

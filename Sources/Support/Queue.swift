@@ -28,7 +28,7 @@ package struct Queue<Element> {
     @inlinable
     package subscript(position: Int) -> Element {
         get { storage[head + position] }
-        set { storage[head + position] = newValue }
+        _modify { yield &storage[head + position] }
     }
 
     @inlinable package mutating func append(_ element: Element) { storage.append(element) }

@@ -35,7 +35,8 @@ import Testing
             let fd = try Files.open("\(directory)/log", [.write, .create])
             defer { fd.close() }
             var random = SeededGenerator(state: 7)
-            let sizes = [0, 1, 100_000, 200_000, 300_000, 262_144, 5, 262_143, 2, 0]
+            // More than one system call takes.
+            let sizes = [0, 1, 100_000, 0, 300_000] + [Int](repeating: 3, count: 1500) + [0]
             let pieces = sizes.map { size in
                 (0..<size).map { _ in UInt8.random(in: 0...255, using: &random) }
             }

@@ -40,4 +40,12 @@ import Testing
             #expect(CRC32C.checksum(bytes, in: range, continuing: previous) == byTables)
         }
     }
+
+    @Test(arguments: [767, 768, 769, 1567, 12_287, 12_288, 12_289, 25_383])
+    func `is the same where the instruction works on three blocks at once`(count: Int) {
+        var random = SplitMix64(seed: 2)
+        let bytes = (0...count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+        let byTables = bytes[1...].withUnsafeBytes { CRC32C.byTables($0, continuing: 7) }
+        #expect(CRC32C.checksum(bytes, in: 1..<bytes.count, continuing: 7) == byTables)
+    }
 }

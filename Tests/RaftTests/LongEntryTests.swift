@@ -27,6 +27,19 @@ import Testing
         #expect(try WireMessage.decode(frame.bytes).1 == message)
     }
 
+    @Test func `is told from several short entries of the same total length`() throws {
+        let entries = (5...6).map {
+            LogEntry(
+                kind: .commands, group: .first, term: Term(2), index: LogIndex($0),
+                time: ClusterTime(milliseconds: 9), commandCount: 1,
+                commands: [ArraySlice(repeating: 1, count: 10_000)])
+        }
+        let bytes = WireMessage.entries(append, entries).encoded(header)
+        let frame = Frame(
+            peer: try #require(MemberID(1)), channel: .bulk, copying: bytes.span.bytes)
+        #expect(frame.tail.isEmpty && frame.head == bytes)
+    }
+
     @Test func `is refused if a byte of it, or behind it, is wrong`() throws {
         let (head, tail) = WireMessage.encodedEntries(append, [entry], header)
         var damaged = tail

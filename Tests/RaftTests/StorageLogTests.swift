@@ -59,6 +59,25 @@ import Testing
         #expect(try rig.start().lastIndex == LogIndex(4))
     }
 
+    @Test(arguments: [false, true])
+    func `entries that are not copied share one write with the others, also after a full disk`(
+        wasFull: Bool
+    ) throws {
+        var rig = StorageRig()
+        rig.options = WriteAheadLog.Options()
+        try rig.start()
+        let job = rig.job(term: 1, appending: [10, 20_000, 70_001, 10, 17_000])
+        if wasFull {
+            rig.disk.fail(.write, with: .noSpace, partial: 512)
+            #expect(throws: FileError.self) { try rig.perform([job]) }
+        }
+        let writes = rig.disk.count(of: .write)
+        _ = try wasFull ? rig.performAgain([job]) : rig.perform([job])
+        #expect(rig.disk.count(of: .write) == writes + 1)
+        rig.disk.kill()
+        #expect(try rig.start().tail == job.entries)
+    }
+
     @Test func `nothing is durable before the sync, everything after it`() throws {
         var rig = StorageRig()
         try rig.start()

@@ -119,34 +119,39 @@ public enum Files {
 
     /// Writes the pieces one after the other from a position on; returns the number of bytes.
     ///
-    /// Small pieces are gathered by copying into one write of at most 256 KiB: that is cheaper than
-    /// `pwritev` with its list. After an error any part of them may be in the file.
+    /// After an error any part of them may be in the file.
     @discardableResult
     public static func pwrite(
         _ fd: FileDescriptor, pieces: [[UInt8]], at offset: Int
     ) throws(SystemError) -> Int {
-        let total = pieces.reduce(0) { $0 + $1.count }
-        var gathered: [UInt8] = []
-        gathered.reserveCapacity(min(total, gatherLimit))
-        var position = offset
-        for piece in pieces {
-            if gathered.count + piece.count > gatherLimit {
-                try pwrite(fd, gathered, at: position)
-                position += gathered.count
-                gathered.removeAll(keepingCapacity: true)
+        // The storage of an array does not move while the array is alive and unchanged.
+        defer { withExtendedLifetime(pieces) {} }
+        var rest: ArraySlice<iovec> = pieces.filter { !$0.isEmpty }.map {
+            $0.withUnsafeBytes(iovec.init)
+        }[...]
+        var done: Int = 0
+        while !rest.isEmpty {
+            var count: Int = try systemCall("pwritev", fd.subject) {
+                rest.prefix(maximumPieces).withUnsafeBufferPointer {
+                    pwritev(fd.rawValue, $0.baseAddress, Int32($0.count), off_t(offset + done))
+                }
             }
-            if piece.count >= gatherLimit {
-                try pwrite(fd, piece, at: position)
-                position += piece.count
-            } else {
-                gathered += piece
+            if count == 0 { throw SystemError(call: "pwritev", errno: EIO, subject: fd.subject) }
+            done += count
+            while let first = rest.first, first.iov_len <= count {
+                count -= first.iov_len
+                rest.removeFirst()
+            }
+            if count > 0 {
+                rest[rest.startIndex].iov_base = rest[rest.startIndex].iov_base?.advanced(by: count)
+                rest[rest.startIndex].iov_len -= count
             }
         }
-        try pwrite(fd, gathered, at: position)
-        return total
+        return done
     }
 
-    private static let gatherLimit = 256 << 10
+    /// `IOV_MAX`.
+    private static let maximumPieces: Int = 1024
 
     /// Makes the file's bytes durable, and of its attributes what is needed to read them.
     ///

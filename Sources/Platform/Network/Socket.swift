@@ -70,6 +70,18 @@ public struct Socket {
         return try session.write(buffer)
     }
 
+    /// Writes two buffers one after the other; without TLS, in one system call.
+    package func write(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer)
+        throws(SystemError) -> WriteResult
+    {
+        if first.isEmpty { return try write(second) }
+        guard let session else { return try descriptor.sendBoth(first, second) }
+        let result: WriteResult = try session.write(first)
+        guard result == .bytes(first.count), case .bytes(let more) = try session.write(second)
+        else { return result }
+        return .bytes(first.count + more)
+    }
+
     /// Writes once from the array.
     public func write(_ bytes: [UInt8]) throws(SystemError) -> WriteResult {
         let result = bytes.withUnsafeBytes { buffer in

@@ -66,6 +66,22 @@ extension FileDescriptor {
         try bytes.append(upTo: maximum) { buffer throws(SystemError) in try read(into: buffer) }
     }
 
+    /// Writes two buffers to a socket with one system call.
+    func sendBoth(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer)
+        throws(SystemError) -> WriteResult
+    {
+        var pieces: (iovec, iovec) = (iovec(first), iovec(second))
+        let count: Int? = try nonblockingCall("write", subject) {
+            withUnsafeMutableBytes(of: &pieces) { list in
+                var message: msghdr = msghdr()
+                message.msg_iov = list.baseAddress?.assumingMemoryBound(to: iovec.self)
+                message.msg_iovlen = 2
+                return sendmsg(rawValue, &message, Int32(MSG_NOSIGNAL))
+            }
+        }
+        return count.map { .bytes($0) } ?? .wouldBlock
+    }
+
     /// Writes once from the buffer.
     ///
     /// A peer that is gone is `EPIPE`, not a signal, for sockets; other descriptors need
@@ -165,5 +181,13 @@ extension [UInt8] {
         }
         if let failure { throw failure }
         return result
+    }
+}
+
+extension iovec {
+    /// A piece for a system call that only reads it.
+    init(_ bytes: UnsafeRawBufferPointer) {
+        self.init(
+            iov_base: UnsafeMutableRawPointer(mutating: bytes.baseAddress), iov_len: bytes.count)
     }
 }

@@ -49,6 +49,7 @@ public struct Lock: ~Copyable, @unchecked Sendable {
 }
 
 /// A condition to wait for while holding a `Lock`.
+@usableFromInline
 struct Condition: ~Copyable, @unchecked Sendable {
     private let condition: UnsafeMutablePointer<pthread_cond_t>
 
@@ -70,6 +71,7 @@ struct Condition: ~Copyable, @unchecked Sendable {
     }
 
     /// Frees the lock, sleeps until signalled (or spuriously), and takes the lock again.
+    @usableFromInline
     borrowing func wait(_ lock: borrowing Lock) {
         let code = pthread_cond_wait(condition, lock.mutex)
         precondition(code == 0, "pthread_cond_wait: \(SystemError.name(of: code))")
@@ -87,6 +89,7 @@ struct Condition: ~Copyable, @unchecked Sendable {
             code == 0 || code == ETIMEDOUT, "pthread_cond_timedwait: \(SystemError.name(of: code))")
     }
 
+    @usableFromInline
     borrowing func signal() { pthread_cond_signal(condition) }
 
     borrowing func broadcast() { pthread_cond_broadcast(condition) }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Synchronization
+
 /// Messages from any thread to one consumer, handed over a whole batch at a time.
 ///
 /// Producers append under a mutex; the consumer swaps the array out and leaves its old one to be
@@ -11,6 +13,9 @@ public final class Mailbox<Message: Sendable>: @unchecked Sendable {
 
     // Behind a pointer: a stored property would add a dynamic exclusivity check to every access.
     @usableFromInline let messages: UnsafeMutablePointer<[Message]>
+
+    /// Changed only under the lock.
+    private let hasMessages: Atomic<Bool> = Atomic(false)
 
     /// Creates an empty mailbox with room for so many messages before it first grows.
     public init(capacityHint: Int = 64) {
@@ -31,6 +36,7 @@ public final class Mailbox<Message: Sendable>: @unchecked Sendable {
         lock.lock()
         let wasEmpty = messages.pointee.isEmpty
         messages.pointee.append(message)
+        isEmpty = false
         lock.unlock()
         return wasEmpty
     }
@@ -44,18 +50,29 @@ public final class Mailbox<Message: Sendable>: @unchecked Sendable {
         lock.lock()
         let wasEmpty = messages.pointee.isEmpty
         messages.pointee.append(contentsOf: batch)
+        isEmpty = false
         lock.unlock()
         return wasEmpty
     }
 
     /// Empties the mailbox into `batch`, whose old elements are dropped and whose storage is reused.
+    ///
+    /// An empty mailbox takes no lock. A message is certain to be seen only after the wake-up that follows its `append`.
     @inlinable
     public func swap(into batch: inout [Message]) {
         // Most are empty in most turns, and generic code pays for all that it does with an array.
         if batch.count > 0 { batch.removeAll(keepingCapacity: true) }
+        guard !isEmpty else { return }
         lock.lock()
-        if messages.pointee.count > 0 { Swift.swap(&messages.pointee, &batch) }
+        Swift.swap(&messages.pointee, &batch)
+        isEmpty = true
         lock.unlock()
+    }
+
+    /// Whether no message waits at this moment. It takes no lock.
+    public internal(set) var isEmpty: Bool {
+        get { !hasMessages.load(ordering: .acquiring) }
+        @usableFromInline set { hasMessages.store(!newValue, ordering: .releasing) }
     }
 
     /// How many messages wait at this moment.

@@ -5,7 +5,8 @@
 /// Made for disk lanes: what arrives during one sync is synced together by the next (group commit).
 /// Thread-safe. If the last reference goes without `stop`, the waiting jobs are still done.
 public final class Worker<Job: Sendable>: Sendable {
-    private let core: Core
+    // Inlinable, so that the arrays of jobs are handled by specialized code.
+    @usableFromInline let core: Core
 
     /// Starts the thread.
     /// - Parameters:
@@ -13,6 +14,7 @@ public final class Worker<Job: Sendable>: Sendable {
     ///   - capacity: how many jobs may wait (the batch being worked on not counted), at least 1.
     ///   - body: gets each batch, never an empty one, on the worker's thread; what it leaves in the
     ///     array is dropped.
+    @inlinable
     public init(
         name: String, capacity: Int, body: @escaping @Sendable (inout [Job]) -> Void
     ) {
@@ -25,6 +27,7 @@ public final class Worker<Job: Sendable>: Sendable {
     deinit { core.stop(drain: true) }
 
     /// Queues a job; false if as many wait as may, or the worker is stopped: then it was not taken.
+    @inlinable
     public func submit(_ job: consuming Job) -> Bool { core.submit(job) }
 
     /// Lets the thread end after its current batch; returns at once.
@@ -48,19 +51,22 @@ public final class Worker<Job: Sendable>: Sendable {
 
 extension Worker {
     // Apart from Worker, so that the thread does not keep its owner's handle alive.
-    private final class Core: @unchecked Sendable {
-        let finished = Gate()
-        private let lock = Lock()
-        private let condition = Condition()
-        private let capacity: Int
-        private var waiting: [Job] = []
-        private var isStopped = false
-        private var isIdle = false
+    @usableFromInline
+    final class Core: @unchecked Sendable {
+        @usableFromInline let finished = Gate()
+        @usableFromInline let lock = Lock()
+        @usableFromInline let condition = Condition()
+        @usableFromInline let capacity: Int
+        @usableFromInline var waiting: [Job] = []
+        @usableFromInline var isStopped = false
+        @usableFromInline var isIdle = false
 
+        @usableFromInline
         init(capacity: Int) { self.capacity = capacity }
 
         var waitingCount: Int { lock.withLock { waiting.count } }
 
+        @inlinable
         func submit(_ job: consuming Job) -> Bool {
             lock.lock()
             guard !isStopped, waiting.count < capacity else {
@@ -85,6 +91,7 @@ extension Worker {
             condition.signal()
         }
 
+        @inlinable
         func run(_ body: (inout [Job]) -> Void) {
             var batch: [Job] = []
             while takeAll(into: &batch) {
@@ -95,7 +102,8 @@ extension Worker {
         }
 
         /// Waits for jobs; false when stopped and none is left.
-        private func takeAll(into batch: inout [Job]) -> Bool {
+        @inlinable
+        func takeAll(into batch: inout [Job]) -> Bool {
             lock.lock()
             defer { lock.unlock() }
             while waiting.isEmpty {

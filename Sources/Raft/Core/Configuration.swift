@@ -110,8 +110,17 @@ public struct Configuration: Sendable, Hashable {
     private static func reached<Value: Comparable>(
         _ voters: [MemberID], _ value: (MemberID) -> Value
     ) -> Value {
-        let values = voters.map(value).sorted()
-        return values[values.count - quorum(of: voters)]
+        // There are few voters, so counting costs less than sorting a new array.
+        var reached: Value = value(voters[0])
+        for voter in voters.dropFirst() { reached = min(reached, value(voter)) }
+        for voter in voters {
+            let candidate: Value = value(voter)
+            guard candidate > reached else { continue }
+            if voters.count(where: { value($0) >= candidate }) >= quorum(of: voters) {
+                reached = candidate
+            }
+        }
+        return reached
     }
 
     /// Whether a majority of voters satisfies a condition; while they are replaced, one of the old and one of the new.

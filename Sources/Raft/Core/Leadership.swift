@@ -31,8 +31,13 @@ package struct Leadership: Sendable {
 
     /// Where a member stands in ``progress``; nil if it is none of the others.
     package func position(of member: MemberID) -> Int? {
-        progress.firstIndex { $0.member == member }
+        progress.position(of: member)
     }
+}
+
+extension [Progress] {
+    @inline(__always)
+    func position(of member: MemberID) -> Int? { indices.first { self[$0].member == member } }
 }
 
 /// For how long a leader certainly is the only one, without asking (dissertation §6.4.1).

@@ -88,8 +88,8 @@ extension RaftCore {
 
     /// How many are served that have left and not gone yet.
     package var departedCount: Int {
-        guard let leadership else { return 0 }
-        return max(0, leadership.progress.count + 1 - configuration.members.count)
+        guard let count = leadership?.progress.count else { return 0 }
+        return max(0, count + 1 - configuration.members.count)
     }
 
     /// Whether a follower was heard of late, and its connection is there.
@@ -131,8 +131,15 @@ extension RaftCore {
     private mutating func replicate(
         to position: Int, at now: MonotonicTime, into effects: inout Effects
     ) {
-        guard var progress = leadership?.progress[position] else { return }
-        defer { leadership?.progress[position] = progress }
+        // Moved out, so that none of its arrays is copied.
+        guard var leadership = leadership.take() else { return }
+        replicate(to: &leadership.progress[position], at: now, into: &effects)
+        self.leadership = leadership
+    }
+
+    private mutating func replicate(
+        to progress: inout Progress, at now: MonotonicTime, into effects: inout Effects
+    ) {
         guard progress.next > log.base.index else {
             // What it lacks first is compacted: entries cannot help it on.
             if progress.startSnapshot() { effects.add(.sendSnapshot(to: progress.member)) }
@@ -285,11 +292,11 @@ extension RaftCore {
 
     /// Commits what a majority has on disk, if the last of it is of the own term (§3.6.2).
     mutating func advanceCommit(at now: MonotonicTime, into effects: inout Effects) {
-        guard let leadership else { return }
+        guard let progress = leadership?.progress else { return }
+        let (id, durable): (MemberID, LogIndex) = (id, durability.durableIndex)
         let reached = configuration.reachedByQuorum { member in
             member == id
-                ? durability.durableIndex
-                : leadership.position(of: member).map { leadership.progress[$0].match } ?? .zero
+                ? durable : progress.position(of: member).map { progress[$0].match } ?? .zero
         }
         guard reached > commitIndex, log.term(at: reached) == .term(term) else { return }
         let isFirstOfTerm = !hasCommittedInTerm

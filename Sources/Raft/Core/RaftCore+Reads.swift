@@ -5,20 +5,20 @@ extension RaftCore {
     mutating func read(
         _ origin: ReadRounds.Origin, at now: MonotonicTime, into effects: inout Effects
     ) {
-        guard var leadership, leadership.reads.waiting.count < options.waitingReads else {
+        guard let waiting = leadership?.reads.waiting.count, waiting < options.waitingReads,
+            let started = leadership?.reads.started
+        else {
             // A peer asks again by itself; it is told nothing rather than something wrong.
             if case .local(let id) = origin { effects.add(.readRefused(id)) }
             return
         }
-        if hasCommittedInTerm, isAttested(origin) || leadership.lease.holds(at: now) {
+        if hasCommittedInTerm, isAttested(origin) || leadership?.lease.holds(at: now) == true {
             answer(origin, at: commitIndex, into: &effects)
             return
         }
-        leadership.reads.waiting.append(
-            ReadRounds.Waiting(
-                origin: origin, round: leadership.reads.started + 1,
-                index: hasCommittedInTerm ? commitIndex : nil))
-        self.leadership = leadership
+        let index: LogIndex? = hasCommittedInTerm ? commitIndex : nil
+        leadership?.reads.waiting.append(
+            ReadRounds.Waiting(origin: origin, round: started + 1, index: index))
         startReadRoundIfNeeded(at: now, into: &effects)
     }
 
@@ -102,14 +102,16 @@ extension RaftCore {
 
     /// Answers the reads whose round a majority has confirmed.
     mutating func confirmReads(at now: MonotonicTime, into effects: inout Effects) {
-        guard var leadership, !leadership.reads.waiting.isEmpty || options.usesLeases else {
-            return
-        }
+        // Moved out, so that none of its arrays is copied.
+        guard leadership?.reads.waiting.isEmpty == false || options.usesLeases,
+            var leadership = leadership.take()
+        else { return }
+        let (id, started, progress): (MemberID, UInt64, [Progress]) = (
+            id, leadership.reads.started, leadership.progress
+        )
         leadership.reads.confirmed = configuration.reachedByQuorum { member in
             member == id
-                ? leadership.reads.started
-                : leadership.position(of: member).map { leadership.progress[$0].confirmedRound }
-                    ?? 0
+                ? started : progress.position(of: member).map { progress[$0].confirmedRound } ?? 0
         }
         if leadership.reads.confirmed == leadership.reads.started {
             leadership.reads.patienceEnd = nil

@@ -56,6 +56,9 @@ public struct LogEntry: Sendable, Equatable {
     public static let headerLength = 48
     /// The maximum size of an encoded entry, in bytes.
     public static let maximumLength = 64 << 20
+    /// The size above which an entry is shared instead of copied, and its checksum reused instead of computed.
+    static let longLength: Int = 16 << 10
+
     static let format: UInt8 = 1
     private static let decisionFormat: UInt8 = 2
 
@@ -92,16 +95,18 @@ public struct LogEntry: Sendable, Equatable {
         let length = Self.headerLength + commands.reduce(0) { $0 + $1.count }
         precondition(length <= Self.maximumLength, "an entry of \(length) bytes")
         var writer = ByteWriter(capacity: length)
-        writer.write(UInt32(0))
-        writer.write(UInt32(length))
-        writer.write(format)
-        writer.write(kind.rawValue)
-        writer.write(UInt16(0))
-        writer.write(commandCount)
-        writer.write(group.rawValue)
-        writer.write(term.rawValue)
-        writer.write(index.rawValue)
-        writer.write(time.milliseconds)
+        writer.write(fields: Self.headerLength) { fields in
+            fields.write(UInt32(0))
+            fields.write(UInt32(length))
+            fields.write(format)
+            fields.write(kind.rawValue)
+            fields.write(UInt16(0))
+            fields.write(commandCount)
+            fields.write(group.rawValue)
+            fields.write(term.rawValue)
+            fields.write(index.rawValue)
+            fields.write(time.milliseconds)
+        }
         for slice in commands { writer.write(raw: slice) }
         writer.overwrite(CRC32C.checksum(writer.bytes, in: 4..<length), at: 0)
         bytes = writer.bytes
@@ -186,6 +191,8 @@ public struct LogEntry: Sendable, Equatable {
         var reader = ByteReader(bytes, in: Self.headerLength..<bytes.count)
         return try? reader.read(UInt64.self)
     }
+
+    var isLong: Bool { bytes.count > Self.longLength }
 
     /// The checksum stored in the entry.
     public var checksum: UInt32 { Self.checksum(of: bytes) }

@@ -193,6 +193,9 @@ extension Member {
         actions.popFirst()
     }
 
+    /// False if ``takeOutput(at:)`` would have no effect.
+    mutating func hasOutput() -> Bool { !isReady || replica?.glanceAtOutput() == true }
+
     /// Takes what the replica wants done; nil if there is none yet.
     package mutating func takeOutput(at now: Moment) -> ReplicaOutput? {
         guard var output = replica?.takeOutput() else { return nil }

@@ -48,6 +48,8 @@ struct Admissions: Sendable {
         return !isDecodable
     }
 
+    var hasNext: Bool { !queue.isEmpty }
+
     /// Removes the oldest queued commands, to be appended.
     mutating func takeNext() -> Forwarded? { queue.popFirst() }
 

@@ -5,8 +5,6 @@
 ///
 /// Owned by whoever applies; ``Replica`` hands out the entries and is told of the results.
 package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
-    /// The state machine.
-    package var machine: Machine
     /// What clients have had carried out.
     package var sessions: SessionTable { holder.table }
     private let holder: SessionHolder
@@ -24,6 +22,10 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     let steps: Int
     /// An entry of which a part is applied.
     private var begun: Begun?
+    /// Whether a part of the entry after ``index`` is applied: the machine shows what no index stands for.
+    ///
+    /// It is stored, because generic code would copy ``begun`` to look at it.
+    package private(set) var isHalfway: Bool = false
     /// A snapshot of the state on its way out.
     var capturing: Capturing?
     /// What the machine can do if it stays on disk.
@@ -45,6 +47,9 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// nil if the member records no crashes.
     var cursor: CommandCursor?
 
+    /// The state machine. It comes last, so that generic code knows where the other properties are.
+    package var machine: Machine
+
     private struct Begun {
         let entry: LogEntry
         var batch: ApplyBatch<Machine>
@@ -54,6 +59,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     package struct Applied: Sendable {
         /// The outcomes of this life's own commands, in log order.
         package let outputs: [AppliedCommand<Machine.Output>]
+        /// The sequence of the last of the outputs, if any.
+        let lastSequence: UInt64?
         /// Whether some of the entry's commands had to do with clients' sessions.
         package let hasSessions: Bool
         /// When the machine wants to be woken.
@@ -130,9 +137,6 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         now = origin.time
     }
 
-    /// Whether a part of the entry after ``index`` is applied: the machine shows what no index stands for.
-    package var isHalfway: Bool { begun != nil }
-
     /// A hash of all that is replicated: the machine's state, the version, and the sessions; nil if the machine has
     /// none at hand, or stands between two entries.
     package var stateHash: UInt64? {
@@ -196,10 +200,12 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
             if let precautions { batch.take(precautions) }
             guard try carryOut(&batch, of: entry) else {
                 begun = Begun(entry: entry, batch: batch)
+                isHalfway = true
                 return nil
             }
             return try finish(
-                entry, batch.outputs, hasSessions: batch.hasSessions, recorded: batch.recorded)
+                entry, batch.outputs, through: batch.lastKept, hasSessions: batch.hasSessions,
+                recorded: batch.recorded)
         case .versions:
             machine.advance(to: entry.time)
             if risen.rises(above: versions) {
@@ -208,7 +214,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
                 if isNew { machine.adopt(risen.machine) }
             }
         }
-        return try finish(entry, noOutputs, hasSessions: false)
+        return try finish(entry, noOutputs, through: nil, hasSessions: false)
     }
 
     /// Applies more of the entry that was begun.
@@ -218,13 +224,16 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         guard var begun = begun.take() else {
             preconditionFailure("no entry after \(index) is begun")
         }
+        isHalfway = false
         begun.batch.goOn()
         guard try carryOut(&begun.batch, of: begun.entry) else {
             self.begun = begun
+            isHalfway = true
             return nil
         }
         return try finish(
-            begun.entry, begun.batch.outputs, hasSessions: begun.batch.hasSessions,
+            begun.entry, begun.batch.outputs, through: begun.batch.lastKept,
+            hasSessions: begun.batch.hasSessions,
             recorded: begun.batch.recorded)
     }
 
@@ -296,7 +305,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     }
 
     private mutating func finish(
-        _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>], hasSessions: Bool,
+        _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>],
+        through lastSequence: UInt64?, hasSessions: Bool,
         recorded: RecordedEntry? = nil
     ) throws(RaftError) -> Applied {
         if let failure = stateFailure {
@@ -308,7 +318,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         if capturing != nil { checkCapture() }
         if let state = awaited.take() { rest(on: state) }
         return Applied(
-            outputs: outputs, hasSessions: hasSessions, deadline: machine.nextDeadline,
+            outputs: outputs, lastSequence: lastSequence, hasSessions: hasSessions,
+            deadline: machine.nextDeadline,
             version: versions.machine, wantsSnapshot: disk?.wantsSnapshot(machine) ?? false,
             recorded: recorded)
     }

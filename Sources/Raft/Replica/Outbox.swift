@@ -214,6 +214,12 @@ struct Outbox: Sendable {
         return giveUpWithdrawn()
     }
 
+    /// Whether ``giveUpWithdrawn()`` or ``giveUpOverdue(at:)`` has anything to do.
+    @inline(__always)
+    func hasWithdrawals(at now: MonotonicTime) -> Bool {
+        !withdrawn.isEmpty || deadlines.next.map { $0 <= now } == true
+    }
+
     /// When ``expire(queuedBefore:sentBefore:)`` may have something to do; nil for never.
     func nextExpiry(queuedFor: Interval, sentFor: Interval?) -> MonotonicTime? {
         var next: MonotonicTime?

@@ -176,11 +176,11 @@ struct PendingReads: Sendable {
     }
 
     private mutating func take(where condition: (Round) -> Bool) -> [UInt64] {
-        guard !rounds.isEmpty else { return [] }
+        guard rounds.elements.contains(where: condition) else { return [] }
         var taken: [UInt64] = []
         rounds.removeAll { round in
             guard condition(round) else { return false }
-            taken += round.tokens
+            if taken.isEmpty { taken = round.tokens } else { taken += round.tokens }
             return true
         }
         if !withdrawn.isEmpty { taken = taken.filter { withdrawn.remove($0) == nil } }

@@ -145,7 +145,8 @@ public struct ProposalBatch: Sendable {
         openCount += 1
         count += 1
         longestCommand = writer.failure != nil ? .max : max(longestCommand, length)
-        if writer.bytes.count >= chunkBytes { close() }
+        // A growing chunk would copy a long command.
+        if writer.bytes.count >= chunkBytes || length > LogEntry.longLength { close() }
         return count - 1
     }
 
@@ -183,7 +184,6 @@ public struct ProposalBatch: Sendable {
     }
 
     private mutating func close() {
-
         guard openCount > 0 else { return }
         chunks.append(Chunk(count: openCount, writer: writer))
         writer = ByteWriter()

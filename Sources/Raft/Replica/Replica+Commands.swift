@@ -56,13 +56,16 @@ extension Replica {
         guard !gating.isHalted else { return }
         if core.role == .leader {
             // While leadership is handed over they wait, as they do in an election.
-            if core.mayAppend { appendCommands(at: now) }
+            if core.mayAppend, admissions.hasNext || outbox.maySend(in: core.term) {
+                appendCommands(at: now)
+            }
         } else if let leader = core.leader, outbox.maySend(in: core.term) {
             forwardCommands(to: leader, at: now)
         }
     }
 
     /// Whether a leader's backlog, not applied yet or not on its own disk yet, leaves room for more.
+    @inline(__always)
     private var hasRoom: Bool {
         let done = min(applyQueue.applied, core.durability.durableIndex)
         // What is not even in memory any more is a backlog of unknown size, and a large one.
@@ -158,7 +161,6 @@ extension Replica {
 
     /// Gives up what callers want no more, before any of it is sent.
     mutating func giveUpCommands(at now: Moment) {
-        // Appending nothing is not for nothing, and there is nothing in nearly every turn.
         let cancelled = outbox.giveUpWithdrawn()
         for sequences in cancelled.rejected { output.rejected.append((sequences, .cancelled)) }
         if !cancelled.unknown.isEmpty { output.unknown += cancelled.unknown }
@@ -186,6 +188,7 @@ extension Replica {
         }
     }
 
+    @inline(__always)
     func commandDeadline(at now: Moment) -> MonotonicTime? {
         guard
             let expiry = outbox.nextExpiry(

@@ -35,7 +35,12 @@ extension Replica {
     /// Gives the core an event and carries out the effects.
     mutating func step(_ event: Event, with attachment: Attachment = .none, at now: Moment) {
         core.step(event, at: now.monotonic, into: &effects)
-        for effect in effects.drain() { perform(effect, with: attachment, at: now) }
+        guard !effects.list.isEmpty else { return }
+        // Performing an effect may step the core again.
+        var taken: [Effect] = effects.drain()
+        for effect in taken { perform(effect, with: attachment, at: now) }
+        taken.removeAll(keepingCapacity: true)
+        effects.list = taken
     }
 
     private mutating func perform(
@@ -118,6 +123,7 @@ extension Replica {
 
     mutating func appendToWindow(_ entry: LogEntry) {
         log.append(entry)
+        if entry.kind == .configuration { membership.peers.invalidate() }
         if entry.kind == .tick {
             containment.gate.decisions.note(entry)
             gating = containment.summary
@@ -136,6 +142,7 @@ extension Replica {
                 output.logJobs.append(job)
             }
             containment.gate.decisions.truncate(from: index)
+            membership.peers.invalidate()
             if let next = containment.scan?.next { containment.scan?.next = min(next, index) }
         }
         if !request.appended.isEmpty, log.window.last < request.appended.lowerBound {

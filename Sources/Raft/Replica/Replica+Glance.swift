@@ -79,6 +79,14 @@ extension Replica {
     @inline(never)
     package mutating func glanceAtClock(at now: Moment) -> ClusterTime { clusterTime(at: now) }
 
+    /// Whether any member's disk is known to be full.
+    @inline(never)
+    mutating func glanceAtFullDisks() -> Bool { disks.isAnyFull }
+
+    /// Whether ``takeOutput()`` has anything.
+    @inline(never)
+    mutating func glanceAtOutput() -> Bool { !output.isEmpty }
+
     /// Whether what makes the data grow is refused, see ``refusesGrowth(at:)``.
     @inline(never)
     package mutating func glanceAtRoom(at now: Moment) -> Bool {

@@ -29,7 +29,7 @@ extension Replica {
             }
         }
         if !membership.calls.isEmpty { finishMembershipCalls(at: now) }
-        updatePeers()
+        if membership.peers.needsUpdate(departedCount: core.departedCount) { updatePeers() }
     }
 
     mutating func receive(_ message: MembershipMessage, from peer: MemberID, at now: Moment) {

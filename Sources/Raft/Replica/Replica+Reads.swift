@@ -60,7 +60,7 @@ extension Replica {
     package mutating func withdrawRead(_ token: UInt64) { reads.withdraw(token) }
 
     mutating func askForReads(at now: Moment) {
-        guard !reads.isEmpty, let leader = core.leader else { return }
+        guard let leader = core.leader else { return }
         let ids = reads.toAsk(
             in: core.term, at: now.monotonic, retry: readRetry)
         for id in ids { requestReadIndex(id, from: leader, at: now) }
@@ -77,10 +77,12 @@ extension Replica {
         }
     }
 
+    @inline(__always)
     private var readRetry: Interval? {
         core.role == .leader ? nil : options.core.heartbeatInterval * 2
     }
 
+    @inline(__always)
     var readDeadline: MonotonicTime? {
         // Without a leader to ask there is no point in waking up for it.
         reads.deadline(
@@ -93,9 +95,10 @@ extension Replica {
     /// Hands out the reads that may be answered from the state machine as it is at the end of a turn. Not
     /// before: what is applied meanwhile may have been due already by the clock of a read's leader.
     mutating func releaseReads() {
-        guard !reads.isEmpty, !applyQueue.holdsReads else { return }
-        output.readable += reads.take(
+        guard !applyQueue.holdsReads else { return }
+        let ready: [UInt64] = reads.take(
             appliedThrough: applyQueue.applied, settled: applyQueue.settledTime)
+        if output.readable.isEmpty { output.readable = ready } else { output.readable += ready }
     }
 
     mutating func expireReads(at now: Moment) {

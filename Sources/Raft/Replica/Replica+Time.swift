@@ -5,6 +5,7 @@ extension Replica {
     /// What cluster time it is, as far as this member can tell.
     package func clusterTime(at now: Moment) -> ClusterTime { timekeeper.clusterTime(at: now) }
 
+    @inline(__always)
     func frameHeader(at now: Moment) -> FrameHeader {
         FrameHeader(
             group: group, clock: timekeeper.reading(at: now), wall: now.wall,
@@ -20,20 +21,22 @@ extension Replica {
     }
 
     /// Whether only a tick would bring the state machine's timers on: nothing else is under way.
+    @inline(__always)
     private var needsTick: Bool {
         core.mayAppend && core.hasCommittedInTerm && applyQueue.applied == core.log.lastIndex
     }
 
     mutating func appendTickIfDue(at now: Moment) {
-        guard needsTick, let timer = applyQueue.machineDeadline,
+        guard let timer = applyQueue.machineDeadline, needsTick,
             timekeeper.takeTick(for: timer, interval: options.tickInterval, at: now)
         else { return }
         append(.tick, at: now)
         announcer.expedite(core.log.lastIndex)
     }
 
+    @inline(__always)
     func tickDeadline(at now: Moment) -> MonotonicTime? {
-        guard needsTick, let timer = applyQueue.machineDeadline else { return nil }
+        guard let timer = applyQueue.machineDeadline, needsTick else { return nil }
         return timekeeper.nextTick(for: timer, interval: options.tickInterval, at: now)
     }
 }

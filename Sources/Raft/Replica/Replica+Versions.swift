@@ -6,8 +6,9 @@ extension Replica {
     ///
     /// It is certain when all that earlier leaders have appended is applied, and no entry of this leader's
     /// raises it meanwhile. Along the log, versions thus rise strictly.
+    @inline(__always)
     private var mayRaiseVersion: Bool {
-        core.mayAppend && versions.canRise
+        versions.canRise && core.mayAppend
             && core.log.term(at: applyQueue.applied) == .term(core.term)
     }
 
@@ -29,6 +30,7 @@ extension Replica {
     }
 
     /// When somebody has to be asked again.
+    @inline(__always)
     var versionDeadline: MonotonicTime? { mayRaiseVersion ? versions.nextQuestion(core) : nil }
 
     mutating func receive(_ question: VersionQuestion, from peer: MemberID, at now: Moment) {

@@ -149,12 +149,14 @@ package struct Replica: Sendable {
         }
         appendTickIfDue(at: now)
         raiseVersionIfAllCan(at: now)
-        giveUpCommands(at: now)
+        if outbox.hasWithdrawals(at: now.monotonic) { giveUpCommands(at: now) }
         flushCommands(at: now)
         expireCommands(at: now)
-        askForReads(at: now)
-        releaseReads()
-        expireReads(at: now)
+        if !reads.isEmpty {
+            askForReads(at: now)
+            releaseReads()
+            expireReads(at: now)
+        }
         if snapshots.sender.isSending { sendSnapshotsAgain(at: now) }
         if announcer.takeDue(at: now.monotonic) { announceCommit(at: now) }
         let commit: LogIndex = min(core.commitIndex, core.log.lastIndex)
@@ -164,6 +166,7 @@ package struct Replica: Sendable {
     }
 
     /// When ``endTurn(at:)`` has to be called at the latest.
+    @inline(__always)
     package func deadline(at now: Moment) -> MonotonicTime {
         var deadline = core.deadline
         if let other = commandDeadline(at: now) { deadline = min(deadline, other) }

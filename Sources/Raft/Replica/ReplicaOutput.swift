@@ -31,6 +31,15 @@ package struct ReplicaOutput: Sendable {
     package var containment: [ContainmentOutput] = []
 
     package init() {}
+
+    /// Whether there is nothing to do. Every property must count here.
+    @inline(__always)
+    var isEmpty: Bool {
+        frames.isEmpty && logJobs.isEmpty && readerJobs.isEmpty && rejected.isEmpty
+            && unknown.isEmpty && readable.isEmpty && unreadable.isEmpty && transfers.isEmpty
+            && memberships.isEmpty && peers == nil && roleChanges.isEmpty && clockEvents.isEmpty
+            && containment.isEmpty
+    }
 }
 
 /// Entries to be read back from disk, and what for.

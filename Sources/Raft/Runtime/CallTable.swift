@@ -6,15 +6,23 @@ struct CallTable<Caller> {
     /// The token that the next ``add(_:)`` uses. A token is added at most once.
     private(set) var nextToken: UInt64 = 1
 
+    /// Stored, because in generic code a look at the dictionary costs more than an idle iteration.
+    private var count: Int = 0
+
     @inline(__always)
-    var isEmpty: Bool { callers.isEmpty }
+    var isEmpty: Bool { count == 0 }
 
     @inline(__always)
     mutating func add(_ caller: Caller) {
         callers[nextToken] = caller
         nextToken += 1
+        count += 1
     }
 
     @inline(__always)
-    mutating func remove(_ token: UInt64) -> Caller? { callers.removeValue(forKey: token) }
+    mutating func remove(_ token: UInt64) -> Caller? {
+        guard let caller = callers.removeValue(forKey: token) else { return nil }
+        count -= 1
+        return caller
+    }
 }

@@ -11,6 +11,8 @@ final class LogLane: Sendable {
     typealias RecoveryRequest = LogWriter.RecoveryRequest
 
     private let worker: any BatchWorker<Job>
+    /// Calls `worker`, without the unspecialized code of a protocol call.
+    private let enqueue: @Sendable (Job) -> Bool
     /// Belongs to the lane's thread; the lock around it is never contended.
     private let writer: Locked<LogWriter>
     private let times: Locked<DurationHistogram>
@@ -46,10 +48,14 @@ final class LogLane: Sendable {
             times.withLock { $0.add(Interval(nanoseconds: end - start)) }
         }
         if let pools {
-            worker = PooledWorker(
+            let pooled: PooledWorker<Job> = PooledWorker(
                 pool: pools.log, capacity: 1 << 16, offload: { pools.offload($0) }, body: body)
+            worker = pooled
+            enqueue = { pooled.submit($0) }
         } else {
-            worker = Worker(name: "raft-log", capacity: 1 << 16, body: body)
+            let own: Worker<Job> = Worker(name: "raft-log", capacity: 1 << 16, body: body)
+            worker = own
+            enqueue = { own.submit($0) }
         }
     }
 
@@ -58,7 +64,7 @@ final class LogLane: Sendable {
 
     /// Queues a job.
     /// - Returns: False if the lane has so much to do that it takes no more.
-    func submit(_ job: Job) -> Bool { worker.submit(job) }
+    func submit(_ job: Job) -> Bool { enqueue(job) }
 
     /// Does what is queued, marks the log's end, closes it and ends the thread.
     /// - Parameter onStopped: Told the error that kept the lane from doing so, if any.

@@ -9,6 +9,8 @@ struct MachineLifecycle {
     /// The index at which the state machine was created or restored; nil while none is loaded.
     private var loadedIndex: LogIndex?
     private(set) var hasValueFiles: Bool = false
+    /// False if the state machine is wholly in memory, so that no read of it can fail.
+    private(set) var readsDisk: Bool = false
     /// False only if the state machine is known to have no deferred frees.
     var mayHaveDeferredFrees: Bool = true
     /// Whether executed commands are added to the ``CommandHistory``. Once true, it stays true.
@@ -22,12 +24,14 @@ struct MachineLifecycle {
         discardedIndex = index
         loadedIndex = nil
         hasValueFiles = false
+        readsDisk = false
     }
 
     mutating func beginLoading() { discardedIndex = nil }
 
-    mutating func finishLoading(at index: LogIndex, hasValueFiles: Bool) {
+    mutating func finishLoading(at index: LogIndex, hasValueFiles: Bool, isOnDisk: Bool) {
         loadedIndex = index
+        readsDisk = hasValueFiles || isOnDisk
         self.hasValueFiles = hasValueFiles
         mayHaveDeferredFrees = true
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import SwiftRaftPlatform
+internal import Synchronization
 
 /// Carries requests, disk reports and transport events from any thread to a node's event loop, one batch per iteration.
 ///
@@ -8,11 +9,19 @@ internal import SwiftRaftPlatform
 final class NodeInbox<Request: Sendable>: @unchecked Sendable {
     let requests: Mailbox<Request> = Mailbox()
     let reports: Mailbox<LaneReport> = Mailbox()
-    let arrivals: Mailbox<TransportEvent> = Mailbox()
+    private let arrivals: Mailbox<TransportEvent> = Mailbox()
+    /// About how many bytes of frames wait in `arrivals`.
+    private let arrivedBytes: Atomic<Int> = Atomic(0)
+
+    /// While this many bytes wait, further frames are dropped. Only a transport with its own thread gets so far ahead.
+    static var arrivalLimit: Int { 128 << 20 }
     // The batch of the current iteration. Only the event loop may use it.
     private(set) var takenRequests: [Request] = []
     private(set) var takenReports: [LaneReport] = []
     private(set) var takenArrivals: [TransportEvent] = []
+    /// False if ``takenRequests`` is empty. In generic code, a look at the array costs more than an idle iteration.
+    private(set) var hasRequests: Bool = false
+
     private let closed: Locked<Bool> = Locked(false)
 
     /// True once the event loop takes no more batches. Check it after you add a request: either you see that the
@@ -21,12 +30,32 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
 
     func close() { closed.withLock { $0 = true } }
 
+    /// Adds transport events, and returns whether the event loop must be woken. Any thread may call it.
+    func add(_ events: [TransportEvent]) -> Bool {
+        guard arrivedBytes.load(ordering: .relaxed) < Self.arrivalLimit else {
+            return arrivals.append(
+                contentsOf: events.filter { if case .received = $0 { false } else { true } })
+        }
+        var byteCount: Int = 0
+        // The constant stands for the event and its arrays' headers.
+        for case .received(let frame) in events { byteCount += frame.byteCount + 128 }
+        arrivedBytes.add(byteCount, ordering: .relaxed)
+        return arrivals.append(contentsOf: events)
+    }
+
     /// Replaces the batch with everything that has arrived since the last one.
     @inline(__always)
     func takeBatch() {
         reports.swap(into: &takenReports)
+        arrivedBytes.store(0, ordering: .relaxed)
         arrivals.swap(into: &takenArrivals)
+        if hasRequests || !requests.isEmpty { takeRequests() }
+    }
+
+    @inline(never)
+    private func takeRequests() {
         requests.swap(into: &takenRequests)
+        hasRequests = takenRequests.count > 0
     }
 
     /// Moves the requests out of the batch, in order. Commands that the batch still shared would have to be copied.
@@ -34,6 +63,7 @@ final class NodeInbox<Request: Sendable>: @unchecked Sendable {
     func drainRequests(_ body: (consuming Request) -> Void) {
         if takenRequests.count > 1 { takenRequests.reverse() }
         while takenRequests.count > 0 { body(takenRequests.removeLast()) }
+        hasRequests = false
     }
 
     /// Removes the requests that no batch will take, because the inbox is closed. Any thread may call it.

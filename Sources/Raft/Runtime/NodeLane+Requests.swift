@@ -29,6 +29,7 @@ extension NodeLane where Machine: ~Copyable {
         for event in inbox.takenArrivals { member.take(event, at: now) }
     }
 
+    @inline(never)
     func takeRequests(at now: Moment) {
         if member.hasYetToServe {
             for request in inbox.takenRequests { keep(request, at: now) }
@@ -158,7 +159,7 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Takes a read in between turns, unless it would get ahead of something.
     func readAtOnce(_ consistency: ReadConsistency, _ reader: Reader) {
-        guard !member.hasYetToServe, !member.hasActions, !early.hasKept, inbox.requests.count == 0
+        guard !member.hasYetToServe, !member.hasActions, !early.hasKept, inbox.requests.isEmpty
         else {
             return request(.read(consistency, Patience(), reader))
         }

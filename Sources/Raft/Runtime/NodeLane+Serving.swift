@@ -8,7 +8,7 @@ extension NodeLane where Machine: ~Copyable {
     func carryOut(at now: Moment) {
         repeat {
             while let action = member.nextAction() { perform(action, at: now) }
-            if let output = member.takeOutput(at: now) { carryOut(output) }
+            if member.hasOutput(), let output = member.takeOutput(at: now) { carryOut(output) }
         } while member.hasActions
     }
 
@@ -37,7 +37,7 @@ extension NodeLane where Machine: ~Copyable {
     private func startTransport(_ introduction: Introduction, _ peers: [Peer]) {
         do throws(RaftError) {
             try transport.start(as: introduction, peers: peers) { events in
-                if self.inbox.arrivals.append(contentsOf: events) { self.wake() }
+                if self.inbox.add(events) { self.wake() }
             }
         } catch {
             member.couldNotStartTransport(error)
@@ -69,11 +69,12 @@ extension NodeLane where Machine: ~Copyable {
                 return member.fail(error)
             }
         }
-        lifecycle.finishLoading(at: applier.index, hasValueFiles: applier.hasValueFiles)
+        lifecycle.finishLoading(
+            at: applier.index, hasValueFiles: applier.hasValueFiles, isOnDisk: applier.disk != nil)
         applier.cursor = containment.recorder?.cursor
         containment.recorder?.reached(applier.index)
         restartHistory()
-        for watcher in observers.watchers { look(watcher.body) }
+        if let notify = observers.notify { look(notify) }
     }
 
     /// Records commands from the next entry that begins, if recording is on and a state machine is loaded.
@@ -120,6 +121,11 @@ extension NodeLane where Machine: ~Copyable {
         for (token, result) in output.memberships { memberships.remove(token)?(result) }
         for state in output.roleChanges { observe(.roleChanged(state)) }
         for event in output.clockEvents { observe(.clock(event)) }
+        if !output.readable.isEmpty || !output.unreadable.isEmpty { finishReads(of: output) }
+    }
+
+    @inline(never)
+    private func finishReads(of output: ReplicaOutput) {
         for token in output.readable {
             if let reader = readers.waiting.remove(token) { answer(reader) }
         }
@@ -165,8 +171,8 @@ extension NodeLane where Machine: ~Copyable {
 
     /// Lets those who read the state in parts see more of it.
     /// - Returns: Whether they need it as it is.
+    @inline(never)
     func goOnReading() -> Bool {
-        guard readers.holdsState else { return false }
         while let reader = readers.current {
             guard reads(reader) else { return true }
             _ = readers.dequeue()
@@ -180,6 +186,7 @@ extension NodeLane where Machine: ~Copyable {
     func applySlice(at now: Moment) -> Bool {
         guard !waitsForValues else { return false }
         if applying.isEmpty {
+            guard member.hasBacklog() else { return false }
             let (entries, reads) = member.takeCommitted()
             for read in reads { submit(read) }
             applying.append(contentsOf: entries)
@@ -232,6 +239,7 @@ extension NodeLane where Machine: ~Copyable {
     /// What applying may add to a turn; not much, for heartbeats and other clients wait for its end.
     private static var applyingNanoseconds: UInt64 { 2_000_000 }
 
+    @inline(never)
     private func applyNext(awaiting stream: StreamID, _ recorder: CrashRecorder?, at now: Moment)
         throws(RaftError)
     {
@@ -252,14 +260,12 @@ extension NodeLane where Machine: ~Copyable {
         capturePace.applied(entry.bytes.count, at: now.monotonic)
         if result.wantsSnapshot { member.replica?.machineWantsSnapshot() }
         member.applied(
-            entry, own: result.outputs.last?.sequence, deadline: result.deadline,
+            entry, own: result.lastSequence, deadline: result.deadline,
             digest: { self.applier.digest(mayTakeLong: $0) }, at: now)
         if let recorded = result.recorded { history.append(recorded) }
-        if observers.isWatched, !containment.hidesEntry {
-            for watcher in observers.watchers { look(watcher.body) }
-        }
-        if let last = result.outputs.last {
-            proposalTimes.ended(through: last.sequence, at: now.monotonic)
+        if !containment.hidesEntry, let notify = observers.notify { look(notify) }
+        if let last = result.lastSequence {
+            proposalTimes.ended(through: last, at: now.monotonic)
             pending.finish(result.outputs, at: entry.index)
         }
         if observers.hasStatusRequests { answerStatusRequests(status(at: now)) }
@@ -268,13 +274,22 @@ extension NodeLane where Machine: ~Copyable {
     /// Has some more of a snapshot written, if one is due or being taken.
     /// - Returns: When there is more to do; nil if something else has to happen first.
     func capture(at now: Moment) -> MonotonicTime? {
-        if let failure = applier.stateFailure {
-            member.couldNotApply(failure)
-            carryOut(at: now)
-            return nil
-        }
-        let need = member.snapshotNeed()
+        if lifecycle.readsDisk, reportsStateFailure(at: now) { return nil }
+        let need: Replica.SnapshotNeed = member.snapshotNeed()
         if need == .nothing, !capturePace.isCapturing { return nil }
+        return capture(need, at: now)
+    }
+
+    @inline(never)
+    private func reportsStateFailure(at now: Moment) -> Bool {
+        guard let failure = applier.stateFailure else { return false }
+        member.couldNotApply(failure)
+        carryOut(at: now)
+        return true
+    }
+
+    @inline(never)
+    private func capture(_ need: Replica.SnapshotNeed, at now: Moment) -> MonotonicTime? {
         var end = monotonicTime
         if need == .part {
             let isUrgent = applier.machine.isCaptureUrgent || member.isShortOfRoom

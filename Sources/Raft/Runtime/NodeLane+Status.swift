@@ -22,5 +22,8 @@ extension NodeLane where Machine: ~Copyable {
 
     var clusterTime: ClusterTime { member.replica?.glanceAtClock(at: moment) ?? .zero }
 
-    var refusesGrowth: Bool { member.replica?.glanceAtRoom(at: moment) ?? false }
+    var refusesGrowth: Bool {
+        member.replica?.glanceAtFullDisks() == true
+            && member.replica?.glanceAtRoom(at: moment) == true
+    }
 }

@@ -5,9 +5,9 @@ internal import SwiftRaftPlatform
 /// What a node's other lanes tell it.
 enum LaneReport: Sendable {
     case log(LogWriter.Done)
-    case reader(LogReader.Done)
-    case values(ValueJob.Done)
-    case crashes(CrashHistory, CrashRecorder?)
+    indirect case reader(LogReader.Done)
+    indirect case values(ValueJob.Done)
+    indirect case crashes(CrashHistory, CrashRecorder?)
 }
 
 /// What runs on a node's loop: the shell of a ``Member``, its state machine, and whoever waits for them.
@@ -195,13 +195,15 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         takeInputs(at: now)
         // A state machine begins before anybody reads it.
         if member.hasActions { carryOut(at: now) }
-        takeRequests(at: now)
+        if inbox.hasRequests || early.hasKept || member.hasYetToServe { takeRequests(at: now) }
         member.endTurn(at: now)
         carryOut(at: now)
         precedence.decide(
             isAwaited: !pending.isEmpty || !readers.waiting.isEmpty, at: now.monotonic)
         // What was applied may have resolved commands and freed the way for others.
-        if !goOnReading(), applyingWaits(at: now) == nil, applySlice(at: now) {
+        if !(readers.holdsState && goOnReading()), applyingWaits(at: now) == nil,
+            applySlice(at: now)
+        {
             member.endTurn(at: now)
             carryOut(at: now)
         }
@@ -213,7 +215,7 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         let nextCapture = capture(at: now)
         // Deferred work may move memory that a paused read points into.
         if lifecycle.mayHaveDeferredFrees, !readers.holdsState {
-            lifecycle.mayHaveDeferredFrees = applier.clearLeftovers()
+            freeDeferred()
         }
         let valueWork: ValueWork? =
             lifecycle.hasValueFiles || member.hasValueMessages ? serveValues(at: now) : nil
@@ -231,6 +233,10 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
             again: lifecycle.mayHaveDeferredFrees || readers.holdsState || mayApply
                 || valueWork?.hasMore == true)
     }
+
+    // Generic code looks up all its types on entry. So what an idle iteration skips must be a function that is not inlined.
+    @inline(never)
+    private func freeDeferred() { lifecycle.mayHaveDeferredFrees = applier.clearLeftovers() }
 
     func ended(_ error: RaftError?) {
         loop.remove(self)

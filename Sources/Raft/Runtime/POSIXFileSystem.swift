@@ -82,6 +82,13 @@ public final class POSIXFileSystem: FileSystem {
         }
     }
 
+    /// Writes several arrays one after the other, without copying them (`pwritev`).
+    public func write(_ file: FileHandle, at offset: Int, pieces: [[UInt8]]) throws(FileError) {
+        _ = try attempt("write", file) { fd throws(SystemError) in
+            try Files.pwrite(fd, pieces: pieces, at: offset)
+        }
+    }
+
     /// Makes everything written to the file durable (`fdatasync`).
     public func sync(_ file: FileHandle) throws(FileError) {
         try attempt("fdatasync", file) { fd throws(SystemError) in try Files.fdatasync(fd) }

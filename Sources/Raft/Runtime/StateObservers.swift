@@ -10,9 +10,11 @@ struct StateObservers<Machine: StateMachine & ~Copyable> {
         let body: RaftNode<Machine>.ReadBody
     }
 
-    private(set) var watchers: [Watcher] = []
-    /// True while there is a watcher. It is stored for the same reason as ``StateReaders/holdsState``.
-    private(set) var isWatched: Bool = false
+    private var watchers: [Watcher] = [] {
+        didSet { notify = Self.combined(watchers) }
+    }
+    /// Calls every watcher; nil if there is none. It is stored, because generic code iterates slowly.
+    private(set) var notify: RaftNode<Machine>.ReadBody?
     /// The requests that arrived while an entry was partly applied.
     private var statusRequests: [@Sendable (NodeStatus) -> Void] = []
 
@@ -21,17 +23,21 @@ struct StateObservers<Machine: StateMachine & ~Copyable> {
 
     mutating func add(_ watcher: Watcher) {
         watchers.append(watcher)
-        isWatched = true
     }
 
     mutating func removeWatcher(_ id: ObjectIdentifier) {
         watchers.removeAll { $0.id == id }
-        isWatched = !watchers.isEmpty
     }
 
     mutating func takeWatchers() -> [Watcher] {
-        isWatched = false
-        return exchange(&watchers, with: [])
+        exchange(&watchers, with: [])
+    }
+
+    private static func combined(_ watchers: [Watcher]) -> RaftNode<Machine>.ReadBody? {
+        guard watchers.count > 1 else { return watchers.first?.body }
+        return { machine, context in
+            for watcher in watchers { watcher.body(machine, context) }
+        }
     }
 
     mutating func deferStatus(_ body: @escaping @Sendable (NodeStatus) -> Void) {

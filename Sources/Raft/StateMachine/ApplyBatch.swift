@@ -23,6 +23,8 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     @usableFromInline var begun: CommandHead?
 
     @usableFromInline var kept: [AppliedCommand<Output>]
+    /// The sequence of the last command in ``kept``.
+    @usableFromInline var lastKept: UInt64?
     /// Whether a command so far had to do with clients' sessions or tokens.
     private(set) var hasSessions = false
     /// The members' own streams: lent for as long as the entry takes, as every command needs them.
@@ -210,6 +212,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
             guard isWaitedFor(command) else { return }
         }
         kept.append(AppliedCommand(sequence: command.sequence, outcome: .executed(output)))
+        lastKept = command.sequence
     }
 
     /// Stops the batch because a command failed to decode.
@@ -239,6 +242,7 @@ public struct ApplyBatch<Machine: StateMachine & ~Copyable> {
     private mutating func keep(_ outcome: CommandOutcome<Output>, of command: CommandHead) {
         guard isWaitedFor(command) else { return }
         kept.append(AppliedCommand(sequence: command.sequence, outcome: outcome))
+        lastKept = command.sequence
     }
 
     @usableFromInline

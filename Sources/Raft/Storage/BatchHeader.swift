@@ -74,20 +74,22 @@ struct BatchHeader: Sendable {
     /// Appends the header of a batch that starts at `offset` in the segment.
     mutating func write(to writer: inout ByteWriter, offset: Int, life: SegmentLife) {
         let start = writer.bytes.count
-        writer.write(Self.magic)
-        writer.write(UInt32(0))
-        writer.write(payloadChecksum)
-        writer.write(life.salt)
-        writer.write(UInt64(offset))
-        state.write(to: &writer)
-        writer.write(truncateFrom?.rawValue ?? 0)
-        writer.write(mark.position.segment)
-        writer.write(UInt64(mark.position.offset))
-        writer.write(mark.checksum)
-        writer.write(previousChecksum)
-        writer.write(UInt64(payloadLength))
-        writer.write(UInt32(recordCount))
-        writer.write(UInt32(0))
+        writer.write(fields: Self.length) { fields in
+            fields.write(Self.magic)
+            fields.write(UInt32(0))
+            fields.write(payloadChecksum)
+            fields.write(life.salt)
+            fields.write(UInt64(offset))
+            state.write(to: &fields)
+            fields.write(truncateFrom?.rawValue ?? 0)
+            fields.write(mark.position.segment)
+            fields.write(UInt64(mark.position.offset))
+            fields.write(mark.checksum)
+            fields.write(previousChecksum)
+            fields.write(UInt64(payloadLength))
+            fields.write(UInt32(recordCount))
+            fields.write(UInt32(0))
+        }
         checksum = CRC32C.checksum(
             writer.bytes, in: start + 12..<start + Self.length, continuing: life.seed)
         writer.overwrite(checksum, at: start + 8)

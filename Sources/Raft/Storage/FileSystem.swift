@@ -53,6 +53,16 @@ public protocol FileSystem: Sendable {
     /// - Throws: `noSpace` or another error. Any part of the data may have been written.
     func write(_ file: FileHandle, at offset: Int, _ bytes: [UInt8]) throws(FileError)
 
+    /// Writes several arrays one after the other, like ``write(_:at:_:)`` with their concatenation.
+    ///
+    /// The default implementation concatenates them.
+    /// - Parameters:
+    ///   - file: A file that is open for writing.
+    ///   - offset: The byte offset of the first piece.
+    ///   - pieces: The data to write.
+    /// - Throws: `noSpace` or another error. Any part of the data may have been written.
+    func write(_ file: FileHandle, at offset: Int, pieces: [[UInt8]]) throws(FileError)
+
     /// Makes everything written to the file durable (`fdatasync`).
     ///
     /// After an error, all data written since the last successful sync is in an unknown state. Do
@@ -97,6 +107,13 @@ public protocol FileSystem: Sendable {
 
     /// Releases a lock; does nothing if it is not held.
     func unlock(_ path: String)
+}
+
+extension FileSystem {
+    /// Concatenates the pieces, and writes them at once.
+    public func write(_ file: FileHandle, at offset: Int, pieces: [[UInt8]]) throws(FileError) {
+        try write(file, at: offset, pieces.reduce(into: []) { $0 += $1 })
+    }
 }
 
 /// The capacity and free space of a file system.

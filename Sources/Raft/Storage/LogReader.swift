@@ -105,8 +105,6 @@ package struct LogReader: Sendable {
     private let values: ValueDirectory
     /// How often in a row the read of a backup has been postponed.
     private var postponedCount: Int = 0
-    /// Value files compete with the log for the disk, so it then goes without zeros under bulk writes.
-    private let hasValueFiles: Bool
 
     /// Touches nothing yet.
     package init(
@@ -116,7 +114,6 @@ package struct LogReader: Sendable {
         self.fileSystem = fileSystem
         self.identity = identity
         self.options = options
-        hasValueFiles = values?.options != nil
         let directory: ValueDirectory = values ?? ValueDirectory(fileSystem)
         self.values = directory
         snapshots = SnapshotStore(fileSystem: fileSystem, identity: identity, values: directory)
@@ -138,7 +135,7 @@ package struct LogReader: Sendable {
             do throws(FileError) {
                 try WriteAheadLog.prepareSegment(
                     part, in: fileSystem, options: options, reserve: reserve,
-                    writesZeros: !(isForBulk && hasValueFiles))
+                    writesZeros: !isForBulk)
                 guard part.upperBound == options.segmentBytes else { return .preparedPartOfSegment }
                 return .preparedSegment(free: fileSystem.space()?.freeBytes)
             } catch {

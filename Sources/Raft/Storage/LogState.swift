@@ -47,6 +47,11 @@ extension LogState {
     }
 
     func write(to writer: inout ByteWriter) {
+        writer.write(fields: 48) { write(to: &$0) }
+    }
+
+    @inline(__always)
+    func write(to writer: inout FieldWriter) {
         writer.write(sequence)
         writer.write(hardState.term.rawValue)
         writer.write(UInt64(hardState.vote?.rawValue ?? 0))

@@ -11,8 +11,8 @@ package struct LogWriter: Sendable {
         /// Lock the directory and see whose it is.
         case load
         /// Read the newest snapshot and the log; also when another snapshot has come in place of the state.
-        case recover(RecoveryRequest)
-        case store(RecoveryRequest)
+        indirect case recover(RecoveryRequest)
+        indirect case store(RecoveryRequest)
         case perform(LogJob)
         /// Note how far the log is durable.
         case mark
@@ -29,11 +29,11 @@ package struct LogWriter: Sendable {
         case failed
     }
 
-    /// What was done.
+    /// What was done. The large cases are boxed, because every write copies this value several times.
     package enum Done: Sendable {
         /// Whose the directory is, and if its group is still to be founded, with what.
-        case loaded(Founding?, Backup?)
-        case recovered(RecoveredLog)
+        indirect case loaded(Founding?, Backup?)
+        indirect case recovered(RecoveredLog)
         case stored
         case performed(LogJobsDone)
         /// These bytes of a spare segment should be made.

@@ -87,7 +87,7 @@ extension WriteAheadLog {
     }
 
     /// Whether recent writes are so large that zeros cost more than the metadata updates that they save.
-    var hasBulkWrites: Bool { averageWriteBytes >= 128 << 10 }
+    var hasBulkWrites: Bool { averageWriteBytes >= 32 << 10 }
 
     /// Whether a spare segment should be made now.
     package var needsSpare: Bool {

@@ -24,6 +24,10 @@ package enum Storage {
     /// given before: behind a whole segment, for half a second.
     static let bytesPerSync = 512 << 10
 
+    /// What files are filled with. Linux caches a file in pieces as large as they were written, and each later write and sync
+    /// goes through a whole one.
+    static let zeros: [UInt8] = [UInt8](repeating: 0, count: 64 << 10)
+
     /// Takes the directory for this process, until it ends.
     /// - Throws: `.directoryLocked` if another process has it, `.directoryUnusable` or `.inputOutput`
     ///   if the lock cannot be taken at all.
@@ -184,8 +188,7 @@ extension FileSystem {
     /// Writes zeros, so that later writes change no metadata and their sync costs one flush.
     /// - Parameter isBesideLog: Whether the log is written meanwhile, and must get its turns at the disk.
     func fill(_ file: FileHandle, _ part: Range<Int>, isBesideLog: Bool = false) throws(FileError) {
-        // Linux caches a file in pieces as large as they were written, and each later write and sync goes through a whole one.
-        let zeros = [UInt8](repeating: 0, count: min(part.count, 64 << 10))
+        let zeros: [UInt8] = Storage.zeros
         var done = 0
         while done < part.count {
             if isBesideLog, done > 0, done % Storage.bytesPerSync == 0 { try sync(file) }

@@ -52,7 +52,10 @@ package struct WriteAheadLog: Sendable {
     private var rule: PlacementRule
     private var lastJob: UInt64?
     private var scratch = ByteWriter()
-    /// Where in the segment the scratch buffer goes.
+    /// What is written before the scratch buffer: long entries, and the bytes before each.
+    private var pieces: [[UInt8]] = []
+    private var pieceBytes: Int = 0
+    /// Where in the segment the pieces and the scratch buffer go.
     private var scratchStart: Int
     private var isClosed = false
 
@@ -90,7 +93,7 @@ package struct WriteAheadLog: Sendable {
             try makeRoom(for: bytes)
             for job in jobs {
                 if let placement = try append(job) { placements.append(placement) }
-                if scratch.bytes.count >= options.writeBytes { try flush() }
+                if pieceBytes + scratch.bytes.count >= options.writeBytes { try flush() }
             }
             try flush()
             try sync()
@@ -137,6 +140,7 @@ package struct WriteAheadLog: Sendable {
     /// Fences the log after an error, unless it is only that there is no room.
     private mutating func giveUp(_ error: FileError) -> FileError {
         if error.reason == .noSpace {
+            (pieces, pieceBytes) = ([], 0)
             scratch.bytes.removeAll(keepingCapacity: true)
             segment.end = lastSync
         } else {
@@ -183,8 +187,10 @@ package struct WriteAheadLog: Sendable {
         var checksum = segment.life.seed
         for entry in entries {
             length += entry.bytes.count
-            checksum = CRC32C.checksum(
-                entry.bytes, in: 0..<entry.bytes.count, continuing: checksum)
+            checksum =
+                entry.isLong
+                ? LogEntry.checksum(of: entry.bytes, continuing: checksum)
+                : CRC32C.checksum(entry.bytes, in: 0..<entry.bytes.count, continuing: checksum)
         }
         state.sequence += 1
         var header = BatchHeader(
@@ -194,12 +200,16 @@ package struct WriteAheadLog: Sendable {
         let offset = segment.end.position.offset
         header.write(to: &scratch, offset: offset, life: segment.life)
         for entry in entries {
-            if entry.bytes.count < options.writeBytes {
-                scratch.write(raw: entry.bytes)
-            } else {
-                // From where it lies: a copy would be as large.
+            if entry.bytes.count >= options.writeBytes {
+                // By itself, because a file system may copy pieces.
                 try write()
                 try write(entry.bytes)
+            } else if entry.isLong {
+                pieceBytes += scratch.bytes.count + entry.bytes.count
+                pieces.append(exchange(&scratch.bytes, with: []))
+                pieces.append(entry.bytes)
+            } else {
+                scratch.write(raw: entry.bytes)
             }
         }
         let padded = BatchHeader.batchLength(payload: length)
@@ -216,10 +226,16 @@ package struct WriteAheadLog: Sendable {
             "wrote up to \(scratchStart) of \(segment.capacity), expected \(segment.end)")
     }
 
-    /// Writes what is in the scratch buffer.
+    /// Writes the pieces and the scratch buffer.
     private mutating func write() throws(FileError) {
-        guard !scratch.bytes.isEmpty else { return }
-        try write(scratch.bytes)
+        if !pieces.isEmpty {
+            pieces.append(scratch.bytes)
+            try fileSystem.write(segment.file, at: scratchStart, pieces: pieces)
+            scratchStart += pieceBytes + scratch.bytes.count
+            (pieces, pieceBytes) = ([], 0)
+        } else if !scratch.bytes.isEmpty {
+            try write(scratch.bytes)
+        }
         // Many entries in one job must not keep their memory for ever.
         if scratch.bytes.capacity > 4 * options.writeBytes { scratch = ByteWriter() }
         scratch.bytes.removeAll(keepingCapacity: true)

@@ -111,7 +111,7 @@ extension WireMessage {
         _ append: AppendHeader, _ entries: ArraySlice<LogEntry>, _ header: FrameHeader
     ) -> (head: [UInt8], tail: [UInt8]) {
         let length = entries.reduce(startOfEntries) { $0 + $1.bytes.count }
-        if entries.count == 1, let entry = entries.first, entry.bytes.count > longEntryBytes {
+        if entries.count == 1, let entry = entries.first, entry.isLong {
             var writer = ByteWriter(capacity: startOfEntries)
             write(append, count: 1, header, to: &writer)
             return (writer.bytes, entry.bytes)
@@ -123,24 +123,26 @@ extension WireMessage {
 
     /// Where in the bytes of a message a long entry begins; nil if it has none.
     static func startOfLongEntry(in bytes: RawSpan) -> Int? {
-        // Such a one travels alone: see ``CoreOptions/appendBytes``.
-        guard bytes.byteCount > startOfEntries + longEntryBytes else { return nil }
-        let kind = unsafe bytes.unsafeLoad(fromByteOffset: 1, as: UInt8.self)
-        return kind == Kind.entries.rawValue ? startOfEntries : nil
+        guard bytes.byteCount > startOfEntries + LogEntry.longLength else { return nil }
+        let kind: UInt8 = unsafe bytes.unsafeLoad(fromByteOffset: 1, as: UInt8.self)
+        let count: UInt32 = unsafe bytes.unsafeLoadUnaligned(
+            fromByteOffset: startOfEntries - 4, as: UInt32.self)
+        return kind == Kind.entries.rawValue && count.littleEndian == 1 ? startOfEntries : nil
     }
 
-    private static var longEntryBytes: Int { 256 << 10 }
     private static var startOfEntries: Int { FrameHeader.length + 44 }
 
     private static func write(
         _ kind: Kind, _ header: FrameHeader, flags: UInt16 = 0, to writer: inout ByteWriter
     ) {
-        writer.write(FrameHeader.format)
-        writer.write(kind.rawValue)
-        writer.write(flags | UInt16(header.isFull ? 1 : 0) | (header.takesHaltReports ? 2 : 0))
-        writer.write(header.group.rawValue)
-        writer.write(header.clock?.milliseconds ?? FrameHeader.unknownClock)
-        writer.write(header.wall.milliseconds)
+        writer.write(fields: FrameHeader.length) { fields in
+            fields.write(FrameHeader.format)
+            fields.write(kind.rawValue)
+            fields.write(flags | UInt16(header.isFull ? 1 : 0) | (header.takesHaltReports ? 2 : 0))
+            fields.write(header.group.rawValue)
+            fields.write(header.clock?.milliseconds ?? FrameHeader.unknownClock)
+            fields.write(header.wall.milliseconds)
+        }
     }
 
     private static func write(
@@ -155,11 +157,14 @@ extension WireMessage {
         _ append: AppendHeader, count: Int, _ header: FrameHeader, to writer: inout ByteWriter
     ) {
         write(.entries, header, to: &writer)
-        writer.write(append.term.rawValue)
-        append.previous.write(to: &writer)
-        writer.write(append.commit.rawValue)
-        writer.write(append.attempt)
-        writer.write(UInt32(count))
+        writer.write(fields: startOfEntries - FrameHeader.length) { fields in
+            fields.write(append.term.rawValue)
+            fields.write(append.previous.term.rawValue)
+            fields.write(append.previous.index.rawValue)
+            fields.write(append.commit.rawValue)
+            fields.write(append.attempt)
+            fields.write(UInt32(count))
+        }
     }
 
     private static func write(
@@ -175,8 +180,10 @@ extension WireMessage {
             writer.write(grant.term.rawValue)
         case .appendAccepted(let acceptance):
             write(.appendAccepted, header, to: &writer)
-            writer.write(acceptance.term.rawValue)
-            writer.write(acceptance.match.rawValue)
+            writer.write(fields: 16) { fields in
+                fields.write(acceptance.term.rawValue)
+                fields.write(acceptance.match.rawValue)
+            }
         }
     }
 
@@ -203,16 +210,20 @@ extension WireMessage {
             writer.write(rejection.attempt)
         case .heartbeat(let heartbeat):
             write(.heartbeat, header, to: &writer)
-            writer.write(heartbeat.term.rawValue)
-            writer.write(heartbeat.commit.rawValue)
-            writer.write(heartbeat.round)
+            writer.write(fields: 24) { fields in
+                fields.write(heartbeat.term.rawValue)
+                fields.write(heartbeat.commit.rawValue)
+                fields.write(heartbeat.round)
+            }
         case .heartbeatReply(let reply):
             write(.heartbeatReply, header, to: &writer)
-            writer.write(reply.term.rawValue)
-            writer.write(reply.round)
-            writer.write(reply.received.rawValue)
-            writer.write(reply.durable.rawValue)
-            writer.write(reply.promise.nanoseconds)
+            writer.write(fields: 40) { fields in
+                fields.write(reply.term.rawValue)
+                fields.write(reply.round)
+                fields.write(reply.received.rawValue)
+                fields.write(reply.durable.rawValue)
+                fields.write(reply.promise.nanoseconds)
+            }
         case .commitNotice(let notice):
             write(.commitNotice, header, to: &writer)
             writer.write(notice.term.rawValue)

@@ -159,6 +159,10 @@ struct FileExamination {
             try files.sync(file)
         }
         try demand("a gap before what is written reads as zeros", file, holds: bytes)
+        let pieces: [[UInt8]] = [pattern(700, 3), [], pattern(1, 4), pattern(2000, 5)]
+        bytes.replaceSubrange(5000..., with: pieces.joined())
+        try done { () throws(FileError) in try files.write(file, at: 5000, pieces: pieces) }
+        try demand("pieces are written one after the other", file, holds: bytes)
         files.close(file)
     }
 

@@ -80,6 +80,7 @@ package struct OutboundLink: Sendable {
 
     /// Whether frames handed over now may be sent: the connection is open or, if nothing has to be agreed on to
     /// protect them, about to be.
+    @inline(__always)
     package var takesFrames: Bool {
         switch state {
         case .greeting: doorkeeper.secret == nil
@@ -89,6 +90,7 @@ package struct OutboundLink: Sendable {
     }
 
     /// Whether frames may be written to the socket.
+    @inline(__always)
     package var isOpen: Bool {
         switch state {
         case .open: true
@@ -210,6 +212,7 @@ extension OutboundLink {
     private static let advice = "; give all members the same secret"
 
     /// Whether there is a secret that protects the frames.
+    @inline(__always)
     package var isSealed: Bool { seal != nil }
 
     /// What stands before the next frame on the open connection, if there is a secret; else see ``FrameCodec``.

@@ -86,8 +86,8 @@ final class OutboundConnection: IOHandler {
             return
         }
         let header = FrameCodec.header(for: frame.head, frame.tail)
-        unsafe withUnsafeBytes(of: header.contents.littleEndian) { unsafe output.append($0) }
-        unsafe withUnsafeBytes(of: header.checksum.littleEndian) { unsafe output.append($0) }
+        let words: (UInt64, UInt32) = (header.contents.littleEndian, header.checksum.littleEndian)
+        unsafe withUnsafeBytes(of: words) { unsafe output.append($0) }
     }
 
     /// Writes what has been queued.
@@ -240,6 +240,7 @@ extension OutboundConnection {
                 appendingTo: &answer, maximum: Handshake.maximumLength)
             {
             case .bytes:
+                let answer: [UInt8] = answer
                 let action = unsafe link.received(answer.span.bytes, at: endpoint.now)
                 perform(action)
             case .wouldBlock, .bufferFull: break

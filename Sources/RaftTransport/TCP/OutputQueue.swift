@@ -18,7 +18,7 @@ struct OutputQueue: ~Copyable {
         let isLong: Bool
     }
 
-    /// What of a long entry is offered to the socket in a turn.
+    /// About how much of long entries is offered to the socket in a turn.
     private static let bytesPerTurn = 1 << 20
 
     /// - Parameter limit: How many bytes there will be at most.
@@ -51,25 +51,34 @@ struct OutputQueue: ~Copyable {
     /// Offers the socket what waits, the oldest first.
     /// - Returns: How many bytes it took.
     mutating func write(to socket: Socket) throws(SystemError) -> Int {
-        var written = 0
-        if !gathered.isEmpty {
-            if case .bytes(let count) = try gathered.writeOnce(to: socket) { written = count }
-            guard gathered.isEmpty else { return written }
-        }
-        guard let piece = pieces.first else { return written }
-        let end = min(piece.bytes.count, taken + Self.bytesPerTurn)
-        let result = unsafe piece.bytes.withUnsafeBytes { bytes in
-            Result { () throws(SystemError) in
-                try unsafe socket.write(UnsafeRawBufferPointer(rebasing: bytes[taken..<end]))
+        var written: Int = 0
+        while written < Self.bytesPerTurn, let piece = pieces.first {
+            guard piece.isLong else {
+                let fits: Bool = unsafe piece.bytes.withUnsafeBytes { unsafe gathered.append($0) }
+                precondition(fits, "no room for \(piece.bytes.count) bytes")
+                pieceBytes -= pieces.removeFirst().bytes.count
+                continue
             }
-        }
-        guard case .bytes(let count) = try result.get() else { return written }
-        taken += count
-        pieceBytes -= count
-        if taken == piece.bytes.count {
+            let part: ArraySlice<UInt8> = piece.bytes[taken...].prefix(Self.bytesPerTurn)
+            let before: Int = gathered.count
+            let result: Result<WriteResult, SystemError> = unsafe gathered.withUnsafeReadableBytes {
+                head in
+                unsafe part.withUnsafeBytes { tail in
+                    Result { () throws(SystemError) in try unsafe socket.write(head, tail) }
+                }
+            }
+            guard case .bytes(let count) = try result.get() else { return written }
+            written += count
+            gathered.consume(min(count, before))
+            taken += max(0, count - before)
+            pieceBytes -= max(0, count - before)
+            guard taken == piece.bytes.count else { return written }
             pieces.removeFirst()
             taken = 0
         }
+        guard pieces.isEmpty, !gathered.isEmpty,
+            case .bytes(let count) = try gathered.writeOnce(to: socket)
+        else { return written }
         return written + count
     }
 

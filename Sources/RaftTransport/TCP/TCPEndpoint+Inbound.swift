@@ -50,6 +50,7 @@ extension TCPEndpoint {
     /// the network has told us.
     func admit(_ connection: InboundConnection, from peer: MemberID, on channel: Frame.Channel) {
         metrics.connectionsAccepted += 1
+        publishConnections()
         if !connection.isOutsider || shared.contacts[peer] == nil {
             shared.note(connection.contact, of: peer)
         }
@@ -114,4 +115,7 @@ extension TCPEndpoint {
 
     /// Whether a member holds a connection open to this one.
     func isConnected(_ peer: MemberID) -> Bool { inbound.contains { $0.origin?.peer == peer } }
+
+    /// Lets other threads see which peers are connected.
+    func publishConnections() { shared.publish(connected: inbound.compactMap { $0.origin?.peer }) }
 }

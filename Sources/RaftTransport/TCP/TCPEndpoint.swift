@@ -23,7 +23,7 @@ final class TCPEndpoint: @unchecked Sendable {
     var doorkeeper: Doorkeeper?
     var listener: TCPListener?
     // In the order in which they were accepted.
-    var inbound: [InboundConnection] = []
+    var inbound: [InboundConnection] = [] { didSet { publishConnections() } }
 
     private var deliver: (@Sendable ([TransportEvent]) -> Void)?
     /// Whom frames can be sent to, and where: the members, and guests.
@@ -265,8 +265,10 @@ extension TCPEndpoint {
 
     fileprivate func collect() {
         shared.takeInbox(into: &posted)
-        for frame in posted { send(frame) }
-        posted.removeAll(keepingCapacity: true)
+        if !posted.isEmpty {
+            for frame in posted { send(frame) }
+            posted.removeAll(keepingCapacity: true)
+        }
         if let nextDeadline, nextDeadline <= now { timePassed() }
         guard !events.isEmpty, let deliver else { return }
         // What is reported during delivery belongs to the next turn's batch.
@@ -277,6 +279,7 @@ extension TCPEndpoint {
 
     /// Writes what connections have queued.
     func writeScheduled() {
+        guard !scheduled.isEmpty else { return }
         for connection in scheduled { connection.flush() }
         scheduled.removeAll(keepingCapacity: true)
     }

@@ -2,12 +2,10 @@
 
 import Raft
 import SwiftRaftPlatform
+internal import Synchronization
 
 /// What the threads that use a ``TCPTransport`` and its event loop have in common.
 final class TCPSharedState: Sendable {
-    /// The most bytes of frames that may wait for the loop; what comes after is dropped.
-    static let inboxLimit = 64 << 20
-
     private enum Life {
         case created
         case started
@@ -16,19 +14,23 @@ final class TCPSharedState: Sendable {
 
     private struct State {
         var life = Life.created
-        var inbox: [Frame] = []
-        var inboxBytes = 0
+        var inbox: PostedFrames = PostedFrames()
         var framesDroppedFull: UInt64 = 0
         var framesDroppedUnconnected: UInt64 = 0
         var boundAddress: SocketAddress?
         var metrics = TransportMetrics()
         var contacts: [MemberID: String] = [:]
+        /// The same without the suffixes that the transport adds.
+        var contactTexts: [MemberID: String] = [:]
+        var connected: [MemberID] = []
         var contact: Contact
         /// Whether a start may be appended to ``contact``.
         var announcesStart: Bool
     }
 
     private let state: Locked<State>
+    /// Whether the inbox may have frames. It spares most iterations the lock.
+    private let hasPosted: Atomic<Bool> = Atomic(false)
 
     init(contact: String) {
         state = Locked(State(contact: Contact(text: contact), announcesStart: contact.isEmpty))
@@ -57,14 +59,14 @@ final class TCPSharedState: Sendable {
         state.withLock { if $0.life == .started { $0.life = .created } }
     }
 
-    /// Marks the transport as stopped; false if it was before.
-    func end() -> Bool {
+    /// Marks the transport as stopped, and returns the frames that wait for the loop; nil if it was stopped before.
+    func end() -> [Frame]? {
         state.withLock { state in
-            guard state.life != .stopped else { return false }
+            guard state.life != .stopped else { return nil }
             state.life = .stopped
-            state.inbox = []
-            state.inboxBytes = 0
-            return true
+            var last: [Frame] = []
+            state.inbox.take(into: &last)
+            return last
         }
     }
 
@@ -79,27 +81,18 @@ final class TCPSharedState: Sendable {
                 state.framesDroppedUnconnected += UInt64(frames.count)
                 return false
             }
-            for frame in frames {
-                // The constant stands for the frame itself and its array's header.
-                let size = frame.byteCount + 64
-                guard state.inboxBytes + size <= Self.inboxLimit else {
-                    state.framesDroppedFull += 1
-                    continue
-                }
-                state.inboxBytes += size
-                state.inbox.append(frame)
-            }
+            for frame in frames where !state.inbox.add(frame) { state.framesDroppedFull += 1 }
+            hasPosted.store(true, ordering: .releasing)
             return wasEmpty && !state.inbox.isEmpty
         }
     }
 
-    /// Empties the inbox into `frames`, whose storage is left for the next ones.
+    /// Empties the inbox into `frames`, which must be empty, and whose storage is left for the next ones.
     func takeInbox(into frames: inout [Frame]) {
-        frames.removeAll(keepingCapacity: true)
+        guard hasPosted.load(ordering: .acquiring) else { return }
         state.withLock { state in
-            guard !state.inbox.isEmpty else { return }
-            swap(&state.inbox, &frames)
-            state.inboxBytes = 0
+            hasPosted.store(false, ordering: .relaxed)
+            state.inbox.take(into: &frames)
         }
     }
 
@@ -114,9 +107,13 @@ final class TCPSharedState: Sendable {
     /// What members told of themselves when they connected last.
     var contacts: [MemberID: String] { state.withLock { $0.contacts } }
 
+    /// The same as the applications have set them.
+    var contactTexts: [MemberID: String] { state.withLock { $0.contactTexts } }
+
     /// Keeps what a member tells of itself.
     func note(_ contact: String, of member: MemberID) {
-        state.withLock { $0.contacts[member] = contact }
+        let text: String = Contact(decoding: contact).text
+        state.withLock { ($0.contacts[member], $0.contactTexts[member]) = (contact, text) }
     }
 
     /// The metrics that the loop published, with what never reached the loop.
@@ -128,6 +125,11 @@ final class TCPSharedState: Sendable {
             return metrics
         }
     }
+
+    /// Whether a peer has an open connection to this member.
+    func isConnected(_ peer: MemberID) -> Bool { state.withLock { $0.connected.contains(peer) } }
+
+    func publish(connected: [MemberID]) { state.withLock { $0.connected = connected } }
 
     /// Lets other threads see the loop's metrics.
     func publish(_ metrics: TransportMetrics) { state.withLock { $0.metrics = metrics } }

@@ -227,7 +227,7 @@ public final class TCPTransport: Transport {
 
     /// The contact string that each peer announced when it last connected.
     public var contacts: [MemberID: String] {
-        shared.contacts.mapValues { Contact(decoding: $0).text }
+        shared.contactTexts
     }
 
     /// Lets ``announce(_:)`` append to a contact string that is not empty. Call it before the node runs.
@@ -260,12 +260,7 @@ public final class TCPTransport: Transport {
     }
 
     /// Returns whether a peer has an open connection to this member.
-    ///
-    /// Call this method only on the event loop that you passed to the initializer.
-    public func hasConnection(from member: MemberID) -> Bool {
-        precondition(loop.isCurrent, "connections were inspected outside the loop's thread")
-        return endpoint.isConnected(member)
-    }
+    public func hasConnection(from member: MemberID) -> Bool { shared.isConnected(member) }
 
     /// The transport's counters, as of the end of the last event-loop iteration.
     public var metrics: TransportMetrics { shared.metrics }
@@ -281,7 +276,7 @@ public final class TCPTransport: Transport {
             let targets = PeerTarget.readable(peers, except: member)
             endpoint.connect(to: targets, from: own ?? endpoint.doorkeeper?.address ?? "")
         }
-        if loop.isCurrent { change() } else { loop.perform(change) }
+        performAfterSends(change)
     }
 
     /// Changes the identity that this member announces. The member id must not change.
@@ -289,10 +284,18 @@ public final class TCPTransport: Transport {
     /// All inbound and outbound connections are closed and reopened.
     public func introduce(as introduction: Introduction) {
         let endpoint = endpoint
-        if loop.isCurrent {
-            endpoint.introduce(as: introduction)
-        } else {
-            loop.perform { endpoint.introduce(as: introduction) }
+        performAfterSends { endpoint.introduce(as: introduction) }
+    }
+
+    /// Runs `work` on the event loop, after the frames that have been sent so far.
+    private func performAfterSends(_ work: @escaping @Sendable () -> Void) {
+        if loop.isCurrent { return work() }
+        var earlier: [Frame] = []
+        shared.takeInbox(into: &earlier)
+        loop.perform { [endpoint, earlier] in
+            for frame in earlier { endpoint.send(frame) }
+            endpoint.writeScheduled()
+            work()
         }
     }
 
@@ -325,9 +328,14 @@ public final class TCPTransport: Transport {
     /// When called outside the event loop, this method returns immediately and the sockets close in
     /// the next iteration. A delivery that is in progress still completes.
     public func stop() {
-        guard shared.end() else { return }
+        guard let last = shared.end() else { return }
         let endpoint = endpoint
-        if loop.isCurrent { endpoint.close() } else { loop.perform { endpoint.close() } }
+        let close: @Sendable () -> Void = {
+            for frame in last { endpoint.send(frame) }
+            endpoint.writeScheduled()
+            endpoint.close()
+        }
+        if loop.isCurrent { close() } else { loop.perform(close) }
         if ownsLoop {
             // In this order: the loop runs what it was given before it ends.
             let loop = loop

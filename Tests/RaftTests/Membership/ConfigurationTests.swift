@@ -47,6 +47,16 @@ import Testing
         #expect(last.change == nil && last.begun == nil && last.completed == nil)
     }
 
+    @Test(arguments: 1...5)
+    func `a majority has reached the middle value, whichever voter has which`(count: Int) {
+        let configuration = Configuration(founders: (1...UInt64(count)).map { Self.peer($0) })
+        for digits in 0..<1 << (2 * count) {
+            let values = (0..<count).map { digits >> (2 * $0) & 3 }
+            let reached = configuration.reachedByQuorum { values[Int($0.rawValue) - 1] }
+            #expect(reached == values.sorted()[(count - 1) / 2], "\(values)")
+        }
+    }
+
     @Test func `promoting a voter whose demotion is pending cancels the demotion`() throws {
         let pending = try changed(founders, .demote(id(3)))
         #expect(pending.change?.isJoint == false)

@@ -5,6 +5,16 @@ struct PeerList: Sendable {
     private var peers: [Peer] = []
     /// What ``peers`` was computed from; nil before the first update.
     private var source: (step: ConfigurationHistory.Step, departedCount: Int)?
+    private var mayBeStale: Bool = true
+
+    /// Call it when the log gains or may have lost a configuration.
+    mutating func invalidate() { mayBeStale = true }
+
+    /// False if ``update(to:departedCount:isFollower:)`` would return nil. It costs far less.
+    @inline(__always)
+    func needsUpdate(departedCount: Int) -> Bool {
+        mayBeStale || source?.departedCount != departedCount
+    }
 
     /// Returns the peers if they may have changed since the last call.
     /// - Parameters:
@@ -14,6 +24,7 @@ struct PeerList: Sendable {
     mutating func update(
         to step: ConfigurationHistory.Step, departedCount: Int, isFollower: (MemberID) -> Bool
     ) -> [Peer]? {
+        mayBeStale = false
         if let source, source.departedCount == departedCount, source.step == step { return nil }
         source = (step, departedCount)
         let departed = peers.filter { !step.configuration.contains($0.id) && isFollower($0.id) }

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Tracks which commands of each proposed batch still lack an outcome. It is the part of ``ProposalCallers`` that is not generic.
+struct AwaitedBatches {
+    enum Caller {
+        /// The boxed completion of a batch of commands.
+        case commands(AnyObject)
+        case operation(@Sendable (Result<SessionID, ProposalError>) -> Void)
+    }
+
+    struct Batch {
+        let first: UInt64
+        let count: Int
+        fileprivate var unfinished: Int
+        /// The commands that failed while others of the batch still waited.
+        fileprivate var givenUp: [Range<UInt64>] = []
+        let caller: Caller
+
+        /// The end of the commands from `sequence` on that are all given up, or all awaited.
+        func run(from sequence: UInt64) -> (end: UInt64, isGivenUp: Bool) {
+            var end: UInt64 = first + UInt64(count)
+            for part in givenUp {
+                if part.contains(sequence) { return (part.upperBound, true) }
+                if part.lowerBound > sequence { end = min(end, part.lowerBound) }
+            }
+            return (end, false)
+        }
+    }
+
+    /// In order of sequences; finished batches are dropped from the front.
+    private var batches: Queue<Batch> = Queue()
+
+    var isEmpty: Bool { batches.isEmpty }
+
+    subscript(slot: Int) -> Batch { batches[slot] }
+
+    /// Adds a batch whose commands follow those of the last one.
+    mutating func append(_ sequences: Range<UInt64>, _ caller: Caller) {
+        batches.append(
+            Batch(
+                first: sequences.lowerBound, count: sequences.count, unfinished: sequences.count,
+                caller: caller))
+    }
+
+    /// Records that commands have outcomes. This invalidates all slots.
+    mutating func finish(_ count: Int, in slot: Int) {
+        batches[slot].unfinished -= count
+        while !batches.isEmpty, batches[0].unfinished == 0 { batches.removeFirst(1) }
+    }
+
+    /// Records that commands have failed. This invalidates all slots.
+    mutating func giveUp(_ sequences: Range<UInt64>, in slot: Int) {
+        batches[slot].givenUp.append(sequences)
+        finish(sequences.count, in: slot)
+    }
+
+    /// The unfinished batch that holds a sequence. Outcomes come nearly in order, so that is usually the first.
+    func slot(of sequence: UInt64) -> Int? {
+        var (low, high): (Int, Int) = (0, batches.count)
+        if high == 0 { return nil }
+        if sequence < batches[0].first + UInt64(batches[0].count) {
+            return sequence >= batches[0].first && batches[0].unfinished > 0 ? 0 : nil
+        }
+        while high - low > 1 {
+            let middle: Int = (low + high) / 2
+            if batches[middle].first <= sequence { low = middle } else { high = middle }
+        }
+        let batch: Batch = batches[low]
+        return sequence < batch.first + UInt64(batch.count) && batch.unfinished > 0 ? low : nil
+    }
+}
