@@ -74,6 +74,7 @@ extension GroupNode {
     }
 
     /// Returns a value that `body` computes from the local state.
+    @inline(__always)
     func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value {
         var value: Value?
         withStore { value = body($0) }

@@ -42,6 +42,8 @@ public struct LuaMachine: ~Copyable {
     /// Built while native functions make a string.
     var output = Block<UInt8>()
 
+    /// The storage of the last command, for the next.
+    var spareWords: LuaWords = LuaWords()
     /// The values that exist before any script.
     var world = World()
     var random = Random(seed: 0)
@@ -77,7 +79,7 @@ public struct LuaMachine: ~Copyable {
     }
 
     deinit {
-        for index in 0..<constants.count { unsafe constants[index].base.deallocate() }
+        for index in 0..<constants.count { unsafe heap.arena.free(constants[index].base) }
     }
 
     static var stackSize: Int { 200_000 }
@@ -200,9 +202,9 @@ public struct LuaMachine: ~Copyable {
 /// Why a machine has stopped for its host.
 public enum LuaEvent: Sendable, Equatable {
     /// The script calls a command with arguments; go on with ``LuaMachine/answer(_:)``.
-    case call([[UInt8]])
+    case call(LuaWords)
     /// The script asks whether its user may call a command; the answer is a boolean.
-    case mayCall([[UInt8]])
+    case mayCall(LuaWords)
     /// The script has something for the log; the levels are 0 for debug to 3 for warning.
     case log(level: Int, [UInt8])
     /// The steps of this turn are made.

@@ -8,6 +8,7 @@
     @usableFromInline let source: UnsafeRawBufferPointer
     @usableFromInline let ranges: [RequestParser.Argument]
 
+    @inlinable
     init(source: UnsafeRawBufferPointer, ranges: [RequestParser.Argument]) {
         unsafe self.source = source
         self.ranges = ranges

@@ -17,6 +17,7 @@ extension RequestParser {
     /// - Parameters:
     ///   - bytes: the same bytes that `parse` was given.
     ///   - body: must not keep the arguments.
+    @inlinable @inline(__always)
     public func withArguments<Success, Failure: Error>(
         in bytes: UnsafeRawBufferPointer,
         _ body: (RequestArguments) throws(Failure) -> Success

@@ -75,6 +75,8 @@ public struct RequestParser: Sendable {
     private var remaining = 0
     /// Length of the argument being read, or -1 while it is not known.
     private var bulkLength = -1
+    /// How many arguments the command has.
+    private var announcedCount: Int = 0
     private var failure: RequestError?
 
     /// How many bytes the command that has arrived in part will have at least, as far as it has announced them.
@@ -118,6 +120,11 @@ public struct RequestParser: Sendable {
 
     /// Reads the line `*COUNT`; nil if arguments follow.
     private mutating func parseCount(_ bytes: Span<UInt8>) -> Result? {
+        if let (count, next) = Self.shortNumber(in: bytes, at: 1), count <= limits.maximumArguments
+        {
+            beginArguments(count, at: next)
+            return nil
+        }
         guard let end = lineEnd(in: bytes) else {
             return isLineTooLong(bytes) ? fail(.tooBigMultibulkCount) : .incomplete
         }
@@ -129,15 +136,72 @@ public struct RequestParser: Sendable {
             startOver()
             return .empty(consumed: end + 2)
         }
-        prepareArguments()
-        isInline = false
-        remaining = Int(count)
-        advance(to: end + 2)
+        beginArguments(Int(count), at: end + 2)
         return nil
+    }
+
+    @inline(__always)
+    private mutating func beginArguments(_ count: Int, at offset: Int) {
+        // Commands in a row mostly have as many arguments, and overwriting costs less than emptying the array.
+        if arguments.count != count || count > 16 { prepareArguments() }
+        isInline = false
+        announcedCount = count
+        remaining = count
+        advance(to: offset)
+    }
+
+    @inline(__always)
+    private mutating func add(_ argument: Argument) {
+        let index: Int = announcedCount &- remaining
+        if index < arguments.count {
+            arguments[index] = argument
+        } else {
+            arguments.append(argument)
+        }
+        remaining &-= 1
+    }
+
+    /// A positive number of up to seven digits that ends its line, and the offset of the next line; nil for anything else.
+    @inline(__always)
+    private static func shortNumber(in bytes: Span<UInt8>, at start: Int) -> (
+        value: Int, next: Int
+    )? {
+        var (value, index): (Int, Int) = (0, start)
+        let end: Int = min(bytes.count &- 1, start &+ 8)
+        while index < end {
+            let digit: UInt8 = bytes[index] &- ASCII.zero
+            guard digit <= 9 else {
+                let endsLine: Bool =
+                    bytes[index] == ASCII.carriageReturn && bytes[index &+ 1] == ASCII.lineFeed
+                return endsLine && value > 0 ? (value, index &+ 2) : nil
+            }
+            value = value &* 10 &+ Int(digit)
+            if value == 0 { return nil }
+            index &+= 1
+        }
+        return nil
+    }
+
+    /// Takes the arguments that have arrived whole and are valid, which nearly all are.
+    @inline(__always)
+    private mutating func takeWholeArguments(_ bytes: Span<UInt8>) {
+        let limit: Int = min(bytes.count, limits.maximumRequestBytes)
+        while remaining > 0, cursor < limit, bytes[cursor] == ASCII.dollar,
+            let (length, start) = Self.shortNumber(in: bytes, at: cursor &+ 1),
+            length <= limits.maximumBulkBytes
+        {
+            let end: Int = start &+ length
+            guard end &+ 2 <= limit, bytes[end] == ASCII.carriageReturn,
+                bytes[end &+ 1] == ASCII.lineFeed
+            else { return }
+            add(Argument(offset: start, length: length))
+            advance(to: end &+ 2)
+        }
     }
 
     /// Reads arguments until none remains or the bytes end.
     private mutating func parseArguments(_ bytes: Span<UInt8>) -> Result {
+        if bulkLength < 0 { takeWholeArguments(bytes) }
         while remaining > 0 {
             if bulkLength < 0 {
                 guard let end = lineEnd(in: bytes) else {
@@ -162,9 +226,8 @@ public struct RequestParser: Sendable {
             guard bytes[end] == ASCII.carriageReturn, bytes[end + 1] == ASCII.lineFeed else {
                 return fail(.unterminatedBulk)
             }
-            arguments.append(Argument(offset: cursor, length: bulkLength))
+            add(Argument(offset: cursor, length: bulkLength))
             bulkLength = -1
-            remaining -= 1
             advance(to: end + 2)
         }
         let consumed = cursor

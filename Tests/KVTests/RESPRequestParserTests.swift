@@ -54,6 +54,14 @@ struct ParsedRequests: Equatable {
         #expect(parsed == ParsedRequests(commands: [["SET", "", "\r\n*1"]]))
     }
 
+    @Test(arguments: [1, 9, Int.max])
+    func `commands with as many arguments keep none of the previous ones`(pieceSize: Int) {
+        let text =
+            "*2\r\n$1\r\na\r\n$2\r\nbb\r\n*2\r\n$0\r\n\r\n$1\r\nc\r\nd e\r\n*2\r\n$1\r\nf\r\n$0\r\n\r\n"
+        let expected = [["a", "bb"], ["", "c"], ["d", "e"], ["f", ""]]
+        #expect(ParsedRequests(text, pieceSize: pieceSize) == ParsedRequests(commands: expected))
+    }
+
     @Test func `pipelined commands come out one by one, in order`() {
         let parsed = ParsedRequests("*1\r\n$4\r\nPING\r\nGET a\r\n*2\r\n$3\r\nGET\r\n$1\r\nb\r\n")
         #expect(parsed == ParsedRequests(commands: [["PING"], ["GET", "a"], ["GET", "b"]]))

@@ -14,6 +14,14 @@ import Testing
         #expect(script.reply == .integer(3))
     }
 
+    @Test func `a command has none of the words of the one before it`() {
+        let script = ScriptRun(
+            "redis.call('SET', 'key', '', 'long value') redis.call('GET', 'k') redis.call('GET', ('x'):rep(20000)) redis.call('PING')"
+        )
+        let long = "GET " + String(repeating: "x", count: 20_000)
+        #expect(script.commands == ["SET key  long value", "GET k", long, "PING"])
+    }
+
     @Test(arguments: [
         (LuaReply.integer(5), "type(r) == 'number' and r == 5"), (.null, "r == false"),
         (.bulk([97]), "r == 'a'"), (.status([79, 75]), "r.ok == 'OK'"),

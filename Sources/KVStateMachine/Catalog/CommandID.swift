@@ -29,6 +29,11 @@ package import Raft
     }()
 
     private static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
+    /// Most of the same, to be found without a `String`.
+    private static let shortNamed: [CommandName: CommandID] = Dictionary(
+        uniqueKeysWithValues: all.filter {
+            $0.spec.name.utf8CodeUnitCount < CommandName.maximumLength
+        }.map { (CommandName($0.spec.name), $0) })
 
     private static let numbered: [CommandID?] = {
         let highest = CommandSpec.all.reduce(0) { max($0, $1.number) }
@@ -53,7 +58,18 @@ package import Raft
 
     /// The command of that name, in any case; nil if there is none.
     package init?(named name: [UInt8]) {
-        guard let found = Self.named[String(decoding: name, as: UTF8.self).lowercased()] else {
+        guard let found = unsafe name.withUnsafeBytes({ unsafe CommandID(named: $0) }) else {
+            return nil
+        }
+        self = found
+    }
+
+    init?(named name: UnsafeRawBufferPointer) {
+        let short: CommandID? = unsafe CommandName(name).flatMap { Self.shortNamed[$0] }
+        guard
+            let found = unsafe short
+                ?? Self.named[String(decoding: name, as: UTF8.self).lowercased()]
+        else {
             return nil
         }
         self = found

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Raft
+internal import SwiftRaftLua
 
 /// A command for a ``KVStore``: its number and its arguments, as a client sent them.
 ///
@@ -59,6 +60,19 @@ public struct KVCommand: Sendable {
         var writer = ByteWriter()
         _ = try Self.encode(
             command, Array(words.dropFirst()), at: 0, version: version, to: &writer)
+        reader = ByteReader(writer.bytes)
+    }
+
+    /// Makes a command of the store from the words of a script's call, as many as it may have.
+    init(_ command: CommandID, _ words: LuaWords, version: MachineVersion) throws(KVError) {
+        let extent: Int = words.byteCount + CommandCall.lengthBytes * words.count
+        var writer: ByteWriter = ByteWriter(capacity: Self.numberBytes + extent)
+        _ = try unsafe words.withUnsafeWords {
+            (word: (Int) -> UnsafeRawBufferPointer) throws(KVError) in
+            try unsafe Self.encode(
+                command, count: words.count, extent: extent, at: 0, version: version, to: &writer,
+                argument: word)
+        }
         reader = ByteReader(writer.bytes)
     }
 

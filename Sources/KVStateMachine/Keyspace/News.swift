@@ -59,8 +59,8 @@ package final class News {
     }
 
     /// Call this when a script calls a command that reads.
-    func noteScriptRead(_ command: CommandID, _ words: [[UInt8]]) {
-        if unsafe isTracing { trace.addScriptRead(command, words) }
+    func noteScriptRead(_ command: CommandID, _ words: @autoclosure () -> [[UInt8]]) {
+        if unsafe isTracing { trace.addScriptRead(command, words()) }
     }
 
     /// Takes the trace of the entry that was applied last.

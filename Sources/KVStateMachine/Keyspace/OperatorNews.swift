@@ -36,9 +36,10 @@ package final class OperatorNews {
         }
     }
 
-    func note(scriptCall words: [[UInt8]], in database: UInt8) {
+    func note(scriptCall words: @autoclosure () -> [[UInt8]], in database: UInt8) {
         guard recordsScriptCalls, items?.scriptBytes ?? 0 < Self.maximumScriptBytes else { return }
         if items == nil { items = Items() }
+        let words: [[UInt8]] = words()
         items?.scriptBytes += words.reduce(0) { $0 + $1.count + 40 }
         items?.scriptCalls.append((database, words))
     }

@@ -215,7 +215,7 @@ struct ScriptRun: StoreWork {
     }
 
     /// What `redis.acl_check_cmd` answers.
-    private func permission(for words: [[UInt8]], in store: borrowing KVStore) -> LuaReply {
+    private func permission(for words: LuaWords, in store: borrowing KVStore) -> LuaReply {
         guard store.semantics.has(.functions) else { return .boolean(true) }
         charge(for: words)
         let invalid: String = "Invalid command passed to"
@@ -229,45 +229,44 @@ struct ScriptRun: StoreWork {
             return error(
                 store.semantics.has(.redis8Scripting) ? "Wrong number of args for" : invalid)
         }
-        return .boolean(caller?.refusal(of: command, words, store.semantics) == nil)
+        return .boolean(caller?.refusal(of: command, Array(words), store.semantics) == nil)
     }
 
-    private func charge(for words: [[UInt8]]) {
-        let bytes = words.reduce(0) { $0 + $1.count }
-        machine.lua.charge(Self.stepsOfCommand + bytes / 16 * Self.stepsOfElement)
+    private func charge(for words: LuaWords) {
+        machine.lua.charge(Self.stepsOfCommand + words.byteCount / 16 * Self.stepsOfElement)
     }
 
     /// Carries out a command that the script has called.
     /// - Returns: Its reply; nil if it has only begun.
     /// - Throws: If it may not be called so, in the words of Redis' `scriptCall`.
     private mutating func call(
-        _ words: [[UInt8]], on store: inout KVStore
+        _ words: LuaWords, on store: inout KVStore
     ) throws(KVError) -> KVReply? {
         callCount &+= 1
         charge(for: words)
-        guard var command = CommandID(named: words[0]), store.scripting.knows(command) else {
+        let named: CommandID? = unsafe words.withUnsafeWords { unsafe CommandID(named: $0(0)) }
+        guard var command = named, store.scripting.knows(command) else {
             throw KVError("ERR Unknown Redis command called from script")
         }
         guard store.scripting.accepts(command, wordCount: words.count) else {
             throw KVError("ERR Wrong number of args calling Redis command from script")
         }
         guard !command.spec.flags.contains(.noscript) else { throw .notInScript }
-        if let refusal = caller?.refusal(of: command, words, store.semantics),
-            let caller
-        {
+        if let caller, let refusal = caller.refusal(of: command, Array(words), store.semantics) {
             store.news.note(refusal, of: caller)
             throw KVError(inScript: refusal)
         }
         if store.semantics.has(.redis8Commands),
-            let stored = try RadiusStore.rewritten(command, words)
+            RadiusStore.applies(to: command),
+            let stored = try RadiusStore.rewritten(command, Array(words))
         {
-            return try call(stored, on: &store)
+            return try call(LuaWords(stored), on: &store)
         }
-        store.news.operations.note(scriptCall: words, in: database)
+        store.news.operations.note(scriptCall: Array(words), in: database)
         switch command.spec.action {
-        case .gateway(let own): return try answer(own, words, at: store.now)
+        case .gateway(let own): return try answer(own, Array(words), at: store.now)
         case .transaction: throw .notInScript
-        case .read: store.news.noteScriptRead(command, words)
+        case .read: store.news.noteScriptRead(command, Array(words))
         case .write, .longWrite, .storeWrite, .longStoreWrite:
             guard rights.mayWrite else {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")

@@ -101,6 +101,7 @@ enum ScriptCommands: CommandFamily {
             let text = call.next()
             let keyCount = try call.keyCount()
             var words: [[UInt8]] = []
+            words.reserveCapacity(call.count)
             while !call.isEmpty { words.append(call.next().bytes) }
             let caller = try caller(of: call.command, &words, among: store.users)
             guard keyCount <= words.count else { throw .syntax }

@@ -166,11 +166,20 @@ extension LuaMachine {
         try write(value.double, precision: jsonOptions.precision)
     }
 
+    @inline(__always)
+    private static func needsNoEscape(_ byte: UInt8) -> Bool {
+        byte >= 32 && byte != 127 && byte != UInt8(ascii: "\"") && byte != ASCII.backslash
+            && byte != UInt8(ascii: "/")
+    }
+
     private mutating func encodeString(_ text: ByteView) throws(Fault) {
         try reserveOutput(text.count * 6 + 2)
         try prepay(text.count / 4)
         output.append(UInt8(ascii: "\""))
-        for index in 0..<text.count {
+        var plain: Int = 0
+        while plain < text.count, Self.needsNoEscape(text[plain]) { plain += 1 }
+        output.append(text[0..<plain])
+        for index in plain..<text.count {
             let byte = text[index]
             switch byte {
             case UInt8(ascii: "\""), ASCII.backslash, UInt8(ascii: "/"):

@@ -171,11 +171,12 @@ extension LuaMachine {
         coroutineFrame = nil
         jsonOptions = JSONOptions()
         while constants.count > world.functionCount {
-            unsafe constants.removeLast().base.deallocate()
+            unsafe heap.arena.free(constants.removeLast().base)
         }
         functions.truncate(to: world.functionCount)
         programs.removeLast(programs.count - world.programCount)
-        output = Block()
+        output.truncate(to: 0)
+        output.shrink(to: 1024)
         forgetArguments()
         heap.reset()
     }

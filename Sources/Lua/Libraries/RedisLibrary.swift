@@ -109,31 +109,40 @@ extension LuaMachine {
     }
 
     /// A command and its arguments; nothing if there is none, or if they are neither text nor numbers.
-    private mutating func command(_ call: Call) throws(Fault) -> [[UInt8]]? {
+    private mutating func command(_ call: Call) throws(Fault) -> LuaWords? {
         guard call.count > 0 else { return nil }
-        var command: [[UInt8]] = []
-        command.reserveCapacity(call.count)
+        var command: LuaWords = exchange(&spareWords, with: LuaWords())
+        command.removeAll()
         var bytes = 0
         for index in 1...call.count {
             let value = argument(call, index)
+            let start: Int = command.byteCount
             if value.isString {
-                command.append(heap.bytes(of: value).array)
+                command.append(heap.bytes(of: value))
             } else if hasRedis8Libraries, let number = value.number, number.isFinite {
                 try surcharge(value.integer == nil ? 150 : 20)
-                command.append(Array(DoubleText.text(of: number == 0 ? 0 : number).utf8))
+                if abs(number) <= 0x1p53, let whole = Int64(exactly: number) {
+                    command.append(whole)
+                } else {
+                    unsafe Array(DoubleText.text(of: number).utf8).withUnsafeBytes {
+                        unsafe command.append($0)
+                    }
+                }
             } else if value.isNumber {
                 discardOutput()
                 try write(value.double, precision: 17)
-                command.append(output.view.array)
+                command.append(output.view)
             } else {
                 return nil
             }
-            bytes += command[index - 1].count + 16
+            let length: Int = command.byteCount - start
+            bytes += length + 16
             // Charged here too, because a later argument may be refused.
-            try surcharge(10 + command[index - 1].count / 16)
+            try surcharge(10 + length / 16)
             // The same long string may be there many times.
             if bytes > limits.memory { throw .outOfMemory }
         }
+        if command.isSmall { spareWords = command }
         stepsLeft -= bytes / 16
         return command
     }

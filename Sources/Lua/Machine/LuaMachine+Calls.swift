@@ -263,8 +263,7 @@ extension LuaMachine {
         _ function: Int, count: Int
     ) throws(Fault) -> Value {
         try heap.charge(Heap.bytes(ofCells: count))
-        let cells = UnsafeMutablePointer<Value>.allocate(capacity: max(count, 1))
-        unsafe cells.initialize(repeating: .nil, count: count)
+        let cells: UnsafeMutablePointer<Value> = unsafe heap.arena.allocate(values: count)
         return unsafe .closure(
             heap.closures.insert(
                 Heap.Closure(function: function, cells: cells, count: count)))
@@ -277,13 +276,13 @@ extension LuaMachine {
         try heap.charge(program.bytes)
         let first = functions.count
         for index in program.functions.indices {
-            let count = program.functions[index].constants.count
+            let literals: [FunctionCode.Constant] = program.functions[index].constants
+            let count: Int = literals.count
             stepsLeft -= 20 + 4 * count
-            let values = UnsafeMutablePointer<Value>.allocate(capacity: max(count, 1))
-            unsafe values.initialize(repeating: .nil, count: count)
+            let values: UnsafeMutablePointer<Value> = unsafe heap.arena.allocate(values: count)
             constants.append(unsafe ConstantRange(base: values, count: count))
             for place in 0..<count {
-                unsafe values[place] = try value(of: program.functions[index].constants[place])
+                unsafe values[place] = try value(of: literals[place])
             }
             functions.append(
                 unsafe LoadedFunction(

@@ -35,6 +35,13 @@
             return unsafe UInt64(
                 littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
         }
+        if count >= 8, offset < count {
+            WorkMeter.note(bytes: count - offset)
+            let last: UInt64 = unsafe base.loadUnaligned(
+                fromByteOffset: count &- 8, as: UInt64.self)
+            return UInt64(littleEndian: last)
+                &>> UInt64(truncatingIfNeeded: 8 &* (offset &+ 8 &- count))
+        }
         var word: UInt64 = 0
         var index = count - 1
         while index >= offset {

@@ -23,9 +23,10 @@ extension Heap {
         budget.surchargeUnchecked(
             (texts.count + tables.count + closures.count + coroutines.count + cells.count) / 2)
         var freed = 0
+        let arena: Arena = arena
         texts.sweep { text in
             freed += text.count + Self.textOverhead
-            Self.free(text)
+            unsafe arena.free(text.base)
         }
         tables.sweep { table in
             freed += table.bytes + MemoryLayout<Table>.stride
@@ -33,7 +34,7 @@ extension Heap {
         }
         closures.sweep { closure in
             freed += Self.bytes(ofCells: closure.count)
-            Self.free(closure)
+            unsafe arena.free(closure.cells)
         }
         coroutines.sweep { coroutine in
             freed += coroutine.bytes

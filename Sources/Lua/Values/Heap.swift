@@ -38,6 +38,7 @@ struct Heap: ~Copyable {
     var cells = Store<Value>()
     var coroutines = Store<Coroutine>()
     var chains = Block<UInt32>(repeating: 0, count: 256)
+    var arena: Arena = Arena()
     /// Reached, but not yet looked into, during a collection.
     var reached = Block<Value>()
     private var converted = Block<UInt8>()
@@ -62,12 +63,17 @@ struct Heap: ~Copyable {
     }
 
     deinit {
-        for index in 0..<texts.count where texts.isUsed(index) { Self.free(texts[index]) }
+        for index in 0..<texts.count where texts.isUsed(index) {
+            unsafe arena.free(texts[index].base)
+        }
         for index in 0..<tables.count where tables.isUsed(index) { tables[index].free() }
-        for index in 0..<closures.count where closures.isUsed(index) { Self.free(closures[index]) }
+        for index in 0..<closures.count where closures.isUsed(index) {
+            unsafe arena.free(closures[index].cells)
+        }
         for index in 0..<coroutines.count where coroutines.isUsed(index) {
             Self.free(coroutines[index])
         }
+        arena.deallocate()
     }
 
     /// Keeps all that is there for ever, and lets scripts have so many bytes more.
@@ -77,6 +83,7 @@ struct Heap: ~Copyable {
         closures.pin()
         cells.pin()
         coroutines.pin()
+        arena.pin()
         pinnedBytes = bytes
         takings = 0
         self.limit = bytes + min(limit, 1 << 40)
@@ -94,21 +101,21 @@ struct Heap: ~Copyable {
                 chains[home] = texts[Int(chains[home]) - 1].next
             }
         }
-        texts.reset { Self.free($0) }
+        texts.reset { [arena] in unsafe arena.free($0.base) }
         tables.reset { $0.free() }
-        closures.reset { Self.free($0) }
+        closures.reset { [arena] in unsafe arena.free($0.cells) }
         cells.reset { _ in }
         coroutines.reset { Self.free($0) }
         if chains.count > 4096 { rebuildChains(1024) }
-        converted = Block()
+        arena.reset()
+        converted.truncate(to: 0)
+        converted.shrink(to: 1024)
         bytes = pinnedBytes
         // What is charged for a script must not depend on those that this machine has run before.
         takings = 0
         threshold = Self.firstThreshold
     }
 
-    static func free(_ text: Text) { unsafe text.base.deallocate() }
-    static func free(_ closure: Closure) { unsafe closure.cells.deallocate() }
     static func free(_ coroutine: Coroutine) {
         unsafe coroutine.values.deallocate()
         unsafe coroutine.frames.deallocate()
@@ -152,9 +159,11 @@ struct Heap: ~Copyable {
     }
 
     mutating func string(_ array: [UInt8]) throws(Fault) -> Value {
-        converted.truncate(to: 0)
-        converted.append(array)
-        return try string(converted.view)
+        try unsafe array.span.bytes.withUnsafeBytes {
+            (buffer: UnsafeRawBufferPointer) throws(Fault) in
+            guard let base = buffer.baseAddress else { return try string("") }
+            return try string(unsafe ByteView(base, count: buffer.count))
+        }
     }
 
     /// The string with these bytes, which are copied if it is new.
@@ -165,7 +174,7 @@ struct Heap: ~Copyable {
 
     /// The same for a caller that has charged at least one step for 16 bytes.
     mutating func prepaidString(_ bytes: ByteView) throws(Fault) -> Value {
-        let hash = hash(bytes)
+        let hash: UInt32 = Self.hash(bytes, seed: seed)
         var link = chains[Int(hash) & (chains.count - 1)]
         while link != 0 {
             let text = texts[Int(link) - 1]
@@ -175,7 +184,7 @@ struct Heap: ~Copyable {
             link = text.next
         }
         try charge(bytes.count + Self.textOverhead)
-        let base = UnsafeMutableRawPointer.allocate(byteCount: max(bytes.count, 1), alignment: 1)
+        let base = unsafe arena.allocate(byteCount: bytes.count)
         unsafe base.copyMemory(from: bytes.base, byteCount: bytes.count)
         let index = texts.insert(unsafe Text(base: base, count: bytes.count, hash: hash, next: 0))
         if texts.count > chains.count { rebuildChains(chains.count * 4) } else { chain(index) }
@@ -184,6 +193,7 @@ struct Heap: ~Copyable {
 
     static var textOverhead: Int { 40 }
 
+    @inline(__always)
     private mutating func chain(_ index: Int) {
         let home = Int(texts[index].hash) & (chains.count - 1)
         texts[index].next = chains[home]
@@ -196,7 +206,8 @@ struct Heap: ~Copyable {
     }
 
     /// Keyed, so that nobody can make strings that all have one.
-    private func hash(_ bytes: ByteView) -> UInt32 {
+    @inline(__always)
+    private static func hash(_ bytes: ByteView, seed: UInt64) -> UInt32 {
         var state = seed ^ UInt64(bytes.count)
         var offset = 0
         while offset < bytes.count {
@@ -249,5 +260,4 @@ struct Heap: ~Copyable {
         let after = tables[table.index].bytes
         if after != before { try charge(taken: after - before) }
     }
-
 }

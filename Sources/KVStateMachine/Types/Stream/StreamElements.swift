@@ -22,15 +22,26 @@ enum StreamElement: UInt8 {
     /// The name of such an element.
     func name(_ numbers: UInt64..., id: EntryID? = nil, text: ByteView = .empty) -> [UInt8] {
         var writer = ByteWriter(capacity: 17 + 8 * numbers.count + text.count)
-        writer.write(rawValue)
-        for number in numbers { writer.write(number.bigEndian) }
-        if let id {
-            writer.write(id.milliseconds.bigEndian)
-            writer.write(id.sequence.bigEndian)
+        unsafe writer.write(upTo: 17 + 8 * numbers.count) { free in
+            var end: Int = 1
+            func write(_ number: UInt64) {
+                unsafe free.storeBytes(of: number.bigEndian, toByteOffset: end, as: UInt64.self)
+                end += 8
+            }
+            unsafe free[0] = rawValue
+            for number in numbers { write(number) }
+            if let id {
+                write(id.milliseconds)
+                write(id.sequence)
+            }
+            return end
         }
-        unsafe writer.write(raw: text.buffer)
+        if text.count > 0 { unsafe writer.write(raw: text.buffer) }
         return writer.bytes
     }
+
+    /// The name of the element that holds the ``StreamHead``.
+    fileprivate static let headName: [UInt8] = StreamElement.stream.name()
 }
 
 /// What is known of a stream besides its entries.
@@ -174,7 +185,7 @@ extension Elements {
     }
 
     var stream: StreamHead {
-        guard let value = find(StreamElement.stream.name())?.value else { return StreamHead() }
+        guard let value = find(StreamElement.headName)?.value else { return StreamHead() }
         return StreamHead(
             last: value.id(0), lastDeleted: value.id(2), added: value.signed(4),
             numbers: value.number(5))
@@ -246,9 +257,12 @@ extension Elements {
 extension PackedTree {
     /// Gives an element of a stream a value of numbers.
     func put(_ name: [UInt8], _ numbers: UInt64...) {
-        var writer = ByteWriter(capacity: 8 * numbers.count)
-        for number in numbers { writer.write(number) }
-        put(name, writer.bytes)
+        unsafe withUnsafeTemporaryAllocation(of: UInt64.self, capacity: numbers.count) { value in
+            for index in numbers.indices { unsafe value[index] = numbers[index].littleEndian }
+            unsafe name.withUnsafeBytes { name in
+                unsafe _ = put(ByteView(name), ByteView(UnsafeRawBufferPointer(value)))
+            }
+        }
     }
 
     func put(_ name: [UInt8], _ value: [UInt8]) {
@@ -263,15 +277,15 @@ extension PackedTree {
 
     func setStream(_ head: StreamHead) {
         put(
-            StreamElement.stream.name(), head.last.milliseconds, head.last.sequence,
+            StreamElement.headName, head.last.milliseconds, head.last.sequence,
             head.lastDeleted.milliseconds, head.lastDeleted.sequence,
             UInt64(bitPattern: head.added), head.numbers)
     }
 
     /// Adds an entry behind all others.
     /// - Parameter words: Its fields and their values, each behind its length.
-    func append(_ id: EntryID, _ words: [UInt8]) {
-        var head = elements.stream
+    func append(_ id: EntryID, _ words: [UInt8], after head: StreamHead? = nil) {
+        var head: StreamHead = head ?? elements.stream
         head.last = id
         head.added = head.added.oneMore
         setStream(head)

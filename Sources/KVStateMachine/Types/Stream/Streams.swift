@@ -132,8 +132,9 @@ struct StreamAddition {
     fileprivate let token: ProducerToken?
     fileprivate let now: Int64
 
-    func add(to tree: PackedTree) {
-        tree.append(id, words)
+    /// - Parameter head: The current head of the stream, if the caller has just read it.
+    func add(to tree: PackedTree, after head: StreamHead? = nil) {
+        tree.append(id, words, after: head)
         token?.add(for: id, to: tree, at: now)
     }
 }
@@ -159,13 +160,14 @@ extension StreamCommands {
                 tree.setIdempotency(settings)
                 return .bytes(known.text)
             }
-            let id = try wanted.id(after: tree.elements.stream.last, at: call.now)
+            let head: StreamHead = tree.elements.stream
+            let id = try wanted.id(after: head.last, at: call.now)
             let addition = StreamAddition(id: id, words: call.words(), token: token, now: call.now)
             if let trimming = options.trimming, let policy = options.groupPolicy {
                 work = TrimmingByReference(key.bytes, trimming, policy, after: addition)
                 return .null
             }
-            addition.add(to: tree)
+            addition.add(to: tree, after: head)
             if let trimming = options.trimming { _ = tree.trim(trimming) }
             return .bytes(id.text)
         }

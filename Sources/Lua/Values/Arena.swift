@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Allocates the small strings, closures and constants of a script from one buffer, which is reused by the next script.
+///
+/// Freed space is not reused within a script. When the buffer is full, allocations come from `malloc`.
+@safe struct Arena {
+    private let base: UnsafeMutableRawPointer
+    private var used: Int = 0
+    private var pinned: Int = 0
+
+    private static var capacity: Int { 64 << 10 }
+    private static var largestAllocation: Int { 2 << 10 }
+
+    init() { unsafe base = .allocate(byteCount: Self.capacity, alignment: 16) }
+
+    /// Frees the buffer. Call it once, after the last use of any copy.
+    func deallocate() { unsafe base.deallocate() }
+
+    /// Returns memory that is aligned for a ``Value``.
+    @inline(__always)
+    mutating func allocate(byteCount: Int) -> UnsafeMutableRawPointer {
+        guard byteCount <= Self.largestAllocation, used < Self.capacity - Self.largestAllocation
+        else {
+            return .allocate(byteCount: max(byteCount, 1), alignment: 8)
+        }
+        defer { used &+= (byteCount &+ 7) & ~7 }
+        return unsafe base + used
+    }
+
+    /// Returns so many values that are nil.
+    @inline(__always)
+    mutating func allocate(values count: Int) -> UnsafeMutablePointer<Value> {
+        unsafe allocate(byteCount: count * MemoryLayout<Value>.stride).initializeMemory(
+            as: Value.self, repeating: .nil, count: count)
+    }
+
+    @inline(__always)
+    func free(_ memory: UnsafeMutableRawPointer) {
+        let offset: UInt = unsafe UInt(bitPattern: memory) &- UInt(bitPattern: base)
+        if offset >= UInt(Self.capacity) { unsafe memory.deallocate() }
+    }
+
+    /// Keeps what has been allocated so far through every ``reset()``.
+    mutating func pin() { pinned = used }
+
+    mutating func reset() { used = pinned }
+}

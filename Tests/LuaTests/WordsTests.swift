@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import SwiftRaftLua
+
+@Suite struct `The words of a command` {
+    @Test(arguments: [0, 7, -1, 10, 99, 100, -1000, 1 << 53, Int64.max, Int64.min])
+    func `have whole numbers in decimal`(number: Int64) {
+        var words = LuaWords([[1], []])
+        words.append(number)
+        #expect(Array(words) == [[1], [], Array(String(number).utf8)])
+    }
+}
