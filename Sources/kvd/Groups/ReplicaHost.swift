@@ -96,10 +96,8 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
         (settings.folder, settings.repairServices) = (directories.folder.root, self)
         if restored.exist { settings.restoreServices = self }
         gateway.allowSharding(self, settings)
-        nonisolated(unsafe) let gateway: Gateway = gateway
-        host.setPacketHandler { [loop] sender, packet in
-            gateway.receive(packet: packet, from: sender, now: MonotonicTime(nanoseconds: loop.now))
-        }
+        let packets: PacketInbox = PacketInbox(for: gateway, on: loop)
+        host.setPacketHandler { packets.add($1, from: $0) }
     }
 
     /// Stops all replicas, and calls back when they have closed their logs.

@@ -11,6 +11,9 @@ final class ClientThreads {
     /// nil without I/O threads.
     let queues: ThreadQueues?
 
+    /// The loop for the connections to other members. With enough I/O threads, it has a thread of its own.
+    let peerLoop: EventLoop
+
     private let applyLoop: EventLoop
     private let loops: [EventLoop]
     private var clients: [ClientLoop] = []
@@ -20,16 +23,19 @@ final class ClientThreads {
 
     /// The most threads that `auto` starts. More would only wait for the apply thread.
     private static let automaticLimit = 6
+    /// With fewer I/O threads, cores are too scarce for the peer thread to make up for its wake-ups.
+    private static let leastForPeerThread: Int = 2
 
     /// The number of I/O threads for `--io-threads auto`.
     ///
-    /// Two cores are left for the apply thread and the log. With no more than those, one thread is faster.
+    /// Two cores are left for the apply thread, the peer thread and the log. With no more than those, one thread is faster.
     static func automaticCount(cores: Int) -> Int { min(max(0, cores - 2), automaticLimit) }
 
     init(count: Int, applyLoop: EventLoop) throws(SystemError) {
         var ioLoops: [EventLoop] = []
         for number in 0..<count { ioLoops.append(try EventLoop(name: "kvd-io-\(number + 1)")) }
         self.applyLoop = applyLoop
+        peerLoop = count >= Self.leastForPeerThread ? try EventLoop(name: "kvd-peers") : applyLoop
         loops = ioLoops.isEmpty ? [applyLoop] : ioLoops
         queues = ioLoops.isEmpty ? nil : ThreadQueues(applyLoop: applyLoop, ioLoops: ioLoops)
     }
@@ -53,7 +59,7 @@ final class ClientThreads {
 
     /// Starts the I/O threads.
     func start() {
-        for loop in loops where loop !== applyLoop { loop.start() }
+        for loop in loops + [peerLoop] where loop !== applyLoop { loop.start() }
     }
 
     func accept(_ socket: Socket, from address: SocketAddress, as kind: FrontEnd.Kind) {

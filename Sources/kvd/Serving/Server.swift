@@ -7,7 +7,7 @@ import Raft
 import RaftTransport
 import SwiftRaftPlatform
 
-/// One member as a process: the loop with everything on it, from start to exit.
+/// One member as a process: its event loops and everything on them, from start to exit.
 final class Server: @unchecked Sendable {
     private var options: ServerOptions
     private var gatewayOptions = GatewayOptions()
@@ -125,7 +125,7 @@ final class Server: @unchecked Sendable {
         MigrationNotice.log(for: id, in: options.dataDirectory)
         let contact = addresses.contact + (ports.sentinel?.contact ?? "")
         transport = TCPTransport(
-            loop: loop, listen: options.peerAddress, at: options.advertisedPeerAddress,
+            loop: threads.peerLoop, listen: options.peerAddress, at: options.advertisedPeerAddress,
             secret: options.clusterSecret, tls: credentials, contact: contact)
         transport.allowStartInContact()
     }
@@ -203,7 +203,8 @@ final class Server: @unchecked Sendable {
                 end(error)
             }
             log.write(.info, "stopped")
-            Process.exit(KVD.ExitCode.success.rawValue)
+            // The peer thread may not have written the last frames yet.
+            threads.peerLoop.perform { Process.exit(KVD.ExitCode.success.rawValue) }
         }
         threads.start()
         // The main thread keeps the name of the process.

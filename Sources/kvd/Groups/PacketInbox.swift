@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVServer
+import Raft
+import SwiftRaftPlatform
+import Synchronization
+
+/// Carries the packets of other nodes from the transport's thread to the gateway.
+final class PacketInbox: @unchecked Sendable {
+    private let gateway: Gateway
+    private let loop: EventLoop
+    private let waitingBytes: Atomic<Int> = Atomic(0)
+
+    /// While this many bytes wait, further packets are dropped, as a full queue of the transport would drop them.
+    private static let limit: Int = 128 << 20
+
+    /// - Parameter loop: The loop that the gateway is confined to.
+    init(for gateway: Gateway, on loop: EventLoop) {
+        self.gateway = gateway
+        self.loop = loop
+    }
+
+    /// Any thread may call it.
+    func add(_ packet: [UInt8], from sender: MemberID) {
+        if loop.isCurrent { return deliver(packet, from: sender) }
+        guard waitingBytes.load(ordering: .relaxed) < Self.limit else { return }
+        // The constant stands for the closure and the array's header.
+        let byteCount: Int = packet.count + 128
+        waitingBytes.add(byteCount, ordering: .relaxed)
+        loop.perform { [self] in
+            waitingBytes.subtract(byteCount, ordering: .relaxed)
+            deliver(packet, from: sender)
+        }
+    }
+
+    private func deliver(_ packet: [UInt8], from sender: MemberID) {
+        gateway.receive(packet: packet, from: sender, now: MonotonicTime(nanoseconds: loop.now))
+    }
+}
