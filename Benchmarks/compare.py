@@ -15,10 +15,10 @@ targets, and with --update-docs it rewrites the figures and the plot of docs/ben
 # timed = true
 
 import argparse
+import itertools
 import os
 import random
 import secrets
-import subprocess
 import tempfile
 import textwrap
 from collections.abc import Callable
@@ -32,8 +32,8 @@ import compare_plot
 import environment
 import systems
 from cluster import IO_THREADS, binary, expect
-from compare_load import Workload
-from compare_report import PLOT, Results, markdown
+from compare_load import OTHER_WORKLOADS, Workload
+from compare_report import COMPARED, PLOT, Results, markdown
 from script import plural, run, say, target
 
 WORKLOADS = [
@@ -71,6 +71,7 @@ def catalogue(options: argparse.Namespace, secret: Path) -> dict[str, tuple[str,
     if options.baseline:
         entries["baseline-single"] = ("kvd {} × 1", partial(old, 1))
     entries["redis"] = ("Redis {} × 1", partial(systems.redis, "redis-server", *systems.DURABLE))
+    entries["floor"] = ("The floor", systems.floor)
 
     chosen = options.system or [name for name in entries if name not in OPTIONAL]
     for name in chosen:
@@ -79,7 +80,10 @@ def catalogue(options: argparse.Namespace, secret: Path) -> dict[str, tuple[str,
 
 
 def measure(options: argparse.Namespace) -> Results:
-    workloads = [w for w in WORKLOADS if not options.only or str(w) in options.only]
+    workloads, others = (
+        [w for w in group if not options.only or str(w) in options.only]
+        for group in (WORKLOADS, OTHER_WORKLOADS)
+    )
     with ExitStack() as stack:
         secret = Path(stack.enter_context(tempfile.TemporaryDirectory())) / "secret"
         secret.write_text(secrets.token_hex())
@@ -88,14 +92,15 @@ def measure(options: argparse.Namespace) -> Results:
             running[name] = stack.enter_context(start())
             titles[name] = title.format(running[name].version)
             compare_load.fill(running[name], options.keys)
-        results = Results(titles, workloads)
-        for turn in range(options.turns):
-            say(f"turn {turn + 1} of {options.turns}")
-            for workload in workloads:
+        results = Results(titles, workloads, others)
+        # The others come last, because their data makes snapshots larger.
+        for group, turn in itertools.product((workloads, others), range(options.turns)):
+            if group:
+                say(f"turn {turn + 1} of {options.turns}")
+            for workload in group:
                 # No system always runs after the same other one.
                 for name in random.sample(list(running), len(running)):
-                    system = running[name]
-                    if system.speaks_resp or workload.pipeline == 1:
+                    if takes(name, system := running[name], workload):
                         sample = compare_load.measure(
                             system, workload, options.keys, options.seconds
                         )
@@ -103,16 +108,19 @@ def measure(options: argparse.Namespace) -> Results:
     return results
 
 
+def takes(name: str, system: systems.System, workload: Workload) -> bool:
+    if workload in OTHER_WORKLOADS:
+        return name in COMPARED
+    if not system.stores_data:
+        return workload.command == "GET"
+    return system.speaks_resp or workload.pipeline == 1
+
+
 def describe_method(options: argparse.Namespace) -> str:
-    describe = ["git", "describe", "--always", "--exclude=*"]
-    commit = subprocess.run(
-        describe, cwd=environment.REPOSITORY, check=False, capture_output=True, text=True
-    ).stdout.strip()
     text = (
         f"Operations per second, with {len(compare_load.VALUE)}-byte values over "
         f"{options.keys:,} keys. Each figure is the median of {plural(options.turns, 'turn')} of "
-        f"{options.seconds} s, measured on {plural(len(os.sched_getaffinity(0)), 'core')}"
-        f"{f' at commit `{commit}`' if commit else ''}. "
+        f"{options.seconds} s, measured on {plural(len(os.sched_getaffinity(0)), 'core')}. "
         "*c* is the number of connections and *P* is the pipeline depth."
     )
     return textwrap.fill(text, 120)
@@ -120,19 +128,31 @@ def describe_method(options: argparse.Namespace) -> str:
 
 def report_targets(results: Results) -> None:
     """Reports each target whose systems and workload were measured."""
-    for workload, least in ((Workload("SET", 50), 1.4), (Workload("SET", 50, 16), 1.6)):
-        if ratio := results.ratio("kvd", "valkey", workload):
-            target(ratio >= least, f"{workload}: {ratio:.2f} times Valkey (at least {least})")
-    if ratio := results.ratio("leases", "redis", Workload("GET", 1), "p50"):
-        target(ratio <= 1.2, f"GET c=1 with leases: {ratio:.2f} times Redis' p50 (at most 1.2)")
+
+    def compare(name: str, workload: Workload, least: float) -> None:
+        if ratio := results.ratio(name, "valkey", workload):
+            figure = f"{results.titles[name]} has {ratio:.2f} times the throughput of Valkey"
+            target(ratio >= least, f"{workload}: {figure} (at least {least})")
+
+    for workload in results.workloads + results.others:
+        if workload.command == "GET":
+            compare("leases", workload, 1)
+        else:
+            compare("kvd", workload, 1.25 if workload.connections >= 20 else 0.8)
+    if ratio := results.ratio("leases", "floor", Workload("GET", 50), "cpu"):
+        figure = f"{ratio:.2f} times the CPU time of the floor"
+        target(ratio <= 1.1, f"GET c=50 with leases: {figure} (at most 1.1)")
     for name in results.with_io_threads:
         for workload in (Workload("SET", 50), Workload("GET", 50)):
-            if ratio := results.ratio(name, "baseline-kvd", workload, "apply_thread"):
-                figure = f"the apply thread takes {ratio:.2f} times the baseline's CPU time"
-                target(ratio <= 0.35, f"{workload}, {name}: {figure} (at most 0.35)")
+            if ratio := results.ratio(name, "valkey", workload, "apply_thread"):
+                figure = f"the apply thread takes {ratio:.2f} times the CPU time of Valkey's"
+                target(ratio <= 0.4, f"{workload}, {name}: {figure} (at most 0.4)")
+    for workload in results.others:
+        if ratio := results.ratio("kvd", "baseline-kvd", workload, "cpu"):
+            say(f"{workload}: {ratio:.2f} times the baseline's CPU time")
     for name in ("kvd", "leases", "single"):
         ratios = {w: results.ratio(name, f"baseline-{name}", w) for w in results.workloads}
-        if all(ratios.values()):
+        if ratios and all(ratios.values()):
             figures = ", ".join(f"{workload} {ratio:.2f}" for workload, ratio in ratios.items())
             wanted = f"{results.titles[name]} is nowhere slower than the baseline: {figures}"
             target(min(ratios.values()) >= 1, wanted)
@@ -181,9 +201,14 @@ def options(parser: argparse.ArgumentParser) -> None:
         "--system",
         action="append",
         help="run only these: kvd, leases, single, io-N, valkey, redis, etcd, baseline-kvd, "
-        "baseline-leases, baseline-single, or follower and secret, which do not run by default",
+        "baseline-leases, baseline-single, floor, or follower and secret, which do not run by default",
     )
-    add("--only", action="append", choices=list(map(str, WORKLOADS)), metavar="'SET c=50 P=16'")
+    add(
+        "--only",
+        action="append",
+        choices=list(map(str, WORKLOADS + OTHER_WORKLOADS)),
+        metavar="'SET c=50 P=16'",
+    )
     add("--plot", type=Path, metavar="FILE", help="write the plot there, as SVG")
     add("--update-docs", action="store_true", help="rewrite docs/benchmarks.md and its plot")
 

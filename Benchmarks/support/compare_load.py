@@ -2,7 +2,7 @@
 """Puts one workload on one system, and measures throughput, latency and CPU time."""
 
 import base64
-import csv
+import math
 import re
 import subprocess
 import tempfile
@@ -11,6 +11,7 @@ from dataclasses import dataclass
 import environment
 
 # isort: split
+import operations
 import usage
 import wire
 from cluster import expect, wait_until
@@ -37,10 +38,27 @@ class Workload:
     command: str
     connections: int
     pipeline: int = 1
+    #: The last arguments of valkey-benchmark, unless `command` names one of its tests.
+    arguments: tuple[object, ...] = ()
 
     def __str__(self) -> str:
         depth = f" P={self.pipeline}" if self.pipeline > 1 else ""
         return f"{self.command} c={self.connections}{depth}"
+
+
+#: Its jobs are added and processed by BullMQ itself. The connections are its concurrency.
+BULLMQ = Workload("BullMQ job", 20)
+BULLMQ_JOBS = 1000
+
+#: These run only on three members of kvd and on Valkey with replicas.
+OTHER_WORKLOADS = [
+    Workload("job script", 20, 8, tuple(operations.ADD_JOB)),
+    Workload("SET of 64 KiB", 20, 1, ("-r", 1000, "-d", 65_536, "SET", "__rand_int__", "__data__")),
+    Workload("XADD", 20, 16, ("XADD", "stream", "MAXLEN", "~", 100_000, "*", "field", "__data__")),
+    Workload("ZADD", 20, 16, ("ZADD", "sorted", "__rand_int__", "member:__rand_int__")),
+    Workload("HSET", 20, 16, ("-r", 400, "-d", 20, "HSET", "hash", "__rand_int__", "__data__")),
+    BULLMQ,
+]
 
 
 @dataclass(frozen=True)
@@ -76,8 +94,11 @@ class Sample:
 
 def fill(system: System, keys: int) -> None:
     """Writes every key once, so that each GET finds a value."""
+    if not system.stores_data:
+        return
     if system.speaks_resp:
         with wire.Wire(system.port, timeout=30) as connection:
+            connection.call("SCRIPT", "LOAD", operations.JOB_SCRIPT)
             for first in range(0, keys, 1000):
                 numbers = range(first, min(first + 1000, keys))
                 connection.call("MSET", *(w for n in numbers for w in (f"key:{n:012}", VALUE)))
@@ -90,11 +111,15 @@ def fill(system: System, keys: int) -> None:
     _wait_idle(system)
 
 
-def measure(system: System, workload: Workload, keys: int, seconds: int) -> Sample:
+def measure(system: System, workload: Workload, keys: int, seconds: float) -> Sample:
     drive = _drive_resp if system.speaks_resp else _drive_etcd
     before = sum(map(usage.cpu_seconds, system.pids))
     clock = usage.ThreadClock(system.pids[0])
-    rate, p50, p99 = drive(system.port, workload, keys, seconds)
+    if workload == BULLMQ:
+        seconds = operations.run_bullmq(system.port, BULLMQ_JOBS, workload.connections)
+        rate, p50, p99 = BULLMQ_JOBS / seconds, math.nan, math.nan
+    else:
+        rate, p50, p99 = drive(system.port, workload, keys, seconds)
     expect(rate > 0, f"{workload} on port {system.port}: no request was answered")
     # Replication and snapshots that outlast the load are charged to it, not to the next system.
     _wait_idle(system)
@@ -110,10 +135,13 @@ def _wait_idle(system: System) -> None:
 def _drive_resp(port: int, workload: Workload, keys: int, seconds: int) -> tuple[float, ...]:
     output = _generate(
         tool("valkey-benchmark"),
-        *("-p", port, "-t", workload.command, "-c", workload.connections, "-P", workload.pipeline),
+        *("-p", port, "-c", workload.connections, "-P", workload.pipeline),
         *("-r", keys, "-d", len(VALUE), "--duration", seconds, "--csv"),
+        *(workload.arguments or ("-t", workload.command)),
     )
-    row = next(csv.DictReader(output.splitlines()))
+    # The first column is the command, whose quotes and commas are not escaped.
+    heading, line = (text.replace('"', "").split(",") for text in output.splitlines()[:2])
+    row = dict(zip(heading[1:], line[1 - len(heading) :], strict=True))
     return float(row["rps"]), *(1000 * float(row[f"{p}_latency_ms"]) for p in ("p50", "p99"))
 
 

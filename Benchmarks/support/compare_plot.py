@@ -20,7 +20,7 @@ def svg(results: Results) -> str:
     commands = dict.fromkeys(workload.command for workload in results.workloads)
     columns = [[w for w in results.workloads if w.command == command] for command in commands]
     width = 2 * MARGIN + COLUMNS * PANEL_WIDTH
-    height = HEADER + panel_height * max(map(len, columns))
+    height = HEADER + panel_height * max(map(len, columns), default=0)
     legend = (
         "Bars show the median, and lines the slowest and fastest turn. Each panel has its own "
         "scale. c = connections, P = pipeline depth."

@@ -2,6 +2,7 @@
 """The results of compare.py, and their Markdown tables."""
 
 import math
+import re
 import statistics
 from collections import defaultdict
 from collections.abc import Iterable
@@ -9,15 +10,20 @@ from collections.abc import Iterable
 from compare_load import Sample, Workload
 
 PLOT = "images/benchmarks.svg"
+#: The systems that run the workloads other than SET and GET.
+COMPARED = ("kvd", "baseline-kvd", "valkey")
 
 
 class Results:
     """The samples of each system and workload, in the order of the turns."""
 
-    def __init__(self, titles: dict[str, str], workloads: list[Workload]) -> None:
+    def __init__(
+        self, titles: dict[str, str], workloads: list[Workload], others: list[Workload]
+    ) -> None:
         #: The heading of each system, by its name on the command line.
         self.titles = titles
         self.workloads = workloads
+        self.others = others
         self._samples: dict[tuple[str, Workload], list[Sample]] = defaultdict(list)
 
     def add(self, name: str, workload: Workload, sample: Sample) -> None:
@@ -89,6 +95,12 @@ def markdown(results: Results, method: str) -> str:
             ]
         for name in results.with_io_threads:
             parts += _projection(results, name, loaded)
+    if results.others:
+        parts += [
+            "## Other workloads",
+            "Operations per second, and the CPU time per operation in µs of all processes of the system.",
+            _by_workload(results),
+        ]
     return "\n\n".join(parts) + "\n"
 
 
@@ -100,6 +112,19 @@ def _by_system(results: Results, workloads: list[Workload], form: str, *figures:
     return _table(
         ["", *map(_label, workloads)],
         ([title, *(cell(name, w) for w in workloads)] for name, title in results.titles.items()),
+    )
+
+
+def _by_workload(results: Results) -> str:
+    names = [name for name in COMPARED if name in results.titles]
+
+    def cell(name: str, workload: Workload) -> str:
+        rate, cpu = (results.median(name, workload, figure) for figure in ("rate", "cpu"))
+        return f"{rate:,.0f} / {cpu:,.1f}"
+
+    return _table(
+        ["", *(results.titles[name] for name in names)],
+        ([_label(w), *(cell(name, w) for name in names)] for w in results.others),
     )
 
 
@@ -139,7 +164,7 @@ def _projection(results: Results, name: str, workloads: list[Workload]) -> list[
 
 
 def _label(workload: Workload) -> str:
-    return str(workload).replace(workload.command, f"`{workload.command}`")
+    return re.sub(r"^[A-Z]{3,}\b", r"`\g<0>`", str(workload))
 
 
 def _table(headings: list[str], rows: Iterable[list[str]]) -> str:

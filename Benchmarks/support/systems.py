@@ -33,6 +33,7 @@ class System:
     #: The process behind `port` comes first.
     pids: list[int]
     speaks_resp: bool = True
+    stores_data: bool = True
 
 
 @contextmanager
@@ -75,6 +76,20 @@ def redis(name: str, *options: str, replicas: int = 0) -> Iterator[System]:
         if replicas:
             syncs = re.search(r"sync_full:(\d+)", _info(ports[0], "stats"))[1]
             expect(is_replicating() and int(syncs) == replicas, f"a replica of {name} fell behind")
+
+
+@contextmanager
+def floor() -> Iterator[System]:
+    """The server of floor.c, which only answers GET."""
+    port = free_ports(1)[0]
+    with tempfile.TemporaryDirectory(prefix="kvd-floor-") as folder:
+        program = f"{folder}/floor"
+        subprocess.run(
+            ["clang", "-O2", Path(__file__).with_name("floor.c"), "-o", program], check=True
+        )
+        with _process([program, str(port)]) as pid:
+            wait_until("the floor starts", lambda: _info(port, "server"), 30)
+            yield System("", port, [pid], stores_data=False)
 
 
 @contextmanager

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a cluster under callgrind, and counts the instructions and allocations of its members."""
+
+import re
+import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import environment
+
+# isort: split
+from cluster import Cluster, expect
+
+ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc"}
+
+
+@dataclass(frozen=True)
+class Cost:
+    """The cost of one operation on all members together."""
+
+    instructions: float
+    allocations: float
+
+
+class Counter:
+    """Counts the cost of work on a cluster whose members run under callgrind."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.port: int = cluster.leader(timeout=30).client_port
+        self._cluster = cluster
+        self._dumps = 0
+
+    def count(self, work: Callable[[], object], operations: int, keep: Path | None = None) -> Cost:
+        """Runs `work`. With `keep`, writes the profiles to KEEP.leader, KEEP.follower-1 and so on."""
+        leader = self._cluster.leader(timeout=30)
+        self._control("--zero")
+        work()
+        self._control("--dump")
+        self._dumps += 1
+        expect(self._cluster.leader(timeout=30) is leader, "the leader changed")
+        instructions = allocations = 0
+        for index, member in enumerate([leader, *self._cluster.followers()]):
+            text = (self._cluster.folder / f"count-{member.id}.{self._dumps}").read_text()
+            instructions += int(re.search(r"^summary: (\d+)", text, re.MULTILINE)[1])
+            allocations += _allocations(text)
+            if keep:
+                Path(f"{keep}.{f'follower-{index}' if index else 'leader'}").write_text(text)
+        return Cost(instructions / operations, allocations / operations)
+
+    def _control(self, action: str) -> None:
+        pids = [str(member.process.pid) for member in self._cluster.members]
+        subprocess.run(["callgrind_control", action, *pids], check=True, capture_output=True)
+
+
+@contextmanager
+def counter(program: str) -> Iterator[Counter]:
+    """Three members of `program`, without I/O threads."""
+    environment.require_packages(["valgrind"])
+    with Cluster() as cluster:
+        for member in cluster.members:
+            output = f"--callgrind-out-file={cluster.folder}/count-{member.id}"
+            member.command = ["valgrind", "--tool=callgrind", output, program]
+            # Rare heartbeats keep the counts nearly independent of the machine's speed.
+            member.environment = {"KVD_ELECTION_TIMEOUT": "5000", "KVD_IO_THREADS": "0"}
+        cluster.start(timeout=120)
+        yield Counter(cluster)
+
+
+def _allocations(profile: str) -> int:
+    """The calls of the allocator. A profile names a function once, and then gives only its number."""
+    names = re.findall(r"^c?fn=(\(\d+\)) (\w+)", profile, re.MULTILINE)
+    allocators = {number for number, name in names if name in ALLOCATORS}
+    calls = re.findall(r"^cfn=(\(\d+\)).*\ncalls=(\d+)", profile, re.MULTILINE)
+    return sum(int(count) for number, count in calls if number in allocators)
