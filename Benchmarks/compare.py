@@ -10,7 +10,7 @@ targets, and with --update-docs it rewrites the figures and the plot of docs/ben
 # topic = "benchmarks"
 # tier = "manual"
 # needs = ["binaries", "micromamba"]
-# seconds = 300
+# seconds = 420
 # timeout = 3600
 # timed = true
 
