@@ -3,13 +3,12 @@
 import KVServer
 import Raft
 import SwiftRaftPlatform
-import Synchronization
 
 /// Carries the packets of other nodes from the transport's thread to the gateway.
 final class PacketInbox: @unchecked Sendable {
     private let gateway: Gateway
     private let loop: EventLoop
-    private let waitingBytes: Atomic<Int> = Atomic(0)
+    private let waitingBytes: Locked<Int> = Locked(0)
 
     /// While this many bytes wait, further packets are dropped, as a full queue of the transport would drop them.
     private static let limit: Int = 128 << 20
@@ -23,12 +22,16 @@ final class PacketInbox: @unchecked Sendable {
     /// Any thread may call it.
     func add(_ packet: [UInt8], from sender: MemberID) {
         if loop.isCurrent { return deliver(packet, from: sender) }
-        guard waitingBytes.load(ordering: .relaxed) < Self.limit else { return }
         // The constant stands for the closure and the array's header.
         let byteCount: Int = packet.count + 128
-        waitingBytes.add(byteCount, ordering: .relaxed)
+        let isAccepted: Bool = waitingBytes.withLock { waiting in
+            guard waiting < Self.limit else { return false }
+            waiting += byteCount
+            return true
+        }
+        guard isAccepted else { return }
         loop.perform { [self] in
-            waitingBytes.subtract(byteCount, ordering: .relaxed)
+            waitingBytes.withLock { $0 -= byteCount }
             deliver(packet, from: sender)
         }
     }
