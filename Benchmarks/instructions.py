@@ -106,7 +106,11 @@ def measure(program: str, names: list[str], profiles: Path | None) -> dict[str, 
                 count = workload.depth * workload.batches
                 send(connection, workload, 50, min(20, count // 50))
                 work = partial(send, connection, workload, workload.depth, workload.batches)
-                costs[name] = counter.count(work, count, keep(name))
+                # Without a pipeline, timers and the scheduler add several percent in a busy
+                # moment. They never subtract, so the lowest count is the best estimate.
+                rounds = 3 if workload.depth == 1 else 1
+                counts = [counter.count(work, count, keep(name)) for _ in range(rounds)]
+                costs[name] = min(counts, key=lambda cost: cost.instructions)
         if BULLMQ in names:
             operations.run_bullmq(counter.port, 10, 1)
             work = partial(operations.run_bullmq, counter.port, 150, 1)
