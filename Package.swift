@@ -82,6 +82,11 @@ let package = Package(
         // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
         .target(name: "SwiftRaftRDB", path: "Sources/RedisRDB", swiftSettings: strict),
 
+        // JSON documents as sequences of nodes, with their paths and edits. It knows nothing of Raft or the store.
+        .target(
+            name: "SwiftRaftDocuments", dependencies: ["SwiftRaftDoubleText"],
+            path: "Sources/Documents", swiftSettings: strict + unchecked),
+
         // The hash slots of Redis Cluster, for the store and its client.
         .target(name: "SwiftRaftSlots", path: "Sources/KeySlots", swiftSettings: strict),
 
@@ -94,7 +99,7 @@ let package = Package(
             name: "KVStateMachine",
             dependencies: [
                 "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftDoubleText", "SwiftRaftLua",
-                "Raft", "SwiftRaftRDB", "SwiftRaftSlots",
+                "Raft", "SwiftRaftRDB", "SwiftRaftSlots", "SwiftRaftDocuments",
             ],
             swiftSettings: strict + unchecked),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),

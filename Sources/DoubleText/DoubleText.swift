@@ -15,7 +15,7 @@ package enum DoubleText {
     }
 
     /// Splits the description of a positive number into digits and a power of ten: `1.5e-07` is 15 × 10⁻⁸.
-    private static func decompose(_ description: String) -> (digits: [UInt8], scale: Int) {
+    package static func decompose(_ description: String) -> (digits: [UInt8], scale: Int) {
         let halves = description.utf8.split(separator: UInt8(ascii: "e"))
         let mantissa = halves[0].split(separator: UInt8(ascii: "."))
         var scale: Int = halves.count > 1 ? Int(Substring(halves[1])) ?? 0 : 0
