@@ -11,6 +11,8 @@ package enum RDBElement: Equatable, Sendable {
     case scoredMember([UInt8], score: Double)
     case field([UInt8], value: [UInt8], expiry: Int64?)
     case stream(RDBStreamElement)
+    /// The text of a RedisJSON document. It has not been checked.
+    case document([UInt8])
     /// Why the value cannot be decoded, as a clause such as "its type is array". The caller may read on to skip the value.
     case unsupported(String)
     /// The decoder did a bounded amount of work and has no element yet.

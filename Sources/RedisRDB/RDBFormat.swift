@@ -72,10 +72,29 @@ package enum RDBType: UInt8, Sendable {
     }
 }
 
+/// The type of a module's value: nine characters of six bits, and the version of its encoding in ten.
+struct RDBModuleID: Equatable {
+    let rawValue: UInt64
+
+    /// `ReJSON-RL` with the encoding of RedisJSON 2.0 to 2.8 and Redis 8.0, which is the document's text.
+    static var json: RDBModuleID { RDBModuleID(rawValue: 0x45E2_5238_DF91_2C03) }
+
+    var encoding: Int { Int(rawValue & 1023) }
+
+    var name: String {
+        let alphabet: [UInt8] = Array(
+            "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
+        let name: [UInt8] = (0..<9).map { (place: Int) in
+            alphabet[Int(rawValue >> (58 - 6 * place) & 63)]
+        }
+        return String(decoding: name, as: UTF8.self)
+    }
+}
+
 /// The data type of a value, whatever its encoding.
 package enum RDBValueKind: Sendable {
     case string, list, set, sortedSet, hash, stream
-    /// A type that kvd lacks.
+    /// An array, or the type of a module.
     case other
 }
 

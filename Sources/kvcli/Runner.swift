@@ -124,11 +124,13 @@ struct Runner {
     static func code(of reply: Value, to command: [[UInt8]]) -> ExitCode {
         let words = command.map { String(decoding: $0.prefix(16), as: UTF8.self).uppercased() }
         switch (words.first, reply) {
-        case ("GET", .null), ("GETDEL", .null), ("GETEX", .null), ("RANDOMKEY", .null):
+        case ("GET", .null), ("GETDEL", .null), ("GETEX", .null), ("RANDOMKEY", .null),
+            ("JSON.GET", .null):
             return .notFound
         case ("SET", .null):
             return words.dropFirst(3).contains("GET") ? .success : .conditionFailed
-        case ("SETNX", .integer(0)), ("MSETNX", .integer(0)): return .conditionFailed
+        case ("SETNX", .integer(0)), ("MSETNX", .integer(0)), ("JSON.SET", .null):
+            return .conditionFailed
         default: return .success
         }
     }

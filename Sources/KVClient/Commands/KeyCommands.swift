@@ -32,8 +32,21 @@ extension KV {
     }
 
     /// Returns the data type of a key, or nil if the key does not exist.
+    ///
+    /// It fails for a JSON document, for which `KeyType` has no case. `typeName` works for every key.
     public static func type(_ key: some StoredBytes) -> Command<KeyType?> {
-        CommandBuilder("TYPE", key).returning { KeyType(rawValue: try $0.asText()) }
+        CommandBuilder("TYPE", key).returning {
+            let name: String = try $0.asText()
+            guard name != "none", KeyType(rawValue: name) == nil else {
+                return KeyType(rawValue: name)
+            }
+            throw CodingFailure("KeyType has no case for the type \(name); use typeName")
+        }
+    }
+
+    /// Returns the name of a key's data type, such as `hash` or `ReJSON-RL`, or nil if the key does not exist.
+    public static func typeName(_ key: some StoredBytes) -> Command<String?> {
+        CommandBuilder("TYPE", key).returning { try $0.asText() == "none" ? nil : try $0.asText() }
     }
 
     /// Renames a key, and replaces any key with the new name. It fails if the key does not exist.

@@ -17,9 +17,17 @@ extension KVCommandExecutor {
     }
 
     /// Returns the data type of a key, or nil if the key does not exist.
+    ///
+    /// It fails for a JSON document, for which `KeyType` has no case. `typeName` works for every key.
     /// - Throws: ``ClientError``.
     public func type(_ key: some StoredBytes) async throws(ClientError) -> KV.KeyType? {
         try await execute(KV.type(key))
+    }
+
+    /// Returns the name of a key's data type, such as `hash` or `ReJSON-RL`, or nil if the key does not exist.
+    /// - Throws: ``ClientError``.
+    public func typeName(_ key: some StoredBytes) async throws(ClientError) -> String? {
+        try await execute(KV.typeName(key))
     }
 
     /// Renames a key, and replaces any key with the new name. It fails if the key does not exist.

@@ -58,6 +58,13 @@ struct CommandBuilder: Sendable {
         return copy
     }
 
+    /// Adds a value as JSON text, even if it is a string or bytes.
+    func json(_ value: any Encodable) -> Self {
+        var copy = self
+        copy.append(value, encode: ValueCoding.json(of:))
+        return copy
+    }
+
     /// Adds each name and then its value.
     func pairs(_ pairs: [(any StoredBytes, any Encodable)], namesAreKeys: Bool = false) -> Self {
         var copy = self
@@ -75,9 +82,11 @@ struct CommandBuilder: Sendable {
         return pairs(sorted.map { ($0.key, $0.value) }, namesAreKeys: namesAreKeys)
     }
 
-    private mutating func append(_ value: any Encodable) {
+    private mutating func append(
+        _ value: any Encodable, encode: (any Encodable) throws -> [UInt8] = ValueCoding.encode
+    ) {
         do {
-            arguments.append(try ValueCoding.encode(value))
+            arguments.append(try encode(value))
         } catch {
             refusal = refusal ?? "cannot encode \(type(of: value)) for \(arguments.name): \(error)"
         }

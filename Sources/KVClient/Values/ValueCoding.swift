@@ -28,6 +28,11 @@ enum ValueCoding {
         return try decode(type, from: bytes)
     }
 
+    static func decode<T: Decodable>(_ type: T.Type, fromJSON bytes: [UInt8]) throws -> T {
+        let json = try JSON(text: bytes, maximumDepth: maximumDepth, integersOnly: false)
+        return try JSONValueDecoder(json: json, codingPath: []).decode(type)
+    }
+
     static func decode<T: Decodable>(_ type: T.Type, from bytes: [UInt8]) throws -> T {
         if type == [UInt8].self, let value = bytes as? T { return value }
         do {
@@ -40,8 +45,7 @@ enum ValueCoding {
             {
                 return value
             }
-            let json = try JSON(text: bytes, maximumDepth: maximumDepth, integersOnly: false)
-            return try JSONValueDecoder(json: json, codingPath: []).decode(type)
+            return try decode(type, fromJSON: bytes)
         } catch {
             let start = String(decoding: bytes.prefix(200), as: UTF8.self)
             let shown = JSONEscaping.terminal.quoted(start) + (bytes.count > 200 ? "…" : "")

@@ -137,6 +137,10 @@ final class AnswerWriting {
             writer.beginArray(replies.count, to: &bytes)
             rests.append(.replies(replies, nil, next: 0))
         case .grouped(let replies, let grouping):
+            let isRESP3: Bool = writer.version == .resp3
+            if let variant = KVReply.variant(of: replies, grouping, isRESP3: isRESP3) {
+                return begin(variant)
+            }
             writer.beginGroup(replies.count, grouping, to: &bytes)
             rests.append(.replies(replies, grouping, next: 0))
         case .ok, .null, .integer, .bytes, .type, .error, .unmet, .double, .noArray, .published,

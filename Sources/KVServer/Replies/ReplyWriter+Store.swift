@@ -32,6 +32,9 @@ extension ReplyWriter {
     }
 
     private func append(_ replies: [KVReply], _ grouping: KVGrouping, to out: inout [UInt8]) {
+        if let variant = KVReply.variant(of: replies, grouping, isRESP3: version == .resp3) {
+            return append(nested: variant, to: &out)
+        }
         beginGroup(replies.count, grouping, to: &out)
         for (index, reply) in replies.enumerated() {
             beginPair(index, grouping, to: &out)

@@ -13,12 +13,14 @@ package struct KeyEvents: OptionSet, Sendable {
     static let expired = KeyEvents(rawValue: 1 << 6)
     static let evicted = KeyEvents(rawValue: 1 << 7)
     static let streams = KeyEvents(rawValue: 1 << 8)
+    /// The JSON commands, which in Redis belong to a module.
+    static let modules: KeyEvents = KeyEvents(rawValue: 1 << 9)
     /// Publishes the event's name on the channel `__keyspace@<db>__:<key>`.
     package static let byKey = KeyEvents(rawValue: 1 << 10)
     /// Publishes the key's name on the channel `__keyevent@<db>__:<event>`.
     package static let byEvent = KeyEvents(rawValue: 1 << 11)
 
-    /// The flag letter of each bit. `d` (module events) is accepted, but kvd never emits those events.
+    /// The flag letter of each bit.
     private static let letters = Array("g$lshzxetdKE".utf8)
     private static let types = KeyEvents(rawValue: 1 << 10 - 1)
     package static let all = KeyEvents(rawValue: 1 << 12 - 1)

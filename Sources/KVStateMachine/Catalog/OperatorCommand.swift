@@ -115,7 +115,7 @@ extension CommandSpec {
         ).withTips(.toAllShards, .minimum),
         gateway(
             .operations(.module), "module", -2, [.admin, .noscript], .server, since: "4.0.0",
-            "List the loaded modules, of which kvd has none", syntax: "LIST"
+            "List the modules of Redis that are built in", syntax: "LIST"
         )
         .containing(
             .init("list", 2, "admin noscript", [.admin, .dangerous], tips: [.unordered]),

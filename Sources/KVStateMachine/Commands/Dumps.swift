@@ -43,7 +43,8 @@ enum DumpCommands: CommandFamily {
             var deadline: Int64? = try options.deadline(of: ttl, at: keyspace.now)
             // Elsewhere the largest number means "no TTL", so SET would not remove this one.
             if deadline == .max, call.semantics.has(.boundaryFixes) { deadline = .max - 1 }
-            return try RestoreWork(key.bytes.bytes, deadline: deadline, payload: payload.bytes)
+            return try RestoreWork(
+                key.bytes.bytes, deadline: deadline, payload: payload.bytes, call.semantics)
         }.keyFlags(.overwrite).loading(.nothing),
     ]
 }

@@ -86,7 +86,8 @@ struct ScanOptions {
                 limit = try Self.number(&call)
             } else if ofKeys, option.matches("TYPE") {
                 let name = call.next().text.lowercased()
-                typeNumber = DataType.descriptors.first { $0.name == name }?.type.number ?? 0
+                typeNumber =
+                    DataType.descriptors.first { $0.name.lowercased() == name }?.type.number ?? 0
             } else {
                 throw .syntax
             }

@@ -20,6 +20,9 @@ protocol CollectionRestorer: AnyObject {
 
     /// - Throws: If the payload is invalid.
     func add(_ element: RDBElement, at now: Int64) throws(KVError)
+    /// Continues work that ``add(_:at:)`` has left.
+    /// - Returns: Whether none is left.
+    func proceed(_ steps: inout Int) throws(KVError) -> Bool
     /// Reaches, during a probe, for the place of an element.
     func probe(_ element: RDBElement)
     /// The bytes that adding an element takes beyond the element's own.
@@ -34,6 +37,7 @@ extension CollectionRestorer {
     var allowsEviction: Bool { true }
     var searches: Bool { false }
 
+    func proceed(_: inout Int) -> Bool { true }
     func probe(_: RDBElement) {}
     func extraBytes(for _: RDBElement) -> Int { 0 }
     func finish() {}

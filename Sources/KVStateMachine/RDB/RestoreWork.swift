@@ -18,15 +18,16 @@ final class RestoreWork: LongWork {
     /// Compression and shared field names let a short payload stand for far more data than this.
     static let maximumBytes: Int = 256 << 20
     private static let elementBytes: Int = 16
-    private static let limits: RDBLimits = RDBLimits(
-        stringBytes: KVStore.maximumValueBytes, packedBytes: KVStore.maximumValueBytes,
-        entryFields: KVStore.maximumUnslicedArguments / 2)
 
-    init(_ key: [UInt8], deadline: Int64?, payload: [UInt8]) throws(KVError) {
+    init(_ key: [UInt8], deadline: Int64?, payload: [UInt8], _ semantics: Semantics) throws(KVError)
+    {
+        let limits: RDBLimits = RDBLimits(
+            stringBytes: KVStore.maximumValueBytes, packedBytes: KVStore.maximumValueBytes,
+            entryFields: KVStore.maximumUnslicedArguments / 2, allowsDocuments: semantics.has(.json)
+        )
         self.key = key
         self.deadline = deadline
-        do throws(RDBError) { decoder = try RDBPayloadDecoder(payload, limits: Self.limits) } catch
-        {
+        do throws(RDBError) { decoder = try RDBPayloadDecoder(payload, limits: limits) } catch {
             throw KVError(error)
         }
     }
@@ -52,6 +53,7 @@ final class RestoreWork: LongWork {
     func proceed(_ steps: inout Int, on keyspace: inout Keyspace) -> KVReply? {
         do throws(KVError) {
             while steps > 0 {
+                guard try restorer?.proceed(&steps) ?? true else { return nil }
                 let before: Int = decoder.work + restoredBytes
                 guard let element = try nextElement() else { return try finish(in: &keyspace) }
                 restoredBytes += element.byteCount + Self.elementBytes * element.stringCount
@@ -82,7 +84,7 @@ final class RestoreWork: LongWork {
         case .progress: break
         case .unsupported(let reason): throw KVError("ERR Bad data format: \(reason)")
         case .string(let bytes): string = bytes
-        case .listItem, .setMember, .scoredMember, .field, .stream:
+        case .listItem, .setMember, .scoredMember, .field, .stream, .document:
             for descriptor in DataType.descriptors where restorer == nil {
                 restorer = descriptor.rdb?.restorer(element, keyspace.allocator)
             }
@@ -116,7 +118,7 @@ extension RDBElement {
     fileprivate var byteCount: Int {
         switch self {
         case .string(let bytes), .listItem(let bytes), .setMember(let bytes),
-            .scoredMember(let bytes, _):
+            .scoredMember(let bytes, _), .document(let bytes):
             bytes.count
         case .field(let name, let value, _): name.count + value.count
         case .stream(.entry(_, let fields)): fields.reduce(0) { $0 + $1.count }
@@ -131,7 +133,7 @@ extension RDBElement {
     /// The cost of adding the element to a tree, without its bytes.
     fileprivate var steps: Int {
         switch self {
-        case .string, .listItem, .setMember, .unsupported, .progress: 1
+        case .string, .listItem, .setMember, .document, .unsupported, .progress: 1
         case .scoredMember, .field: 2
         case .stream(.entry): 1 + stringCount / 8
         case .stream: 8

@@ -57,6 +57,9 @@ public enum KVGrouping: UInt8, Hashable, Sendable {
     /// Every second one belongs to the one before it, in this order.
     case pairs = 3
     /// Every second one belongs to the key before it, in this order.
+    ///
+    /// A group of exactly three is the reply of a JSON command that depends on the protocol: that for RESP2, that for RESP3,
+    /// and a null.
     case keyed = 4
 }
 
@@ -261,6 +264,20 @@ extension KVAnswer {
         case .later: 0
         case .reply(let reply): reply.valueBytes
         }
+    }
+}
+
+extension KVReply {
+    /// A reply that has another shape in RESP3. The store does not know a client's protocol, and a public enum cannot gain a case.
+    static func byProtocol(resp2: KVReply, resp3: KVReply) -> KVReply {
+        .grouped([resp2, resp3, .null], .keyed)
+    }
+
+    /// Chooses from a group that ``byProtocol(resp2:resp3:)`` has made; nil for any other group.
+    package static func variant(of replies: [KVReply], _ grouping: KVGrouping, isRESP3: Bool)
+        -> KVReply?
+    {
+        grouping == .keyed && replies.count == 3 ? replies[isRESP3 ? 1 : 0] : nil
     }
 }
 

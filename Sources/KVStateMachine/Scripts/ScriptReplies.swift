@@ -24,6 +24,10 @@ extension LuaReply {
         case .published: self = .integer(0)
         case .marked(let text, let mark): self = mark == .status ? .status(text) : .bulk(text)
         case .grouped(let replies, let grouping):
+            if let variant = KVReply.variant(of: replies, grouping, isRESP3: isRESP3) {
+                self = LuaReply(variant, isRESP3: isRESP3, semantics)
+                return
+            }
             let items = list(replies)
             var pairs: LuaReply {
                 let starts = stride(from: 0, to: items.count - 1, by: 2)

@@ -45,6 +45,14 @@ struct LoadPlan: Sendable {
         }
     }
 
+    /// For a command that uses all of its keys, or nothing of them, depending on its arguments.
+    static func wholeKeys(if applies: @escaping @Sendable (CommandCall) -> Bool) -> LoadPlan {
+        LoadPlan(
+            scope: .keys,
+            probe: { call, keyspace, _ in keyspace.visitKeys(of: call) { $0.requireAll() } },
+            applies: applies)
+    }
+
     /// For a command that goes through one key from the start, slice by slice.
     static var scan: LoadPlan {
         .sources { call, keyspace, _ in keyspace.visitKeys(of: call) { $0.requireStart() } }

@@ -90,6 +90,19 @@ extension Elements {
         return page.element(at: page.offset(ofElement: place, type), type)
     }
 
+    /// The page that has an element, and the indexes of all elements in it. The page of a cold run is empty for a probe.
+    /// - Parameter count: The number of all elements, which a small collection does not store.
+    func page(holding index: Int, count: Int) -> (elements: Range<Int>, bytes: ByteView) {
+        var elements: Range<Int> = 0..<count
+        let bytes: ByteView? = root?.findPage { node in
+            let branch = node.branch(holding: index - elements.lowerBound)
+            let start: Int = elements.lowerBound + branch.start
+            elements = start..<start + node.branches[branch.index].extent.count
+            return branch.index
+        }
+        return (elements, bytes ?? page)
+    }
+
     /// How many bytes the elements before a place have.
     func bytes(before place: Int) -> Int {
         guard let root, place < root.extent.count else {

@@ -57,6 +57,8 @@ package enum StoreFeature: Sendable {
     case valueRepair
     /// The commands that are new in release 0.3.0.
     case release3Commands
+    /// JSON documents, also in the payload of `RESTORE`.
+    case json
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release3Commands.version }
@@ -82,7 +84,7 @@ package enum StoreFeature: Sendable {
         case .sharding: 12
         case .keyLimit: 13
         case .boundaryFixes, .boundedCompilation: 14
-        case .selfHealing, .valueRepair, .release3Commands: 15
+        case .selfHealing, .valueRepair, .release3Commands, .json: 15
         }
     }
 }

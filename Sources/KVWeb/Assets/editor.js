@@ -117,7 +117,7 @@ export class Editor extends EventTarget {
   /** Reads the key again, and resets the form. */
   async #refresh() {
     await this.#load()
-    if (this.#view.type === 'string') await this.#edit(counterpart(this.#view))
+    if (this.#type.isWhole) await this.#edit(counterpart(this.#view))
     else this.#add()
   }
 
@@ -219,12 +219,12 @@ export class Editor extends EventTarget {
   }
 
   #label() {
-    const [isEditing, isString] = [Boolean(this.#editing), this.#type === TYPES.string]
+    const [isEditing, isWhole] = [Boolean(this.#editing), Boolean(this.#type.isWhole)]
     const noun = this.#type.unit[0]
-    write($('element').querySelector('h3'), isString ? '' : `${isEditing ? 'Edit' : this.#view ? 'New' : 'First'} ${noun}`)
+    write($('element').querySelector('h3'), isWhole ? '' : `${isEditing ? 'Edit' : this.#view ? 'New' : 'First'} ${noun}`)
     write($('save'), isEditing || !this.#view ? 'Save' : `Add ${noun}`)
     $('save').disabled = false
-    $('stop-editing').hidden = !isEditing || isString
+    $('stop-editing').hidden = !isEditing || isWhole
     $('download').hidden = this.#editing?.element.value === undefined
     const index = this.#view?.elements?.indexOf(this.#editing?.element)
     $('elements').querySelectorAll('tbody tr').forEach((row, at) => { row.ariaCurrent = at === index ? 'true' : null })
@@ -282,7 +282,7 @@ export class Editor extends EventTarget {
   async #save() {
     if (!$('ttl-form').reportValidity()) return
     // A failed read, or a change of the key's type, can leave a form that does not belong to the view.
-    if (this.#form.type !== this.#type || this.#type === TYPES.string && !this.#editing) {
+    if (this.#form.type !== this.#type || this.#type.isWhole && !this.#editing) {
       await this.#refresh()
       throw new Error('The form was out of date, so nothing was saved. It now shows the current key.')
     }
@@ -336,7 +336,7 @@ export class Editor extends EventTarget {
       await this.#load()
       // The form keeps its text. It moves to the new revision only if nobody has changed the string.
       const old = this.#editing?.element
-      if (view.type === 'string' && typeof old?.value === 'string' && old.value === this.#view.value) {
+      if (TYPES[view.type].isWhole && typeof old?.value === 'string' && old.value === this.#view.value) {
         this.#editing = {view: this.#view, element: counterpart(this.#view)}
       }
     }, ttl ? 'Set the TTL.' : 'Removed the TTL.')
@@ -356,7 +356,7 @@ export class Editor extends EventTarget {
 
   async #delete() {
     // The form of a string may show an older value than the last view has.
-    const [key, view] = [this.#key, this.#view.type === 'string' && this.#editing?.view || this.#view]
+    const [key, view] = [this.#key, this.#type.isWhole && this.#editing?.view || this.#view]
     let canUndo = view.type === 'string' && isComplete(view.value)
     if (!canUndo && !confirm(`Delete ${describe(key)} with its ${sizeText(view)}? You cannot undo this.`)) return
     try {

@@ -5,6 +5,7 @@
 // `inputs` are the form's fields. An input with `rows` holds bytes, and one with `identifies` is fixed while an element is
 // edited. `write(values, old)` returns `[request, parameters, body]` for a new element, or for replacing the element `old`.
 // `locate` returns the parameters that name an element at `path`. No request for a new element can overwrite anything.
+// A type that `isWhole` has one value instead of elements.
 
 import {fromJSON, isComplete, labelJSON} from './bytes.js'
 import {count, duration, number} from './words.js'
@@ -19,7 +20,7 @@ const ttlParameter = (text, old) => old && old.ttl !== null && text === ttlInput
 
 export const TYPES = {
   string: {
-    name: 'string', unit: ['byte'], path: '/v1/key/string',
+    name: 'string', unit: ['byte'], path: '/v1/key/string', isWhole: true,
     inputs: [{name: 'value', label: 'Value', rows: 8}],
     locate: () => ({}),
     write: ({value, keyTTL}, old) => ['PUT /v1/key/string', {ttl: ttlParameter(keyTTL, old)}, value],
@@ -83,6 +84,12 @@ export const TYPES = {
       return ['POST /v1/key/stream', parameters, pairs.at(-1)[1]]
     },
   },
+  'ReJSON-RL': {
+    name: 'JSON document', unit: ['byte'], path: '/v1/key/json', isWhole: true,
+    inputs: [{name: 'value', label: 'Value', rows: 8}],
+    locate: () => ({}),
+    write: ({value}) => ['PUT /v1/key/json', {}, value],
+  },
 }
 
 /** `3 fields`, `1 entry`. */
@@ -95,8 +102,8 @@ export const isNamed = element => element.field || element.member ? isComplete(n
 
 const expiry = (view, {ttl}) => typeof ttl === 'number' ? view.readAt + ttl * 1000 : 0
 
-/** The element of a page that has the same name as `element`. A string is its own only element. */
-export const counterpart = (view, element) => view.type === 'string' ? {value: view.value, ttl: view.ttl}
+/** The element of a page that has the same name as `element`. A string or a document is its own only element. */
+export const counterpart = (view, element) => TYPES[view.type].isWhole ? {value: view.value, ttl: view.ttl}
   : view.elements?.find(other => JSON.stringify(nameOf(other)) === JSON.stringify(nameOf(element)))
 
 /** Whether an element, or else the key's TTL, is certainly the same in two views of a key. */

@@ -13,6 +13,8 @@ struct KeyEdit: WebOperation {
         /// Zero means that the element exists already.
         case added
         case entryID
+        /// A null means that nothing was written. The text is the error message.
+        case written(orElse: String)
     }
 
     let command: StoreCommand
@@ -58,6 +60,8 @@ struct KeyEdit: WebOperation {
         case .found(let message): if number < 1 { throw WebError(.notFound, "NOTFOUND", message) }
         case .added:
             if number < 1 { throw WebError(.conflict, "EXISTS", "the element already exists") }
+        case .written(let message):
+            if case .null = result { throw WebError(.notFound, "NOTFOUND", message) }
         case .entryID: return .respond(["id": result.json])
         }
         return .respond(nil)

@@ -36,7 +36,7 @@ struct KeyInspection: WebOperation {
             // The revision is read first. If the key changes during the round, a write with that revision fails.
             let facts: [StoreCommand] = [
                 StoreCommand("KV.REVISION", key), StoreCommand("PTTL", key),
-                StoreCommand("MEMORY", "USAGE", key), StoreCommand(type.sizeCommand, key),
+                StoreCommand("MEMORY", "USAGE", key), type.sizeCommand(for: key),
             ]
             return .send(facts + (limit == 0 ? [] : try pageCommands(for: type)))
         case .contents(let type):
@@ -56,6 +56,7 @@ struct KeyInspection: WebOperation {
         let last: Int = offset &+ limit &- 1
         return switch type {
         case .string: [StoreCommand("GETRANGE", key, 0, longestString - 1)]
+        case .json: [StoreCommand("JSON.GET", key)]
         case .hash: [StoreCommand("HSCAN", key, offset, "COUNT", limit)]
         case .set: [StoreCommand("SSCAN", key, offset, "COUNT", limit)]
         case .list: [StoreCommand("LRANGE", key, offset, last)]
@@ -98,6 +99,9 @@ struct KeyInspection: WebOperation {
         case .string:
             let bytes: [UInt8] = page.string?.bytes ?? []
             members.append(("value", ByteString(bytes: bytes, length: max(size, bytes.count)).json))
+            return respond()
+        case .json:
+            members.append(("value", page.json))
             return respond()
         case .hash:
             let fields: [(StoreReply, StoreReply)] = page[1].pairs

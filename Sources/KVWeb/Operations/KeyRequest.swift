@@ -17,7 +17,7 @@ struct KeyRequest {
         "": [.get, .head, .delete], "/ttl": [.put, .delete], "/string": [.get, .head, .put],
         "/hash": [.get, .head, .put, .delete], "/list": [.get, .head, .post, .put, .delete],
         "/set": [.put, .delete], "/zset": [.put, .delete], "/stream": [.post, .delete],
-        "/group": [.put, .delete],
+        "/group": [.put, .delete], "/json": [.get, .head, .put, .delete],
     ]
 
     /// - Parameter part: The path after `/v1/key`.
@@ -46,6 +46,9 @@ struct KeyRequest {
         case "/list":
             let command = StoreCommand("LINDEX", key, try index())
             route = .read(key: key, isStale: isStale, element: command)
+        case "/json":
+            let command = StoreCommand("JSON.GET", key, try jsonPath() ?? Array(".".utf8))
+            route = .read(key: key, isStale: isStale, element: command)
         default: route = .query(try KeyInspection(key: key, &query), isStale: isStale)
         }
         try query.finish()
@@ -56,7 +59,7 @@ struct KeyRequest {
         var edit: KeyEdit = head.method == .delete ? try removal(part) : try write(part)
         let mayCreateKey: Bool =
             head.method == .post
-            || head.method == .put && ["/hash", "/set", "/zset"].contains(part)
+            || head.method == .put && ["/hash", "/set", "/zset", "/json"].contains(part)
         let ttl: Int? = mayCreateKey ? try query.integer("ttl", in: Self.ttlRange) : nil
         edit.change = try WebRoute.change(of: key, head, query.remaining)
         if let ttl {
@@ -95,6 +98,11 @@ struct KeyRequest {
             command.append(try query.required("score"), try query.required("member"))
             return KeyEdit(command: command, reply: isNew ? .added : .ignored)
         case "/stream": return try entryWrite()
+        case "/json":
+            return KeyEdit(
+                command: StoreCommand("JSON.SET", key, try jsonPath() ?? Array("$".utf8)),
+                takesValue: true,
+                reply: .written(orElse: "the path leads to no object that could get the member"))
         case "/group":
             let (group, id) = (try query.required("group"), try query.text("id") ?? "$")
             return KeyEdit(command: StoreCommand("XGROUP", "CREATE", key, group, id))
@@ -146,6 +154,9 @@ struct KeyRequest {
         case "/set": return try removal(of: "member", by: StoreCommand("SREM", key))
         case "/zset": return try removal(of: "member", by: StoreCommand("ZREM", key))
         case "/stream": return try removal(of: "id", by: StoreCommand("XDEL", key))
+        case "/json":
+            guard let path = try jsonPath() else { throw QueryParameters.missing("path") }
+            return Self.finding("path not found", StoreCommand("JSON.DEL", key, path))
         case "/group": return try removal(of: "group", by: StoreCommand("XGROUP", "DESTROY", key))
         case "/list":
             // No command removes by index. The transaction overwrites the element with a marker and removes that.
@@ -176,6 +187,15 @@ struct KeyRequest {
 
     private static func finding(_ message: String, _ command: StoreCommand) -> KeyEdit {
         KeyEdit(command: command, reply: .found(orElse: message))
+    }
+
+    /// A legacy path is refused, because `JSON.GET` could take it for an option.
+    private mutating func jsonPath() throws(WebError) -> [UInt8]? {
+        guard let path = try query.bytes("path") else { return nil }
+        guard path.first == UInt8(ascii: "$") else {
+            throw QueryParameters.refusal("path must be a JSONPath, which starts with $")
+        }
+        return path
     }
 
     private mutating func index() throws(WebError) -> Int {

@@ -61,7 +61,7 @@ struct KeySummaries: WebOperation {
         }
         summaries = existing
         return summaries.compactMap { summary in
-            summary.type.map { StoreCommand($0.sizeCommand, summary.key.bytes) }
+            summary.type.map { $0.sizeCommand(for: summary.key.bytes) }
         }
     }
 

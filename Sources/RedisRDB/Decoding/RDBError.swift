@@ -27,8 +27,12 @@ package struct RDBLimits: Sendable {
     package let packedBytes: Int
     /// The number of fields of one stream entry.
     package let entryFields: Int
+    /// If false, a JSON document is reported like the value of any other module.
+    package let allowsDocuments: Bool
 
-    package init(stringBytes: Int, packedBytes: Int, entryFields: Int) {
+    package init(stringBytes: Int, packedBytes: Int, entryFields: Int, allowsDocuments: Bool = true)
+    {
+        self.allowsDocuments = allowsDocuments
         self.stringBytes = stringBytes
         self.packedBytes = packedBytes
         self.entryFields = entryFields

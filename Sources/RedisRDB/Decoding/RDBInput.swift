@@ -151,12 +151,7 @@ package struct RDBInput {
 
     /// Reads a module's ID and returns the nine characters that name its type.
     mutating func moduleName() throws(RDBError) -> String {
-        let alphabet: [UInt8] = Array(
-            "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
-        let id: UInt64 = try number()
-        let name: [UInt8] = (0..<9).map { (place: Int) in alphabet[Int(id >> (58 - 6 * place) & 63)]
-        }
-        return String(decoding: name, as: UTF8.self)
+        RDBModuleID(rawValue: try number()).name
     }
 
     mutating func noteLongString() {

@@ -78,7 +78,7 @@ struct ValueDecoder {
         case .list, .set, .sortedSet, .sortedSet2, .hash, .hashWithExpiries, .hashWithExpiries2,
             .listQuicklist, .listQuicklist2:
             remaining = try input.count()
-        case .module: return .unsupported("its type is the module type \(try input.moduleName())")
+        case .module: return try Self.moduleValue(from: &input)
         case .earlyModule:
             let name: String = try input.moduleName()
             throw RDBError(
@@ -96,6 +96,21 @@ struct ValueDecoder {
             break
         }
         return .progress
+    }
+
+    /// Reads the start of a module's value. The rest, at least its end marker, is skipped afterwards.
+    private static func moduleValue(from input: inout RDBInput) throws(RDBError) -> RDBElement {
+        let id: RDBModuleID = RDBModuleID(rawValue: try input.number())
+        guard input.limits.allowsDocuments, id.name == RDBModuleID.json.name else {
+            return .unsupported("its type is the module type \(id.name)")
+        }
+        guard id == .json else {
+            return .unsupported(
+                "it is a JSON document in encoding \(id.encoding), and kvd reads only encoding 3; copy it with JSON.GET and JSON.SET"
+            )
+        }
+        guard try input.number() == 5 else { throw RDBError("a JSON document is malformed") }
+        return .document(try input.string())
     }
 
     private mutating func packedElement(startingWith first: [UInt8]) throws(RDBError) -> RDBElement

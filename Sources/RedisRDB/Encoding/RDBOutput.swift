@@ -85,6 +85,15 @@ package struct RDBOutput {
         if let key { write(string: key.name) }
     }
 
+    /// Writes a whole value of the RedisJSON module: its ID, a tagged string, and an end marker.
+    package mutating func write(document text: [UInt8], of key: RDBKey?) {
+        beginValue(.module, of: key)
+        write(number: RDBModuleID.json.rawValue)
+        write(number: 5)
+        write(string: text)
+        write(number: 0)
+    }
+
     // MARK: Numbers and strings
 
     /// Writes a number in as few bytes as it needs.

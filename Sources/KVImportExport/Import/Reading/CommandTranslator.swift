@@ -17,7 +17,7 @@ final class CommandTranslator {
         "FLUSHALL", "SWAPDB", "PUBLISH", "SPUBLISH", "SCRIPT", "FUNCTION",
     ]
     private static let dataGroups: Set<CommandSpec.Group> = [
-        .string, .generic, .list, .set, .hash, .sortedSet, .stream, .scripting,
+        .string, .generic, .list, .set, .hash, .sortedSet, .stream, .json, .scripting,
     ]
 
     init(database: Int = 0) {

@@ -33,6 +33,7 @@ struct KeyCommands {
             if let expiry { noteExpiry(min(expiry, HeldDeadlines.latestFieldExpiry), of: field) }
             try collect("HSET", field, value)
         case .stream(let part): try stream.add(part, to: &output)
+        case .document(let text): try output.emit("JSON.SET", ["$".word, text])
         case .unsupported(let reason): output.skip(reason)
         case .progress: break
         }

@@ -58,7 +58,7 @@ struct InfoReport {
                 + [("expired_subkeys", String(store.expiredFieldCount))]
         case .replication: member.replicationRole(for: view).infoLines
         case .cpu: cpuLines
-        case .modules: []
+        case .modules: ModuleList(supports: member.view.supports).infoLines
         case .commandstats: member.diagnostics.statistics.commandLines
         case .errorstats: member.diagnostics.statistics.errorLines
         case .latencystats: member.diagnostics.statistics.latencyLines

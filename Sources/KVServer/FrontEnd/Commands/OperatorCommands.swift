@@ -33,7 +33,9 @@ enum OperatorCommands {
                 return connection.refuse("ERR value is out of range, value must between 0 and 1")
             }
             return wait(arguments.suffix(from: 1), needsOwnDisk: local == 1, on: connection)
-        case .module: return connection.answer { $0.beginArray(0, to: &$1) }
+        case .module:
+            let modules: ModuleList = ModuleList(supports: connection.context.view.supports)
+            return connection.answer { modules.write(with: $0, to: &$1) }
         case .lolwut: return lolwut(arguments, on: connection)
         }
     }

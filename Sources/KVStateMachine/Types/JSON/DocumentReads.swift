@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftDocuments
+
+/// The reads for values of any type, and for objects.
+enum DocumentReads: CommandFamily {
+    static let all: [CommandSpec] = [
+        .documentRead(
+            630, "json.get", -2, "Get a JSON document, or values in it",
+            syntax: "key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...]",
+            check: answersValues
+        ) { keyspace, call, meter in
+            let key: Key = call.key()
+            let request: TextRequest = try TextRequest(&call)
+            guard let elements = try keyspace.document(key) else { return { .done(.null) } }
+            return { try request.answer(Document(StoredNodes(elements), meter)) }
+        },
+        .documentRead(
+            631, "json.mget", -3, "Get the values at a path of several JSON documents",
+            syntax: "key [key ...] path", keys: .allButLast, check: answersValues
+        ) { keyspace, call, meter in
+            var documents: [Elements?] = []
+            while call.has(2) { documents.append(try? keyspace.document(call.key())) }
+            let path: Path = try call.path(meter)
+            return { try TextRequest.answer(path, inEachOf: documents, meter) }
+        },
+        .documentRead(
+            632, "json.type", -2, "Get the types of values in a JSON document", syntax: "key [path]"
+        ) { keyspace, call, meter in
+            let query: DocumentQuery = try keyspace.query(
+                call.key(), try call.path(meter), noKey: .null, meter
+            ) {
+                try $0.read(missing: .null, mismatch: .noPath) {
+                    .done(.bytes(Array($0.node.kind.name.utf8)))
+                }
+            }
+            return { try query().map { .byProtocol(resp2: $0, resp3: .array([$0])) } }
+        },
+        .documentRead(
+            633, "json.objlen", -2, "Get the numbers of members of objects in a JSON document",
+            syntax: "key [path]"
+        ) { keyspace, call, meter in
+            let (key, path): (Key, Path) = (call.key(), try call.path(meter))
+            let noKey: KVReply = path.isLegacy ? .null : .error(.noPath(to: "an object"))
+            return try keyspace.query(key, path, noKey: noKey, meter) {
+                try $0.read(missing: .null, mismatch: .wrongValue(expected: "object")) {
+                    .done($0.node.kind == .object ? .integer(Int64($0.node.count)) : nil)
+                }
+            }
+        },
+        .documentRead(
+            634, "json.objkeys", -2, "Get the names of the members of objects in a JSON document",
+            syntax: "key [path]", check: answersValues
+        ) { keyspace, call, meter in
+            let (key, path): (Key, Path) = (call.key(), try call.path(meter))
+            return try keyspace.query(
+                key, path, noKey: path.isLegacy ? .null : .error(.noDocument), meter
+            ) {
+                let builder: ValueReplies = ValueReplies($0.document)
+                return try $0.read(
+                    missing: .null, mismatch: .noPath(to: "an object"), builder.names)
+            }
+        },
+        .documentRead(
+            635, "json.resp", -2, "Get values of a JSON document as nested RESP arrays",
+            syntax: "key [path]",
+            check: answersValues
+        ) { keyspace, call, meter in
+            try keyspace.query(call.key(), try call.path(meter), noKey: .null, meter) {
+                let builder: ValueReplies = ValueReplies($0.document)
+                return try $0.read(missing: .error(.noPath), mismatch: .noPath) {
+                    try builder.value(at: $0.index, $0.node).map { $0 }
+                }
+            }
+        },
+        .documentRead(
+            636, "json.debug", -2, "Get the bytes that values of a JSON document take",
+            syntax: "MEMORY key [path]", keys: KeyPositions(first: 2, last: 2, step: 1),
+            check: { call throws(KVError) in
+                try call.takeMemorySubcommand()
+                return .values
+            }
+        ) { keyspace, call, meter in
+            try call.takeMemorySubcommand()
+            let (key, path): (Key, Path) = (call.key(), try call.path(meter))
+            return try keyspace.query(
+                key, path, noKey: path.isLegacy ? .integer(0) : .array([]), meter
+            ) { selection in
+                try selection.read(missing: .error(.noPath), mismatch: .noPath) {
+                    meter.charge(8)
+                    return .done(.integer(Int64(selection.document.pages.byteCount(of: $0.nodes))))
+                }
+            }
+        }.containing(.init("memory", -3, "readonly", [.json, .read], key: .read)),
+    ]
+}
+
+extension CommandCall {
+    fileprivate mutating func takeMemorySubcommand() throws(KVError) {
+        guard take("MEMORY") else {
+            throw KVError("ERR unknown subcommand - try `JSON.DEBUG HELP`")
+        }
+        guard !isEmpty else { throw .wrongArity(command) }
+    }
+}
+
+/// Builds the replies of `JSON.OBJKEYS` and `JSON.RESP`, within the limit on their size.
+private final class ValueReplies {
+    private let document: Document
+    private var size: ReplySize = ReplySize()
+
+    /// Leaves space within ``KVReply/maximumDepth`` for the arrays around the reply.
+    private static var maximumDepth: Int { 100 }
+
+    init(_ document: Document) { self.document = document }
+
+    func names(of object: Match) throws -> Sliced<KVReply?> {
+        guard object.node.kind == .object else { return .done(nil) }
+        var (members, names): (Children, [KVReply]) = (Children(of: object.index, object.node), [])
+        return try document.meter.whileTrue { [self] in
+            guard let member = members.next(in: document) else { return false }
+            names.append(try counted(.bytes(member.node.name)))
+            return true
+        }.map { .array(names) }
+    }
+
+    func value(at index: Int, _ node: Node, depth: Int = 0) throws -> Sliced<KVReply> {
+        switch node.kind {
+        case .null: return .done(try counted(.null))
+        case .boolean: return .done(try counted(.marked([UInt8](span: node.text), .status)))
+        case .integer, .number: return .done(try counted(Number(node).map(KVReply.init) ?? .null))
+        case .string: return .done(try counted(.bytes(StringText.decode(node.text))))
+        case .array, .object: break
+        }
+        guard depth < Self.maximumDepth else {
+            throw KVError(
+                "TOOLARGE JSON.RESP returns at most \(Self.maximumDepth) levels of nesting; use JSON.GET"
+            )
+        }
+        var children: Children = Children(of: index, node)
+        var items: [KVReply] = [
+            try counted(.marked([UInt8(ascii: node.kind == .array ? "[" : "{")], .status))
+        ]
+        return try document.meter.repeating { [self] in
+            guard let child = children.next(in: document) else { return .done(false) }
+            if node.kind == .object { items.append(try counted(.bytes(child.node.name))) }
+            return try value(at: child.index, child.node, depth: depth + 1).map {
+                items.append($0)
+                return true
+            }
+        }.map { .array(items) }
+    }
+
+    private func counted(_ reply: KVReply) throws(KVError) -> KVReply {
+        document.meter.charge(2 + reply.valueBytes / 128)
+        try size.add(reply.valueBytes)
+        return reply
+    }
+}

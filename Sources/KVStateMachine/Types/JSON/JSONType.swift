@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftDocuments
+
+extension DataType {
+    /// Each element is one ``Node`` of the document.
+    static var json: DataType { DataType(number: 7, layout: .sequence) }
+}
+
+extension TypeDescriptor {
+    static let json: TypeDescriptor = TypeDescriptor(
+        .json, name: "ReJSON-RL",
+        commands: DocumentWrites.all + DocumentReads.all + DocumentScalars.all + DocumentArrays.all,
+        isValid: { Node(record: ByteSpan($0.bytes)) != nil }, rdb: .json)
+}
+
+extension CommandSpec.Group {
+    package static var json: Self { Self("json", .json, events: .modules) }
+}
+
+extension CommandSpec {
+    /// An entry for a command that reads a document.
+    static func documentRead(
+        _ number: UInt16, _ name: StaticString, _ arity: Int, since: StaticString = "1.0.0",
+        _ summary: StaticString, syntax: StaticString, keys: KeyPositions = .one,
+        check: @escaping Check = { $0.documentAnswerSize() },
+        plan:
+            @escaping @Sendable (borrowing Keyspace, inout CommandCall, WorkMeter) throws ->
+            DocumentQuery
+    ) -> CommandSpec {
+        .read(
+            number, name, arity, [], .json, since: since, summary, syntax: syntax, keys: keys,
+            complexity: documentComplexity, from: .json, check: check
+        ) { keyspace, call throws(KVError) in
+            let meter: WorkMeter = WorkMeter()
+            do {
+                let query: DocumentQuery = try plan(keyspace, &call, meter)
+                guard call.isEmpty else { throw KVError.wrongArity(call.command) }
+                return .answer(query, meter, in: keyspace)
+            } catch {
+                keyspace.lookups.pass(meter.total)
+                throw KVError(document: error)
+            }
+        }
+    }
+
+    /// An entry for a command that changes documents.
+    /// - Parameter plan: Takes the arguments for one key, that key included.
+    static func documentWrite(
+        _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
+        since: StaticString = "1.0.0", _ summary: StaticString, syntax: StaticString,
+        keys: KeyPositions = .one, check: @escaping Check = { $0.documentAnswerSize() },
+        plan: @escaping DocumentUpdate.Planner
+    ) -> CommandSpec {
+        .longWrite(
+            number, name, arity, flags, .json, since: since, summary, syntax: syntax, keys: keys,
+            complexity: documentComplexity, from: .json, check: check
+        ) { keyspace, call throws(KVError) in try DocumentUpdate(&call, in: keyspace, plan) }
+        .notifying(
+            onRemoval: .event)
+    }
+
+    private static var documentComplexity: StaticString {
+        "O(N) where N is the number of values that the path passes, and that are sent or returned."
+    }
+}
+
+extension CommandCall {
+    /// The size of a reply with a number for each value that the path selects.
+    func documentAnswerSize() -> CommandSpec.AnswerSize {
+        var rest: CommandCall = self
+        _ = rest.next()
+        guard !rest.isEmpty else { return .small }
+        let path: ByteSpan = ByteSpan(rest.next())
+        guard path.count <= 256 else { return .values }
+        let maySelectMany: Bool =
+            path.contains { "*,:?".utf8.contains($0) }
+            || zip(path, path.dropFirst()).contains { $0 == UInt8(ascii: ".") && $1 == $0 }
+        return maySelectMany ? .values : .small
+    }
+
+    /// Takes a path. If no argument is left, it is the legacy path of the root.
+    mutating func path(_ meter: WorkMeter) throws -> Path {
+        isEmpty ? .root : try Path(ByteSpan(next()), meter)
+    }
+
+    /// Takes a JSON text, which has to outlive the call.
+    mutating func jsonText() -> ByteBuffer { ByteBuffer(ByteSpan(next())) }
+}
+
+extension KVError {
+    init(document error: any Error) {
+        if let error = error as? DocumentError {
+            self.init((error.isLimit ? "TOOLARGE " : "ERR ") + error.message)
+        } else {
+            self = error as? KVError ?? KVError("ERR \(error)")
+        }
+    }
+
+    // Clients compare the beginnings of these with those of RedisJSON.
+    static let noDocument: KVError = KVError(
+        "ERR could not perform this operation on a key that doesn't exist")
+    static let noPath: KVError = KVError("ERR Path does not exist")
+
+    /// - Parameter kind: Such as "an array".
+    static func noPath(to kind: String) -> KVError {
+        KVError("ERR Path does not exist or not \(kind)")
+    }
+
+    static func wrongValue(expected kind: String) -> KVError {
+        KVError("WRONGTYPE wrong type of path value - expected \(kind)")
+    }
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftDocuments
+
+/// The arguments of `JSON.GET`, and the texts that it and `JSON.MGET` reply with.
+struct TextRequest {
+    private var layout: TextWriter.Layout = TextWriter.Layout()
+    /// Each is parsed when its turn comes, because there may be many.
+    private var paths: [[UInt8]] = []
+    /// Whether several paths were given, even if they are the same. The reply is then an object with a member for each.
+    private var isMap: Bool = false
+
+    private static var maximumPaths: Int { 4096 }
+
+    init(_ call: inout CommandCall) throws(KVError) {
+        func value(_ call: inout CommandCall) throws(KVError) -> [UInt8] {
+            guard !call.isEmpty else { throw .wrongArity(call.command) }
+            return call.next().bytes
+        }
+        var known: Set<[UInt8]> = []
+        while !call.isEmpty {
+            if call.take("INDENT") {
+                layout.indent = try value(&call)
+            } else if call.take("NEWLINE") {
+                layout.newline = try value(&call)
+            } else if call.take("SPACE") {
+                layout.space = try value(&call)
+            } else if call.take("FORMAT") {
+                throw KVError(
+                    "ERR JSON.GET does not support FORMAT; write a member of that name as $.FORMAT")
+            } else if !call.take("NOESCAPE") {
+                let path: [UInt8] = call.next().bytes
+                guard paths.count < Self.maximumPaths else {
+                    throw KVError("TOOLARGE JSON.GET accepts at most \(Self.maximumPaths) paths")
+                }
+                isMap = !paths.isEmpty
+                if isMap, known.isEmpty { known = [paths[0]] }
+                if !isMap || known.insert(path).inserted { paths.append(path) }
+            }
+        }
+    }
+
+    func answer(_ document: Document) throws -> Sliced<KVReply> {
+        let meter: WorkMeter = document.meter
+        let writer: TextWriter = TextWriter(layout, limit: KVStore.maximumReplyBytes, meter)
+        let isLegacy: Bool = paths.allSatisfy { $0.withSpan(Path.isLegacy) }
+        if isMap { try writer.begin(.object) }
+        return try meter.forEach(0..<max(1, paths.count)) { number in
+            let path: Path =
+                paths.isEmpty ? .root : try paths[number].withSpan { try Path($0, meter) }
+            let label: ByteBuffer? = isMap ? try StringText.label(for: paths[number]) : nil
+            return try Selection.select(path, in: document).then { selection in
+                if isLegacy, selection.locations.isEmpty { throw KVError.noPath }
+                return try withExtendedLifetime(label) {
+                    try Self.write(
+                        selection, asArray: !isLegacy, label: label?.bytes ?? .empty, to: writer)
+                }
+            }
+        }.map {
+            if isMap { try writer.end() }
+            return .bytes(writer.text)
+        }
+    }
+
+    /// The reply of `JSON.MGET`.
+    static func answer(_ path: Path, inEachOf documents: [Elements?], _ meter: WorkMeter) throws
+        -> Sliced<KVReply>
+    {
+        var (texts, size): ([KVReply], ReplySize) = ([], ReplySize())
+        return try meter.forEach(documents.indices) { number in
+            guard let elements = documents[number] else { return .done(texts.append(.null)) }
+            meter.charge(16)
+            return try Selection.select(path, in: Document(StoredNodes(elements), meter)).then {
+                selection in
+                if path.isLegacy, selection.locations.isEmpty { return .done(texts.append(.null)) }
+                let writer: TextWriter = TextWriter(limit: size.free, meter)
+                return try write(selection, asArray: !path.isLegacy, label: .empty, to: writer).map
+                {
+                    try size.add(writer.text.count)
+                    texts.append(.bytes(writer.text))
+                }
+            }
+        }.map { .array(texts) }
+    }
+
+    /// Writes all selected values as an array, or else the first.
+    private static func write(
+        _ selection: Selection, asArray: Bool, label: ByteSpan, to writer: TextWriter
+    ) throws
+        -> Sliced<Void>
+    {
+        if !asArray, let first = selection.first {
+            return try writer.write(first.index, of: selection.document, label: label)
+        }
+        try writer.begin(.array, label: label)
+        return try selection.forEach { try writer.write($0.index, of: selection.document) }.map {
+            try writer.end()
+        }
+    }
+}
