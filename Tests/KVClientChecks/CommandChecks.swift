@@ -9,7 +9,7 @@ struct CommandChecks {
     func run() async throws {
         let groups: [() async throws -> Void] = [
             keys, expiry, strings, bitmaps, hyperLogLogs, hashes, lists, blockingPops, sets,
-            sortedSets, sortedSetCombinations, streams, consumerGroups, geo, scripts, scans,
+            sortedSets, sortedSetCombinations, streams, consumerGroups, geo, json, scripts, scans,
         ]
         for group in groups {
             try await kv.flushdb()
@@ -39,6 +39,25 @@ struct CommandChecks {
         expect(try await kv.get("c", as: Int.self), 1)
         expect(try await kv.ttl("c").isNear(500), true)
         expect(try await kv.publish("hello", to: "nobody"), 0)
+    }
+
+    func json() async throws {
+        struct Cart: Codable, Equatable {
+            var owner: String
+            var items: [Int]
+        }
+        expect(try await kv.jsonGet("cart", as: Cart.self), nil)
+        expect(try await kv.jsonSet("cart", to: Cart(owner: "ann", items: [1, 2, 3])), true)
+        expect(try await kv.jsonSet("cart", path: "$.owner", to: "bob"), true)
+        expect(try await kv.jsonSet("cart", path: "$.owner", to: "eve", .ifAbsent), false)
+        expect(try await kv.jsonDel("cart", path: "$.items[?(@ > 2)]"), 1)
+        expect(try await kv.jsonGet("cart", as: Cart.self), Cart(owner: "bob", items: [1, 2]))
+        expect(try await kv.jsonMerge("cart", path: "$", patch: ["owner": "joe"]), true)
+        expect(try await kv.jsonSelect("cart", path: "$.owner", as: String.self), ["joe"])
+        expect(try await kv.jsonSelect("none", path: "$.owner", as: String.self), [])
+        expect(try await kv.typeName("cart"), "ReJSON-RL")
+        expect(try await kv.typeName("none"), nil)
+        expect((try? await kv.type("cart").debugDescription), nil)
     }
 
     func expiry() async throws {

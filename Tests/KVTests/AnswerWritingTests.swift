@@ -18,6 +18,7 @@ import Testing
         let answer = KVAnswer.array([
             .reply(.grouped(words, .pairs)), .reply(members), .reply(.integer(3)),
             .reply(.array([.array([.null, .grouped(words, .map)]), .ok])), .array([]),
+            .reply(.byProtocol(resp2: .array(words), resp3: .array([.array(words)]))),
         ])
         let writer = ReplyWriter(version: version)
         var whole: [UInt8] = []

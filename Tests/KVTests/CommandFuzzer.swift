@@ -28,6 +28,10 @@ struct CommandFuzzer {
                 "\($0)\(key) \(pairs)"
             }
             lines += names.enumerated().map { "XADD stream\(key) \($0)-1 a \($1)" }
+            let items = names.map { #"{"a":\#($0.count),"b":["\#($0)",true,null]}"# }
+            lines.append(
+                #"JSON.SET json\#(key) $ {"a":1.5,"b":[\#(items.joined(separator: ","))],"c":{"a":"x"}}"#
+            )
             lines.append("HPEXPIRE hash\(key) \(500 + 2000 * key) FIELDS 1 1")
             lines += [
                 "XGROUP CREATE stream\(key) a 0",
@@ -44,6 +48,13 @@ struct CommandFuzzer {
         "return cjson.encode({redis.pcall(unpack(ARGV)), math.random(99)})",
         // How far it gets tells what the command is charged.
         "while true do redis.pcall(unpack(ARGV)) redis.pcall('INCR', 'turns') end",
+    ]
+    private static let paths =
+        #"$ . $.a a $.b .b $.c $.d $.c.a $.* $..* $..a ..b $.b[0] $.b[-1].b $.b[*].b[0] $.b[1:9:2] $.b[0,0] $..[?(@.a>1)] $..b[?(@=~"x")]"#
+        .split(separator: " ").map(String.init)
+    private static let documents = [
+        "null", "true", "\"x\"", "[]", "{}", "[1,[2]]", #"{"a":null,"d":{"a":[null]}}"#,
+        "[\((0..<700).map { "\($0)" }.joined(separator: ","))]",
     ]
     private static let edges =
         """
@@ -111,12 +122,14 @@ struct CommandFuzzer {
         if name == name.uppercased() { return name }
         switch name {
         case "key", "source", "destination", "new-key":
-            let types = ["string", "list", "set", "hash", "sorted-set", "stream"]
+            let types = ["string", "list", "set", "hash", "sorted-set", "stream", "json"]
             let type = types.contains(group.rawValue) && !chance(15) ? group.rawValue : pick(types)
             return type + pick(["0", "1", "2"])
         case "group", "consumer", "function", "library", "channel": return pick(["a", "a", "b"])
         case "key-count", "field-count": if !chance(10) { return pick(["1", "2"]) }
         case "script": return pick(Self.scripts)
+        case "path": if !chance(20) { return pick(Self.paths) }
+        case "json": if !chance(5) { return pick(Self.documents) }
         case "code": return Self.library
         case "pattern": return pick(["*", "string*", "hash*->1", "#", "[0-2]*", "?\\"])
         case "type": return pick(["u8", "i64", "u63", "i1", "list"])

@@ -5,7 +5,7 @@
 /// A word in braces stands for one argument, or for some arguments for each element of the data.
 enum CommandScenarios {
     static let all: [String] = [
-        strings, keys, hashes, lists, sets, sortedSets, places, streams, others,
+        strings, keys, hashes, lists, sets, sortedSets, places, streams, documents, others,
     ].flatMap { $0.split { $0 == "|" || $0 == "\n" }.map(String.init) }
 
     private static let strings = """
@@ -93,6 +93,18 @@ enum CommandScenarios {
         XTRIM stream MAXLEN 1 DELREF|XADD stream DELREF IDMP p i MAXLEN 1 * f v|XADD stream IDMPAUTO p * {doubles}
         XREADGROUP GROUP g c CLAIM 0 STREAMS stream >|XCFGSET stream IDMP-MAXSIZE 5|XIDMPRECORD stream p {last} 1
         XREAD STREAMS stream +|SPUBLISH channel {last}
+        """
+
+    private static let documents = """
+        JSON.SET doc $ {document}|JSON.SET new . {document} NX|JSON.SET doc $.map.* 1|JSON.SET doc $.added {document}
+        JSON.MSET doc $.list {document} new $ {document} doc $.map.CH 1|JSON.MSET {triples}|JSON.MERGE doc $ {document}
+        JSON.MERGE doc $.map {deletions}|JSON.DEL doc $..on|JSON.DEL doc|JSON.FORGET doc $.list[1:]|JSON.CLEAR doc $.*
+        JSON.NUMINCRBY doc $..n 1|JSON.NUMMULTBY doc .list[-1].n 1.5|JSON.TOGGLE doc $..on|JSON.STRAPPEND doc $.map.* "x"
+        JSON.STRLEN doc $..*|JSON.ARRAPPEND doc .list {numbers}|JSON.ARRINSERT doc $.list -1 {document}|JSON.ARRPOP doc .list
+        JSON.ARRTRIM doc $.list 1 -2|JSON.ARRLEN doc $.list|JSON.ARRINDEX doc $.list {document}|JSON.GET doc
+        JSON.GET doc INDENT x $.list[?(@.n>1&&@.name=~'x*9$')].n $.map|JSON.MGET doc doc {missing} $..n|JSON.TYPE doc $..*
+        JSON.OBJLEN doc .map|JSON.OBJKEYS doc $.map|JSON.RESP doc|JSON.DEBUG MEMORY doc $.list[*]
+        DUMP doc|RESTORE doc 0 {dump} REPLACE
         """
 
     private static let others = """

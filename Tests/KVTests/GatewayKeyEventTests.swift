@@ -43,6 +43,12 @@ import Testing
             ])
         #expect(heard(after: "SADD t a b c", "SPOP t 2") == ["sadd t", "spop t"])
         #expect(heard(after: "GET k", "DEL none", "SREM s none").isEmpty)
+        #expect(
+            heard(
+                after: "JSON.MSET d $ [1] e $ 2", "JSON.ARRPOP d", "JSON.ARRPOP d", "JSON.FORGET d")
+                == [
+                    "json.mset d", "json.mset e", "json.arrpop d", "json.del d",
+                ])
     }
 
     @Test func `TTLs of hash fields have the events of Redis`() throws {

@@ -47,9 +47,18 @@ import Testing
             [.field(text("a"), value: text("b"), expiry: 9)]
         ),
         ("1c 01 01 00 00 03 0178", 14, [.unsupported("its type is array")]),
+        ("07 81 45e25238df912c03 05 0178 00", 9, [.document(text("x"))]),
         (
-            "07 81 45e25238df912c03 05 0178 00", 9,
-            [.unsupported("its type is the module type ReJSON-RL")]
+            "07 81 45e25238df912c04 05 0178 00", 9,
+            [
+                .unsupported(
+                    "it is a JSON document in encoding 4, and kvd reads only encoding 3; copy it with JSON.GET and JSON.SET"
+                )
+            ]
+        ),
+        (
+            "07 81 45e25238df913003 05 0178 00", 9,
+            [.unsupported("its type is the module type ReJSON-RM")]
         ),
         ("00 c3 02 4065 0078", 9, [.unsupported("it has a string of more than 100 bytes")]),
     ]

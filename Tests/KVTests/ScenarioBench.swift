@@ -26,7 +26,7 @@ final class ScenarioBench {
 
     /// The database that keeps the data. Scenarios get copies.
     private static let original: UInt8 = 15
-    private static let keys = "str num hll list set half hash wide timed zset geo stream".split(
+    private static let keys = "str num hll list set half hash wide timed zset geo stream doc".split(
         separator: " ")
     private static let oddNames = ["CH", "NX", "INCR", "", "LEFT", "STREAMS", "COUNT", "*", "-1"]
 
@@ -91,6 +91,7 @@ final class ScenarioBench {
             case "wide": ["HSET wide {filler} {doubles}"]
             case "timed": ["HSET timed {filler}", "HSETEX timed EX 99 FIELDS {n} {doubles}"]
             case "zset": ["ZADD zset {scored}"]
+            case "doc": ["JSON.SET doc $ {document}"]
             case "geo": ["GEOADD geo {places}", "GEOADD geo 2 2 {last}"]
             default:
                 (1...size.count).map { "XADD stream \($0) field {last}" } + [
@@ -135,6 +136,17 @@ final class ScenarioBench {
         case "{singles}": numbers.map { "single\($0)" }
         case "{pairs}": numbers.flatMap { ["k\($0)", names[$0]] }
         case "{new-pairs}": numbers.flatMap { ["new\($0)", names[$0]] }
+        case "{numbers}": numbers.map { "\($0)" }
+        case "{triples}": numbers.flatMap { ["new\($0)", "$", "\"\(names[$0])\""] }
+        case "{deletions}": ["{" + names.map { "\"\($0)\":null" }.joined(separator: ",") + "}"]
+        case "{document}":
+            [
+                #"{"list":["#
+                    + numbers.map { #"{"n":\#($0),"on":true,"name":"\#(names[$0])"}"# }.joined(
+                        separator: ",")
+                    + #"],"map":{"# + names.map { #""\#($0)":"\#($0)""# }.joined(separator: ",")
+                    + "}}"
+            ]
         case "{ids}": numbers.map { "\($0 + 1)" }
         case "{some-ids}": numbers.filter { $0 % 5 == 0 }.map { "\($0 + 1)" }
         case "{options}": numbers.map { _ in "CH" }

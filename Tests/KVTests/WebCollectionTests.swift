@@ -37,6 +37,24 @@ import Testing
         #expect(web.ask("DELETE /v1/key?key=k&db=3").hasPrefix("404"))
     }
 
+    @Test func `a JSON document is read and written by its paths`() {
+        let document = #"{"a":[1,2]}"#
+        #expect(web.ask("PUT /v1/key/json?key=k&if-revision=0&ttl=90", body: document) == "204")
+        #expect(web.ask("PUT /v1/key/json?key=k&path=$.b", body: "true") == "204")
+        #expect(web.ask("PUT /v1/key/json?key=k&path=$.c.d", body: "1").hasPrefix("404"))
+        #expect(web.ask("PUT /v1/key/json?key=k", body: "{").hasPrefix("400"))
+        #expect(web.ask("DELETE /v1/key/json?key=k&path=$.a%5B0%5D") == "204")
+        #expect(web.ask("DELETE /v1/key/json?key=k&path=$.c").hasPrefix("404"))
+        #expect(web.ask("GET /v1/key/json?key=k").hasSuffix(#"{"a":[2],"b":true}"#))
+        #expect(web.ask("GET /v1/key/json?key=k&path=$.b").hasSuffix("[true]"))
+        #expect(web.ask("GET /v1/key/json?key=k&path=INDENT").hasPrefix("400"))
+        let key = web.ask("GET /v1/key?key=k")
+        #expect(
+            key.contains(#""value":"{\"a\":[2],\"b\":true}""#) && key.contains(#""ttl":90.000"#),
+            "\(key)")
+        #expect(web.ask("GET /v1/keys").contains(#"{"key":"k","type":"ReJSON-RL","size":"#))
+    }
+
     @Test func `a list loses only the element at the index, and only at the given revision`() {
         _ = call("RPUSH l a b a c")
         let stale = revision("l")

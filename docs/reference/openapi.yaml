@@ -382,6 +382,50 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Conflict"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/key/json:
+    parameters:
+      - $ref: "#/components/parameters/key"
+      - $ref: "#/components/parameters/db"
+    get:
+      operationId: getDocument
+      summary: Read a JSON document, or an array of the values that a path selects.
+      parameters:
+        - $ref: "#/components/parameters/path"
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: putDocument
+      summary: Write a JSON document, or the values that a path selects.
+      parameters:
+        - $ref: "#/components/parameters/path"
+        - $ref: "#/components/parameters/new-ttl"
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      requestBody: {$ref: "#/components/requestBodies/Value"}
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteDocumentValues
+      summary: Remove the values that a path selects from a JSON document.
+      parameters:
+        - name: path
+          in: query
+          required: true
+          description: A JSONPath.
+          schema: {type: string, pattern: "^\\$"}
+        - $ref: "#/components/parameters/if-revision"
+        - $ref: "#/components/parameters/Idempotency-Key"
+      responses:
+        "204": {$ref: "#/components/responses/Written"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/key/stream:
     parameters:
       - $ref: "#/components/parameters/key"
@@ -699,6 +743,11 @@ components:
       required: true
       description: A field of a hash.
       schema: {type: string}
+    path:
+      name: path
+      in: query
+      description: A JSONPath. Without it, the request is about the whole document.
+      schema: {type: string, pattern: "^\\$"}
     member:
       name: member
       in: query
@@ -845,8 +894,8 @@ components:
             required: [key, type, size, memoryBytes, ttl]
             properties:
               key: {$ref: "#/components/schemas/Bytes"}
-              type: {enum: [string, hash, list, set, zset, stream, null]}
-              size: {type: [integer, "null"], description: "The number of elements, or a string's bytes."}
+              type: {enum: [string, hash, list, set, zset, stream, ReJSON-RL, null]}
+              size: {type: [integer, "null"], description: "The number of elements, or the bytes of a string or a document."}
               memoryBytes: {type: [integer, "null"], description: The estimate of MEMORY USAGE.}
               ttl: {$ref: "#/components/schemas/TTL"}
         next: {type: [string, "null"], description: Pass it as `after`. Null on the last page.}
@@ -856,12 +905,12 @@ components:
       required: [key, type, size, memoryBytes, ttl, revision, next, warnings]
       properties:
         key: {$ref: "#/components/schemas/Bytes"}
-        type: {enum: [string, hash, list, set, zset, stream]}
-        size: {type: integer, description: "The number of elements, or a string's bytes."}
+        type: {enum: [string, hash, list, set, zset, stream, ReJSON-RL]}
+        size: {type: integer, description: "The number of elements, or the bytes of a string or a document."}
         memoryBytes: {type: [integer, "null"], description: The estimate of MEMORY USAGE.}
         ttl: {$ref: "#/components/schemas/TTL"}
         revision: {type: string, description: The value for `if-revision`.}
-        value: {$ref: "#/components/schemas/Bytes", description: The value of a string.}
+        value: {$ref: "#/components/schemas/Bytes", description: "The value of a string, or the text of a JSON document."}
         elements:
           description: A page of a collection.
           type: array

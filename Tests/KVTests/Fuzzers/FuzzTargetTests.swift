@@ -9,7 +9,7 @@ import Testing
     /// Each takes a second or two in a debug build.
     private static let rounds: [String: UInt64] = [
         "lua": 1000, "commands": 30, "cbor": 400, "rdb": 300, "http": 300, "peer": 1000,
-        "client": 200,
+        "client": 200, "json": 600,
     ]
 
     @Test(arguments: fuzzTargets.map(\.name))

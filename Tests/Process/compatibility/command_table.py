@@ -85,7 +85,11 @@ def is_intended(name, field):
 
 
 def compare_tables(ours, theirs):
-    names = [n for n in ours if not n.startswith("kv.") and not {n, n.split("|")[0]} & NOT_IN_REDIS]
+    names = [
+        n
+        for n in ours
+        if not n.startswith(("kv.", "json.")) and not {n, n.split("|")[0]} & NOT_IN_REDIS
+    ]
     wrong = [
         f"{name} {field}: {value}, but Redis has {theirs[name][field]}"
         for name in names

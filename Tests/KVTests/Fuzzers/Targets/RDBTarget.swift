@@ -13,7 +13,7 @@ struct RDBTarget: FuzzTarget {
         "XINFO STREAM k FULL", "XINFO GROUPS k", "XINFO CONSUMERS k g", "XPENDING k g IDLE 1 - + 9",
         "XAUTOCLAIM k g d 0 0", "XREADGROUP GROUP g e CLAIM 1 STREAMS k >", "XADD k IDMP p t * a 1",
         "XTRIM k MAXLEN 1", "HTTL k FIELDS 1 a", "HINCRBY k a 1", "ZPOPMIN k", "SPOP k", "RPOP k",
-        "PFCOUNT k", "PFADD k a",
+        "PFCOUNT k", "PFADD k a", "JSON.GET k", "JSON.DEL k $..a",
     ].map(\.words)
 
     func run(_ input: [UInt8]) throws -> Bool {
