@@ -180,6 +180,16 @@ def check_types(call, member):
         write(request, value)
         # Only the stream has to exist for its group to be reported as missing.
         call(member, f"{request}&db={2 if 'group' in request else 3}", 404, value)
+    document = "/v1/key/json?key=document"
+    call(member, f"PUT {document}&db=2&ttl=600&if-revision=0", 204, '{"a":1}')
+    write(f"PUT {document}&path=$.b", "2")
+    call(member, f"PUT {document}&db=2&path=$.c.d", 404, "3")
+    write(f"DELETE {document}&path=$.a")
+    call(member, f"DELETE {document}&db=2&path=$.a", 404)
+    call(member, f"GET {document}&db=2&path=$.b&consistency=stale", 200)
+    call(member, f"GET {document}", 404)
+    _, key = call(member, "GET /v1/key?key=document&db=2", 200)
+    expect(key["type"] == "ReJSON-RL" and key["value"] == '{"b":2}', f"the document: {key}")
 
 
 def check_clients(call, member):
