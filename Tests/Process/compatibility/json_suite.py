@@ -5,6 +5,7 @@ The tests run in RESP2 and RESP3. The comparison allows for these differences of
 - It sorts the members of objects.
 - Its writes return the results for several values in another order.
 - JSON.ARRINSERT beyond the end returns nil instead of an error, so the index is always 0.
+- JSON.MERGE with the patch null deletes the value, which RedisJSON 2.8 and kvd set to null.
 - It crashes on JSON.ARRINDEX in an empty array.
 The paths select no value twice, and none within another.
 """
@@ -120,7 +121,7 @@ def choose(chooser, document):
             *([name, where] for name in ["DEL", "CLEAR", "TOGGLE"]),
             ["GET", f"{where}[?(@.a=={chooser.choice([1, 2.5, 'true'])})]"],
             ["SET", where, json.dumps(value(chooser, 3))],
-            ["MERGE", where, small],
+            ["MERGE", where, "{}" if small == "null" else small],
             ["NUMINCRBY", where, number],
             ["NUMMULTBY", where, number],
             ["STRAPPEND", where, '"yz"'],
