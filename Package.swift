@@ -74,10 +74,12 @@ let package = Package(
 
         // Lua 5.1 as Redis' scripts know it. It knows nothing of the store.
         .target(
-            name: "SwiftRaftLua", dependencies: ["SwiftRaftDoubleText", "SwiftRaftSHA1"],
+            name: "SwiftRaftLua",
+            dependencies: ["SwiftRaftDoubleText", "SwiftRaftMath", "SwiftRaftSHA1"],
             path: "Sources/Lua", swiftSettings: strict + unchecked),
         .target(name: "SwiftRaftSHA1", path: "Sources/SHA1Digest", swiftSettings: strict),
         .target(name: "SwiftRaftDoubleText", path: "Sources/DoubleText", swiftSettings: strict),
+        .target(name: "SwiftRaftMath", path: "Sources/Math", swiftSettings: strict),
 
         // Redis' RDB format, for files and `DUMP` payloads. It knows nothing of the store.
         .target(name: "SwiftRaftRDB", path: "Sources/RedisRDB", swiftSettings: strict),
@@ -86,6 +88,12 @@ let package = Package(
         .target(
             name: "SwiftRaftDocuments", dependencies: ["SwiftRaftDoubleText"],
             path: "Sources/Documents", swiftSettings: strict + unchecked),
+
+        // Secondary indexes over hashes and JSON documents, and their queries. It knows nothing of Raft or the store.
+        .target(
+            name: "SwiftRaftSearch",
+            dependencies: ["SwiftRaftDocuments", "SwiftRaftDoubleText", "SwiftRaftMath"],
+            path: "Sources/Search", swiftSettings: strict + unchecked),
 
         // The hash slots of Redis Cluster, for the store and its client.
         .target(name: "SwiftRaftSlots", path: "Sources/KeySlots", swiftSettings: strict),
@@ -99,7 +107,8 @@ let package = Package(
             name: "KVStateMachine",
             dependencies: [
                 "CSwiftRaftChecksum", "CSwiftRaftPages", "SwiftRaftDoubleText", "SwiftRaftLua",
-                "Raft", "SwiftRaftRDB", "SwiftRaftSlots", "SwiftRaftDocuments",
+                "Raft", "SwiftRaftRDB", "SwiftRaftSlots", "SwiftRaftDocuments", "SwiftRaftMath",
+                "SwiftRaftSearch",
             ],
             swiftSettings: strict + unchecked),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),

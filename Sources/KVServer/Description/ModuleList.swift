@@ -10,7 +10,7 @@ struct ModuleList {
 
     /// - Parameter supports: Whether a machine version is active.
     init(supports: (MachineVersion) -> Bool) {
-        modules = supports(StoreFeature.json.version) ? [("ReJSON", 20800)] : []
+        modules = supports(StoreFeature.json.version) ? [("ReJSON", 20800), ("search", 21005)] : []
     }
 
     var infoLines: [(name: String, value: String)] {

@@ -38,8 +38,8 @@ extension Request {
         case .log(let command): (id, start) = (command.id, LogCommand.headerBytes)
         case .other: return false
         }
-        // A script without a caller would run with all permissions.
-        guard id.kind != .transaction, !id.spec.isInternal, id.isScript == id.hasCaller else {
+        // A script or a search without a caller would run with all permissions.
+        guard id.kind != .transaction, !id.spec.isInternal, id.needsCaller == id.hasCaller else {
             return false
         }
         var words = unsafe [UnsafeRawBufferPointer(start: nil, count: 0)]

@@ -108,12 +108,12 @@ package struct Selector: Sendable {
             }
     }
 
-    /// Whether all keys with a prefix may be read.
-    func allowsReading(allWith prefix: [UInt8]) -> Bool {
+    /// Whether all keys with a prefix may be used so.
+    func allows(allWith prefix: [UInt8], _ access: KeyAccess) -> Bool {
         hasAllKeys
             || keys.contains { key in
                 // Whatever else a pattern says is taken to leave some of them out.
-                guard key.access.contains(.read), key.pattern.last == UInt8(ascii: "*") else {
+                guard key.access.isSuperset(of: access), key.pattern.last == UInt8(ascii: "*") else {
                     return false
                 }
                 let start = key.pattern.dropLast()

@@ -5,17 +5,17 @@
 /// An ACL rule may name them, so that rules written for Redis load unchanged. Such a rule is stored like any other, and has no
 /// effect until kvd gains the command. A name that no server knows is still refused, because it is probably a typo.
 enum UnsupportedCommands {
-    /// - Parameter subject: A rule in lower case without its sign: `debug`, `client|kill` or `@search`.
+    /// - Parameter subject: A rule in lower case without its sign: `debug`, `client|kill` or `@bloom`.
     static func contains(_ subject: some StringProtocol) -> Bool {
         let name = String(subject)
         if let dot = name.firstIndex(of: "."), !name.contains("|") {
-            return modulePrefixes.contains(String(name[..<dot])) || name == "json.numpowby"
+            return modulePrefixes.contains(String(name[..<dot])) && CommandUnits.place(of: name) == nil
         }
         return names.contains(name)
     }
 
     /// The modules that come with Redis 8 name their commands `prefix.command`.
-    private static let modulePrefixes = words("ft ts bf cf cms topk tdigest")
+    private static let modulePrefixes = words("json ft ts bf cf cms topk tdigest")
 
     private static let commands = words(
         """
@@ -25,7 +25,7 @@ enum UnsupportedCommands {
         vadd vcard vdim vemb vgetattr vinfo vismember vlinks \
         vrandmember vrange vrem vsetattr vsim arcount ardel ardelrange arget argetrange argrep arinfo arinsert \
         arlastitems arlen armget armset arnext arop arring arscan arseek arset \
-        @array @search @timeseries @bloom @cuckoo @cms @topk @tdigest
+        @array @timeseries @bloom @cuckoo @cms @topk @tdigest
         """)
 
     private static let subcommands = [

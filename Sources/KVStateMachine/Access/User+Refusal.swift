@@ -67,7 +67,7 @@ extension User {
         guard CommandUnits.name(of: command).hasPrefix("sort") else { return nil }
         let readsAll = rules.selectors.contains {
             $0.commands.allow(unit, arguments) && $0.refusal(of: keys, arguments) == nil
-                && $0.allowsReading(allWith: [])
+                && $0.allows(allWith: [], .read)
         }
         guard !readsAll else { return nil }
         for place in arguments.indices.dropFirst().dropLast() {
@@ -123,7 +123,7 @@ extension Selector {
             let word = Array(stride(from: 0, to: arguments.count - 1, by: 2))
                 .last { arguments[$0].matches("PREFIX") }
             let prefix = word.map { arguments[$0 + 1].bytes } ?? []
-            return allowsReading(allWith: prefix) ? nil : (1, .key(prefix))
+            return allows(allWith: prefix, .read) ? nil : (1, .key(prefix))
         case _: return nil
         }
         for place in channels
@@ -142,7 +142,7 @@ extension CommandID {
         if spec.flags.contains(.noAuth) { return true }
         return switch spec.action {
         case .gateway(.idem), .gateway(.readonly), .gateway(.readwrite): true
-        case .gateway, .read, .write, .longWrite, .storeWrite, .longStoreWrite, .transaction: false
+        case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite, .transaction: false
         }
     }
 

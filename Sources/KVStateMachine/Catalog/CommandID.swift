@@ -17,7 +17,7 @@ package import Raft
     package var database: UInt8 = 0
     /// Whether it runs a script that is to add no data, as there is no room. Others are refused then.
     package var lacksRoom = false
-    /// Whether it runs a script for somebody who may not do everything: his name is its last argument. Others have none.
+    /// Whether its last argument is the name of a user who may not do everything. See ``needsCaller``.
     package var hasCaller = false
 
     /// Every command, in the order of ``CommandSpec/all``.
@@ -94,7 +94,7 @@ package import Raft
             lacksRoom = true
         }
         if logged & Self.callerBit != 0 {
-            guard isScript else { return nil }
+            guard needsCaller else { return nil }
             hasCaller = true
         }
     }
@@ -108,6 +108,9 @@ package import Raft
 
     /// Whether it runs or loads Lua, and may take much longer than its words suggest.
     package var isScripting: Bool { spec.isScripting }
+
+    /// Whether the store checks the user's permissions, because the command does not name all keys that it uses.
+    package var needsCaller: Bool { isScript || spec.usesIndexes }
 
     /// Whether it runs a script that may write.
     package var isWritingScript: Bool { isScript && makesDataGrow }

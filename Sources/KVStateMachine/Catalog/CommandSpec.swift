@@ -27,6 +27,8 @@ package struct CommandSpec: Sendable {
     package let action: Action
     /// Whether it runs or loads Lua.
     let isScripting: Bool
+    /// Whether it defines or reads an index.
+    package let usesIndexes: Bool
 
     /// The machine version that has to be active for a call with optional arguments.
     var optionsVersion: MachineVersion = .first
@@ -56,6 +58,8 @@ package struct CommandSpec: Sendable {
     package enum Action: Sendable {
         /// It reads one database.
         case read(Check, Read)
+        /// It reads other parts of the store.
+        case storeRead(Check, StoreRead)
         /// It changes one database, through the log.
         case write(Check, Write)
         /// The same for a command whose cost depends on the data, and that runs in slices.
@@ -73,6 +77,7 @@ package struct CommandSpec: Sendable {
     package typealias Check = @Sendable (inout CommandCall) throws(KVError) -> AnswerSize
     package typealias Read =
         @Sendable (borrowing Keyspace, inout CommandCall) throws(KVError) -> KVAnswer
+    package typealias StoreRead = @Sendable (borrowing KVStore, CommandCall) -> KVAnswer
     /// It must change nothing if it throws, and depend only on its parameters, because all members have to do the same.
     package typealias Write =
         @Sendable (inout Keyspace, inout CommandCall) throws(KVError) -> KVReply
@@ -114,6 +119,7 @@ package struct CommandSpec: Sendable {
         (self.group, self.since, self.summary, self.syntax) = (group, since, summary, syntax)
         (self.keys, self.complexity) = (keys, complexity ?? keys.complexity)
         (version, self.action, isScripting) = (feature.version, action, group == .scripting)
+        usesIndexes = group == .search
         keySpecs = KeySpec(keys, flags.contains(.readonly) ? .read : .update).map { [$0] } ?? []
         hasOnlyFirstKey = keySpecs.areOnlyFirstKey
         subject = group == .server && number == 0 ? [] : group.category
@@ -124,7 +130,7 @@ package struct CommandSpec: Sendable {
 
     package var kind: Kind {
         switch action {
-        case .read: .read
+        case .read, .storeRead: .read
         case .write, .longWrite, .storeWrite, .longStoreWrite: .write
         case .transaction: .transaction
         case .gateway: .gateway
@@ -146,7 +152,7 @@ package struct CommandSpec: Sendable {
             DatabaseCommands.all, DumpCommands.all, SortCommands.all, MessageCommands.all,
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
-            operations, ShardCommands.all, KeyLimitCommands.all,
+            operations, ShardCommands.all, KeyLimitCommands.all, SearchCommands.all,
         ]).flatMap(\.self)
 }
 

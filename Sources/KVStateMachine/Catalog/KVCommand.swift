@@ -104,6 +104,16 @@ public struct KVCommand: Sendable {
     /// Wraps bytes that are known to be a command.
     init(checked reader: ByteReader) { self.reader = reader }
 
+    /// The same command with the name of its user: see ``CommandID/needsCaller``.
+    func adding(caller: User) -> KVCommand {
+        var (id, writer): (CommandID, ByteWriter) = (command, ByteWriter())
+        id.hasCaller = true
+        write(to: &writer)
+        writer.overwrite(id.logged, at: 0)
+        writer.write(counted: caller.name)
+        return KVCommand(checked: ByteReader(writer.bytes))
+    }
+
     /// What the command carries; nil unless it is `KV.SLOT`.
     var envelope: SlotEnvelope? {
         var rest: ByteReader = reader
@@ -159,7 +169,7 @@ public struct KVCommand: Sendable {
         }
         let check: CommandSpec.Check
         switch command.spec.action {
-        case .read(let its, _), .write(let its, _), .longWrite(let its, _), .storeWrite(let its, _),
+        case .read(let its, _), .storeRead(let its, _), .write(let its, _), .longWrite(let its, _), .storeWrite(let its, _),
             .longStoreWrite(let its, _):
             check = its
         case .transaction, .gateway: preconditionFailure("'\(command.name)' holds no words")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Raft
+internal import SwiftRaftSearch
 
 enum DatabaseCommands: CommandFamily {
     static let all: [CommandSpec] = [
@@ -34,10 +35,10 @@ enum DatabaseCommands: CommandFamily {
             return .ok
         }.routed(.otherDatabases),
         flush(27, "flushall", "Delete every key") { store, _ in
-            for number in store.databases.visible { store.databases.flush(number) }
+            for number in store.databases.visible { flush(number, of: &store) }
         }.routed(.flushes).withTips(.toAllShards, .allSucceed),
         flush(28, "flushdb", "Delete every key of the database") { store, database in
-            store.databases.flush(database)
+            flush(database, of: &store)
         }.routed(.flushes).withTips(.toAllShards, .allSucceed),
     ]
 
@@ -58,6 +59,14 @@ enum DatabaseCommands: CommandFamily {
             }
         }
         return .integer(1)
+    }
+
+    /// As in Redis, the indexes go with their database. Those of a sharded cluster belong to the directory, and stay.
+    private static func flush(_ database: UInt8, of store: inout KVStore) {
+        if database == 0, !store.isSharded, !store.search.catalog.isEmpty {
+            store.search.replaceCatalog(by: IndexCatalog(), in: store.databases.first)
+        }
+        store.databases.flush(database)
     }
 
     /// `FLUSHALL [ASYNC | SYNC]`, `FLUSHDB [ASYNC | SYNC]`

@@ -20,7 +20,8 @@ enum WriteCause {
 /// do. A command that runs in slices causes a pair for each.
 protocol WriteObserver: AnyObject {
     /// - Parameter entry: nil if the key does not exist.
-    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause)
+    /// - Returns: Whether it needs the second call of the pair.
+    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause) -> Bool
     func didChange(_ key: ByteView, to entry: Entry?, in database: UInt8, _ cause: WriteCause)
     /// All keys of a database are about to be flushed or swapped.
     func willReplaceKeys(of keyspace: borrowing Keyspace)
@@ -50,6 +51,11 @@ final class WriteHook {
         isListening = true
     }
 
+    func remove(_ observer: any WriteObserver) {
+        observers.removeAll { $0 === observer }
+        isListening = !observers.isEmpty
+    }
+
     // MARK: Writes
 
     /// - Returns: nil if nobody needs to see the result.
@@ -59,11 +65,12 @@ final class WriteHook {
     {
         guard isListening || recorder.isWatched else { return nil }
         let entry: Entry? = keyspace.storedEntry(key)
-        for observer in observers {
-            observer.willChange(key.bytes, from: entry, in: keyspace.number, cause)
+        var needsResult: Bool = recorder.willChange(key, from: entry, in: keyspace.number, cause)
+        for observer in observers
+        where observer.willChange(key.bytes, from: entry, in: keyspace.number, cause) {
+            needsResult = true
         }
-        let needsResult: Bool = recorder.willChange(key, from: entry, in: keyspace.number, cause)
-        guard needsResult || !observers.isEmpty else { return nil }
+        guard needsResult else { return nil }
         return PendingWrite(
             key: key.bytes.bytes, cause: cause, before: entry?.stateDigest(key.hash))
     }

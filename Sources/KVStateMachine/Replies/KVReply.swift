@@ -58,7 +58,7 @@ public enum KVGrouping: UInt8, Hashable, Sendable {
     case pairs = 3
     /// Every second one belongs to the key before it, in this order.
     ///
-    /// A group of exactly three is the reply of a JSON command that depends on the protocol: that for RESP2, that for RESP3,
+    /// A group of exactly three is the reply of a JSON or search command that depends on the protocol: that for RESP2, that for RESP3,
     /// and a null.
     case keyed = 4
 }
@@ -289,6 +289,9 @@ extension KVReply {
     var valueBytes: Int {
         switch self {
         case .bytes(let bytes), .marked(let bytes, _): bytes.count
+        // The variants for the two protocols share their values.
+        case .grouped(let replies, .keyed) where replies.count == 3:
+            max(replies[0].valueBytes, replies[1].valueBytes)
         case .array(let replies), .grouped(let replies, _):
             replies.reduce(0) { $0 + $1.valueBytes + Self.overhead }
         // Only a script makes long ones.

@@ -173,7 +173,7 @@ struct ScriptRun: StoreWork {
                 // What it is charged must not depend on how much is done at once here.
                 var left = Self.stepsOfPart
                 let reply = work.proceed(&left, on: &store)
-                steps -= Self.stepsOfPart - left
+                steps -= max(Self.stepsOfPart - left, store.lookups.takeHandledSteps())
                 machine.lua.charge(
                     (Self.stepsOfPart - left)
                         * (isReading ? Self.stepsOfLongRead : Self.stepsOfLongWrite))
@@ -242,6 +242,7 @@ struct ScriptRun: StoreWork {
     private mutating func call(
         _ words: LuaWords, on store: inout KVStore
     ) throws(KVError) -> KVReply? {
+        if callCount == 0 { store.search.markedBytes = 0 }
         callCount &+= 1
         charge(for: words)
         let named: CommandID? = unsafe words.withUnsafeWords { unsafe CommandID(named: $0(0)) }
@@ -266,7 +267,7 @@ struct ScriptRun: StoreWork {
         switch command.spec.action {
         case .gateway(let own): return try answer(own, Array(words), at: store.now)
         case .transaction: throw .notInScript
-        case .read: store.news.noteScriptRead(command, Array(words))
+        case .read, .storeRead: store.news.noteScriptRead(command, Array(words))
         case .write, .longWrite, .storeWrite, .longStoreWrite:
             guard rights.mayWrite else {
                 throw KVError("ERR Write commands are not allowed from read-only scripts.")
@@ -285,7 +286,8 @@ struct ScriptRun: StoreWork {
             machine.lua.charge(max(0, words.count - 8) * each / 8)
         }
         command.database = database
-        let encoded: KVCommand = try KVCommand(command, words, version: store.version)
+        var encoded: KVCommand = try KVCommand(command, words, version: store.version)
+        if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }
         try store.sharding?.checkSlot(ofScriptCall: encoded)
         return execute(encoded, isRead: command.kind == .read, on: &store)
     }

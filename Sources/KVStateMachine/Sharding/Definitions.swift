@@ -1,23 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Raft
+internal import SwiftRaftSearch
 
-/// The users, functions and scripts of the directory, which hold for all groups. It is immutable.
+/// The users, functions, indexes and scripts of the directory, which hold for all groups. It is immutable.
 ///
-/// Every data group logs a copy of the users and functions, and of each script just before it runs it.
+/// Every data group logs a copy of the users, functions and indexes, and of each script just before it runs it.
 package final class Definitions: Sendable {
-    /// Grows whenever the users or the functions change, or the scripts are flushed.
+    /// Grows whenever the users, the functions or the indexes change, or the scripts are flushed.
     package let version: UInt64
     /// The directory's log index at which these were read.
     package let index: LogIndex
     /// What the directory places its keys by.
     package let secret: UInt64
-    /// The argument of `KV.DEFINE`: the version and the number of flushes in 8 bytes each, the functions, and the users
-    /// if there are any.
+    /// The argument of `KV.DEFINE`: the version and the number of flushes in 8 bytes each, the functions, the indexes if
+    /// the top bit of that number says so, and the users if there are any.
     private let encoded: [UInt8]
     private let scripts: [String: [UInt8]]
     private let texts: Set<[UInt8]>
     private let scriptsDigest: UInt64
+
+    private static var hasIndexes: UInt64 { 1 << 63 }
 
     package init(of store: borrowing KVStore, at index: LogIndex) {
         self.index = index
@@ -25,8 +28,10 @@ package final class Definitions: Sendable {
         secret = store.databases.first.secret.rawValue
         var writer: ByteWriter = ByteWriter()
         writer.write(version)
-        writer.write(store.sharding?.scriptFlushes ?? 0)
+        let catalog: IndexCatalog = store.search.catalog
+        writer.write((store.sharding?.scriptFlushes ?? 0) | (catalog.isEmpty ? 0 : Self.hasIndexes))
         store.scripting.libraries.write(to: &writer)
+        if !catalog.isEmpty { writer.write(raw: catalog.encoded) }
         if !store.users.isEmpty { store.users.write(to: &writer) }
         encoded = writer.bytes
         scripts = store.scripting.scripts.texts
@@ -71,12 +76,16 @@ package final class Definitions: Sendable {
         guard let state = store.sharding, state.map == nil else { throw .outdatedStep }
         var reader: ByteReader = ByteReader(encoded)
         do throws(DecodingFailure) {
-            let (version, flushes): (UInt64, UInt64) = (try reader.read(), try reader.read())
+            let (version, flagged): (UInt64, UInt64) = (try reader.read(), try reader.read())
+            let flushes: UInt64 = flagged & ~hasIndexes
             guard version > state.definitionsVersion else { return }
             let libraries = try FunctionLibraries(
                 restoring: &reader, secret: store.databases.first.secret,
                 reusing: store.scripting.libraries.all)
+            let catalog: IndexCatalog =
+                flagged == flushes ? IndexCatalog() : try IndexCatalog(restoring: &reader, reusing: store.search.catalog)
             store.users = reader.remaining == 0 ? .empty : try UserTable(restoring: &reader)
+            store.search.replaceCatalog(by: catalog, in: store.databases.first)
             store.scripting.libraries = libraries
             if flushes != state.scriptFlushes { store.scripting.scripts = ScriptCache() }
             (state.definitionsVersion, state.scriptFlushes) = (version, flushes)
@@ -116,7 +125,7 @@ extension KVStore {
 
 extension ShardState {
     func digest(ofDefinitionsIn store: borrowing KVStore) -> UInt64 {
-        store.users.digest &+ store.scripting.libraries.digest &* 3 &+ scriptFlushes
+        store.users.digest &+ store.scripting.libraries.digest &* 3 &+ scriptFlushes &+ store.search.digest
     }
 
     /// Raises the directory's version if the last command has changed its definitions.

@@ -104,7 +104,6 @@ extension ShardState {
     /// Makes a restored store sharded, and indexes its keys.
     func resume(in store: inout KVStore) {
         store.databases.first.startSharding(self)
-        definitionsDigest = digest(ofDefinitionsIn: store)
         for position in store.databases.positions where store.databases.exists(position) {
             store.databases.change(position) { keyspace in
                 keyspace.withStorage { shards in

@@ -148,8 +148,10 @@ extension KVStore {
     /// True unless a snapshot that was given up is still being cleared. Deferred frees never delay a snapshot.
     public var canBeginCapture: Bool { snapshot?.isGivenUp != true }
 
-    /// Whether there is memory to free or to return to the system, or an abandoned snapshot to clear.
-    public var hasLeftovers: Bool { reclaimer.hasWork(in: databases, snapshot) }
+    /// Whether there is memory to free or to return to the system, an abandoned snapshot to clear, or an index to build.
+    public var hasLeftovers: Bool {
+        reclaimer.hasWork(in: databases, snapshot) || search.mayHaveWork && BackgroundIndexing.hasWork(in: self)
+    }
 
     /// About how many bytes were removed and can be freed, but are not yet.
     package var deferredBytes: Int { Reclaimer.backlog(in: databases) }

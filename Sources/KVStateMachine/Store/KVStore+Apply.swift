@@ -23,6 +23,7 @@ extension KVStore {
         news.begin(command)
         arrive(at: context)
         let reply: KVReply = command.withCall(at: now) { call in execute(&call) }
+        while search.hasChanges { _ = IndexUpdate.begin(before: reply, .max, in: self) }
         return command.isScripting ? reply : semantics.worded(reply)
     }
 
@@ -65,6 +66,9 @@ extension KVStore {
                 reply = semantics.worded(reply)
             }
             if case .ok = reply {} else { lookups.handledBytes &+= reply.valueBytes }
+            if search.hasChanges, !hasUnfinished {
+                unfinished = IndexUpdate.begin(before: reply, context.steps, in: self)
+            }
             // Each is short, but hundreds of them on long strings are not.
             if lookups.handledSteps > context.steps, !hasUnfinished {
                 _ = lookups.takeHandledSteps()
@@ -89,11 +93,16 @@ extension KVStore {
     }
 
     private mutating func continueCommand(_ steps: Int) -> KVReply? {
+        if search.mayHaveWork, begun == nil { BackgroundIndexing.proceed(steps, in: self) }
         guard reclaimer.proceed(steps, in: &databases, &snapshot, isIdle: begun == nil),
             var command = begun.take()
         else { return nil }
         guard let reply = command.executePart(steps, on: &self) else {
             begun = command
+            return nil
+        }
+        if search.hasChanges, let rest = IndexUpdate.begin(before: reply, steps, in: self) {
+            begun = BegunCommand(rest, isScripting: command.isScripting)
             return nil
         }
         return command.isScripting ? reply : semantics.worded(reply)
@@ -116,7 +125,7 @@ extension KVStore {
         if limits.data > 0, limits.refuses(call, in: databases) { return .error(.outOfMemory) }
         do throws(KVError) {
             switch call.command.spec.action {
-            case .read: return try executeRead(&call, isInTransaction: isInTransaction, steps)
+            case .read, .storeRead: return try executeRead(&call, isInTransaction: isInTransaction, steps)
             case .write(_, let write):
                 guard call.command.database == 0 else { return try execute(write, &call, steps) }
                 let reply: KVReply = try databases.first.execute(write, &call)

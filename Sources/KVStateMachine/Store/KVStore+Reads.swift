@@ -34,6 +34,7 @@ extension KVStore {
 
     @inline(never)
     private func answerSlowly(_ call: inout CommandCall) -> KVAnswer {
+        if case .storeRead(_, let read) = call.command.spec.action { return read(self, call) }
         guard case .read(_, let read) = call.command.spec.action else {
             return TransactionReading.answer(call, in: self)
         }

@@ -9,11 +9,11 @@ extension KVStore {
         public var keys = 0
         /// Keys that have a deadline.
         public var keysWithDeadline = 0
-        /// Bytes of keys and values, and the whole cost of the keys that a slot move has staged. Those are not in ``keys``.
+        /// Bytes of keys and values, and the whole cost of indexes and of the keys that a slot move has staged. Those are not in ``keys``.
         public var payloadBytes = 0
         /// What all keys are taken to need, in bytes: their own, and what it costs to keep one at all.
         ///
-        /// The same on all members at the same place in the log, whatever their allocators do.
+        /// The same on all members at the same place in the log, whatever their allocators do, once their indexes are complete.
         public var datasetBytes: Int { payloadBytes + 64 * keys + 16 * keysWithDeadline }
         /// Bytes of memory that the store uses: entries, collections, tables, and what is not freed yet.
         public var allocatedBytes = 0
@@ -34,7 +34,7 @@ extension KVStore {
         var sum: Statistics = databases.visibleData
         sum.payloadBytes += datasetBytes - sum.datasetBytes
         sum.expired = expiredCount
-        sum.allocatedBytes = allocator.usedBytes + databases.sum { $0.shards.indexBytes }
+        sum.allocatedBytes = allocator.usedBytes + databases.sum { $0.shards.indexBytes } + search.byteCount
         sum.evicted = lookups.evictedCount
         sum.keyBytes = keyBytes
         return sum
@@ -45,10 +45,10 @@ extension KVStore {
     public var count: Int { databases.first.count }
 
     /// ``Statistics/datasetBytes`` without the other figures.
-    package var datasetBytes: Int { databases.sum { $0.shards.datasetBytes } }
+    package var datasetBytes: Int { databases.sum { $0.shards.datasetBytes } + search.byteCount }
 
-    /// An estimate of the memory that the keys take when all values are on disk. It is the same on all members.
-    package var keyBytes: Int { databases.sum { $0.shards.keyBytes } }
+    /// An estimate of the memory that the keys and the indexes take when all values are on disk.
+    package var keyBytes: Int { databases.sum { $0.shards.keyBytes } + search.byteCount }
 
     /// How many keys have expired since this process created the store.
     package var expiredCount: Int { databases.sum { $0.expired.keys } }
@@ -74,7 +74,7 @@ extension KVStore {
     }
 
     /// A hash of the applied state: the cluster time, the newest entry with a command, every key with its
-    /// value, deadline and revision, the users, the limit on data, the scripts that are kept, and what decides about the keys' places.
+    /// value, deadline and revision, the users, the definitions of indexes, the limit on data, the scripts that are kept, and what decides about the keys' places.
     ///
     /// Equal on all members at equal index. Keys that are due but not purged yet are in it, because
     /// purging is part of applying; the cluster time is, because the future depends on it; options,
@@ -84,7 +84,7 @@ extension KVStore {
     public var stateHash: UInt64? {
         var sum: UInt64 = databases.sum { $0.digest } &+ databases.first.secret.digest
         sum &+= scripting.scripts.digest &+ scripting.libraries.digest &+ users.digest
-        sum &+= limits.digest &+ (sharding?.digest ?? 0) &+ revisionOffset
+        sum &+= limits.digest &+ (sharding?.digest ?? 0) &+ revisionOffset &+ search.digest
         let time =
             UInt64(bitPattern: now) &* 0x9FB2_1C65_1E98_DF25 ^ index.rawValue
             &* 0xD6E8_FEB8_6659_FD93

@@ -36,6 +36,7 @@ public struct KVStore: StateMachine, ~Copyable {
     /// The ACL users.
     package internal(set) var users: UserTable = .empty
     var limits: DataLimits = DataLimits()
+    let search: SearchIndexes = SearchIndexes()
 
     // The rest is not part of the state.
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import Raft
+internal import SwiftRaftSearch
 
 /// Writes and reads the snapshots of a store. ``KVStore/write(_:to:)`` describes the format.
 enum SnapshotCodec {
-    /// The first byte is the sum of this and of the flags for the optional sections. A section appears only under a machine
+    /// The first byte is the sum, modulo 256, of this and of the flags for the optional sections. A section appears only under a machine
     /// version that all members know.
     static var format: UInt8 { 2 }
     static var scriptsInFormat: UInt8 { 1 }
@@ -14,6 +15,7 @@ enum SnapshotCodec {
     static var limitInFormat: UInt8 { 16 }
     static var memberLimitsInFormat: UInt8 { 32 }
     static var shardingInFormat: UInt8 { 64 }
+    static var indexesInFormat: UInt8 { 128 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -64,11 +66,11 @@ enum SnapshotCodec {
             (!scripts.isEmpty, scriptsInFormat), (secret != .none, secretInFormat),
             (!store.users.isEmpty, usersInFormat), (!libraries.all.isEmpty, librariesInFormat),
             (limits.data != 0, limitInFormat), (!limits.members.isEmpty, memberLimitsInFormat),
-            (store.isSharded, shardingInFormat),
+            (store.isSharded, shardingInFormat), (!store.search.catalog.isEmpty, indexesInFormat),
         ]
         var outline: [[UInt8]] = []
         var writer: ByteWriter = ByteWriter()
-        writer.write(sections.filter(\.isPresent).reduce(format) { $0 + $1.flag })
+        writer.write(sections.filter(\.isPresent).reduce(format) { $0 &+ $1.flag })
         writer.write(store.now)
         writer.write(store.index.rawValue)
         if secret != .none { writer.write(secret.rawValue) }
@@ -91,6 +93,7 @@ enum SnapshotCodec {
             writer.write(store.revisionOffset)
             sharding.write(to: &writer)
         }
+        if !store.search.catalog.isEmpty { writer.write(raw: store.search.catalog.encoded) }
         writer.write(store.stateHash ?? 0)
         return outline + [writer.bytes]
     }
@@ -131,6 +134,12 @@ enum SnapshotCodec {
             store.revisionOffset = try reader.read()
             try ShardState(restoring: &reader).resume(in: &store)
         }
+        if parts & indexesInFormat != 0 {
+            let catalog: IndexCatalog = try IndexCatalog(restoring: &reader, reusing: IndexCatalog())
+            store.search.replaceCatalog(by: catalog, in: store.databases.first)
+        }
+        // A restored store assumes that the version of its definitions is current.
+        if let state = store.sharding { state.definitionsDigest = state.digest(ofDefinitionsIn: store) }
         let hash: UInt64 = try reader.read()
         guard hash == store.stateHash else {
             throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)
@@ -141,11 +150,7 @@ enum SnapshotCodec {
     private static func restoreHeader(of store: inout KVStore, from reader: inout ByteReader)
         throws(DecodingFailure) -> UInt8
     {
-        let (start, found): (Int, UInt8) = (reader.position, try reader.read())
-        guard found >= format, found - format < 2 * shardingInFormat else {
-            throw DecodingFailure("capture format \(format), not \(found)", at: start)
-        }
-        let parts: UInt8 = found - format
+        let (start, parts): (Int, UInt8) = (reader.position, try reader.read() &- format)
         let time: Int64 = try reader.read()
         guard time >= 0 else { throw DecodingFailure("a cluster time, not \(time)", at: start + 1) }
         store.clock.time = ClusterTime(milliseconds: time)
@@ -270,7 +275,7 @@ extension KVStore {
     ///
     /// | bytes | |
     /// | --- | --- |
-    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit, 32 more for members' limits, 64 more if the store is sharded |
+    /// | 1 | format: 2, and 1 more if there are scripts, 2 more if there is a secret, 4 more if there are users, 8 more for functions, 16 more for a limit, 32 more for members' limits, 64 more if the store is sharded, 128 more for indexes; modulo 256 |
     /// | 8 | cluster time |
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
@@ -283,6 +288,7 @@ extension KVStore {
     /// | 8 | the limit on data, if there is one |
     /// | … | the members' limits, if there are any (``MemberLimits/write(to:)``) |
     /// | … | in a sharded store, the revision offset in 8 and the rest (``ShardState/write(to:)``) |
+    /// | … | the definitions and aliases of the indexes, if there are any |
     /// | 8 | the state's hash |
     ///
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the

@@ -52,7 +52,10 @@ extension KVStore: TieredStateMachine {
         guard let cache = allocator.cache else { return false }
         cache.gate.reset()
         reportMemory(to: cache)
-        let hasMore: Bool = cache.evict(steps: 16 * steps) == .more
+        let pressure: ValueCache.Pressure = cache.evict(steps: 16 * steps)
+        let hasMore: Bool =
+            pressure == .more
+            || pressure == .relieved && search.mayHaveWork && BackgroundIndexing.maintain(steps, in: self, cache)
         guard cache.files.isCompacting, !cache.files.hasFailed else { return hasMore }
         var pass: ValueCompaction = cache.compaction ?? ValueCompaction()
         let canContinue: Bool? = pass.proceed(in: self, cache, steps: 32 * steps)
@@ -62,7 +65,7 @@ extension KVStore: TieredStateMachine {
     }
 
     func reportMemory(to cache: ValueCache) {
-        cache.indexBytes = databases.sum { $0.shards.indexBytes }
+        cache.indexBytes = databases.sum { $0.shards.indexBytes } + search.byteCount
         cache.gate.unreportedCount = 0
         // A manifest in progress may have an earlier version.
         if !cache.shortensFirstKeys, semantics.has(.valueRepair) {

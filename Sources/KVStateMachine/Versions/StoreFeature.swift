@@ -59,6 +59,8 @@ package enum StoreFeature: Sendable {
     case release3Commands
     /// JSON documents, also in the payload of `RESTORE`.
     case json
+    /// Indexes and the `FT.*` commands.
+    case search
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release3Commands.version }
@@ -84,7 +86,7 @@ package enum StoreFeature: Sendable {
         case .sharding: 12
         case .keyLimit: 13
         case .boundaryFixes, .boundedCompilation: 14
-        case .selfHealing, .valueRepair, .release3Commands, .json: 15
+        case .selfHealing, .valueRepair, .release3Commands, .json, .search: 15
         }
     }
 }

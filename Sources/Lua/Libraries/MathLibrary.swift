@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftMath
+
 enum MathFunction: UInt8, CaseIterable {
     case abs, acos, asin, atan, atan2, ceil, cos, cosh, deg, exp, floor, fmod, frexp, ldexp, log,
         log10, max, min, modf, pow, rad, random, randomseed, sin, sinh, sqrt, tan, tanh

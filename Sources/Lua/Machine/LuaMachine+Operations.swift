@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import SwiftRaftMath
+
 /// What a metatable can say about the values that have it.
 enum Metamethod: UInt8, CaseIterable {
     case index, newindex, call, add, sub, mul, div, mod, pow, unm, concat, eq, lt, le, tostring,

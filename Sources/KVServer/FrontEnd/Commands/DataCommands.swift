@@ -17,6 +17,11 @@ enum DataCommands {
         let isRead = if case .read = id.kind { true } else { false }
         if isRead, connection.replies.logCommandCount == 0 {
             encode(arguments, to: &context.outbox.payload)
+            var id: CommandID = id
+            if let caller = caller(of: id, on: connection) {
+                id.hasCaller = true
+                context.outbox.payload.write(counted: caller.name)
+            }
             connection.send(.read(id, connection.consistency), from: start, .read)
             return .done
         }
@@ -45,7 +50,7 @@ enum DataCommands {
             at: connection.context.clusterTime, to: &writer
         ) { unsafe arguments[$0] }
         var id = id
-        // A script runs with the permissions of its caller, whose name becomes its last argument.
+        // A script or a search runs with the permissions of its caller, whose name becomes its last argument.
         if let caller = caller(of: id, on: connection) {
             id.hasCaller = true
             writer.overwrite(id.logged, at: start)
@@ -64,10 +69,10 @@ enum DataCommands {
 
     }
 
-    /// The user whose name is appended to the command; nil unless it is a script of a restricted user.
+    /// The user whose name is appended to the command; nil unless the user is restricted and the command needs one.
     @inline(__always)
     static func caller(of id: CommandID, on connection: Connection) -> User? {
-        id.isScript && connection.login.isRestricted ? connection.login.user : nil
+        connection.login.isRestricted && id.needsCaller ? connection.login.user : nil
     }
 
     /// Appends the arguments of a read, each after its length. The store validates them when it answers.

@@ -130,7 +130,7 @@ final class CommandMeter {
                 ? nil
                 : unsafe CommandID(logged: bytes.loadUnaligned(as: UInt16.self).littleEndian)
             return unsafe CommandSummary.slowLog.words(
-                of: command.name, encoded: arguments, endsWithCaller: logged?.hasCaller ?? false)
+                of: command.name, encoded: arguments, endsWithCaller: (logged ?? command).hasCaller)
         }
     }
 

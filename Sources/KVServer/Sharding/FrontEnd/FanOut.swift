@@ -4,7 +4,7 @@ internal import KVStateMachine
 internal import RESP
 internal import Raft
 
-/// Owns the replies of several groups to `DBSIZE`, `KEYS`, `RANDOMKEY`, `WAIT` or a flush, and combines them.
+/// Owns the replies of several groups to `DBSIZE`, `KEYS`, `RANDOMKEY`, `WAIT`, a search or a flush, and combines them.
 final class FanOut {
     let request: RoutedRequest
     private var missingCount: Int
@@ -61,8 +61,21 @@ final class FanOut {
             return flush.hasBegun ? .failed(.outcomeUnknown) : failure
         }
         if failure != nil || isRedirected { return failure }
+        if command.spec.usesIndexes { return merged(command) }
         return .buffer(
             Self.combine(parts, of: command, version: request.version, choosingBy: number))
+    }
+
+    /// Each part is a bulk string.
+    private func merged(_ command: CommandID) -> Reply {
+        let contents: [ArraySlice<UInt8>] = parts.map {
+            $0.drop { $0 != UInt8(ascii: "\n") }.dropFirst().dropLast(2)
+        }
+        let reply: KVReply = SearchMerge.reply(to: command, request.bytes, from: contents)
+        if case .error(let error) = reply { return .refused(error.text) }
+        var out: [UInt8] = []
+        ReplyWriter(version: request.version).append(reply, to: &out)
+        return .buffer(out)
     }
 
     private static func smaller(_ a: KVReply, _ b: KVReply) -> KVReply {

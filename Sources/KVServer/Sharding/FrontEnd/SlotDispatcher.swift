@@ -66,7 +66,7 @@ private struct Command {
         case .slot(let slot): return connection.transaction.isQueuing ? join(slot) : route(to: slot)
         case .none where connection.transaction.isQueuing:
             // It would change the definitions of one group only.
-            return id.isScripting && !id.isScript
+            return id.isScripting && !id.isScript || id.spec.usesIndexes
                 ? reject(ErrorText.notInShardedTransaction(id)) : nil
         case .none:
             if let scope = definitionScope(arguments) { router.next.target = .definitions(scope) }
@@ -166,8 +166,9 @@ private struct Command {
         return nil
     }
 
-    /// nil unless the command changes functions or scripts.
+    /// nil unless the command changes functions, scripts or indexes.
     private func definitionScope(_ arguments: RequestArguments) -> DefinitionScope? {
+        if id.spec.usesIndexes, id.kind == .write { return .groups }
         guard id.isScripting, !id.isScript, arguments.count > 1 else { return nil }
         if arguments.matches(1, "LOAD") { return id.name == "script" ? .nodes : .groups }
         return arguments.matches(1, "FLUSH") || arguments.matches(1, "DELETE")
@@ -198,7 +199,9 @@ private struct Command {
 
     private func routeToAllGroups(isRead: Bool) -> Step? {
         guard connection.replies.isSettled else { return .wait }
-        if asksEachMaster, id.name != "randomkey" {
+        // Any node searches the whole cluster.
+        if id.spec.usesIndexes { router.next.isForwarded = true }
+        if asksEachMaster, !id.spec.usesIndexes, id.name != "randomkey" {
             let (led, now): (LedSlots, UInt64) = (
                 connection.context.view.ledSlots, connection.context.now
             )
@@ -208,7 +211,7 @@ private struct Command {
                     : router.layout.admitsFlush(led, at: now, router.links.switchboard)
             else { return reject(ErrorText.layoutChanged) }
         }
-        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: router.forwards)
+        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: router.next.isForwarded)
         if let lost = groups.first(where: \.replicas.isEmpty) {
             return reject(ErrorText.unreachable(lost.id))
         }

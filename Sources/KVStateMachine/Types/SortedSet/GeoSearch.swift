@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftLua
+internal import SwiftRaftMath
 
 /// What `GEOSEARCH` and its sisters look for, and how they answer.
 struct GeoSearch {

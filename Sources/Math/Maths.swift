@@ -55,7 +55,7 @@ package enum Maths {
 
     // MARK: Powers
 
-    static func power(_ x: Double, _ y: Double) -> Double {
+    package static func power(_ x: Double, _ y: Double) -> Double {
         if y == 0 || x == 1 { return 1 }
         if x.isNaN || y.isNaN { return .nan }
         let isWhole = y.rounded(.towardZero) == y
@@ -90,7 +90,7 @@ package enum Maths {
         return result
     }
 
-    static func exp(_ x: Double) -> Double {
+    package static func exp(_ x: Double) -> Double {
         x.isNaN ? x : exponential(Precise(high: x))
     }
 
@@ -119,8 +119,8 @@ package enum Maths {
         return (Int(power), sum)
     }
 
-    static func log(_ x: Double) -> Double { logarithm(x, in: .one) }
-    static func log10(_ x: Double) -> Double { logarithm(x, in: .ln10) }
+    package static func log(_ x: Double) -> Double { logarithm(x, in: .one) }
+    package static func log10(_ x: Double) -> Double { logarithm(x, in: .ln10) }
 
     private static func logarithm(_ x: Double, in unit: Precise) -> Double {
         if x.isNaN || x < 0 { return .nan }
@@ -150,7 +150,7 @@ package enum Maths {
 
     package static func sin(_ x: Double) -> Double { turn(x).sine.value }
     package static func cos(_ x: Double) -> Double { turn(x).cosine.value }
-    static func tan(_ x: Double) -> Double {
+    package static func tan(_ x: Double) -> Double {
         let (sine, cosine) = turn(x)
         return (sine / cosine).value
     }
@@ -176,7 +176,7 @@ package enum Maths {
         }
     }
 
-    static func atan(_ x: Double) -> Double {
+    package static func atan(_ x: Double) -> Double {
         if x.isNaN || x == 0 { return x }
         return x.isInfinite ? angle(1, 0, x) : angle(x, 1, x)
     }
@@ -217,18 +217,18 @@ package enum Maths {
         return angle(x, rest.value, x)
     }
 
-    static func acos(_ x: Double) -> Double {
+    package static func acos(_ x: Double) -> Double {
         guard abs(x) <= 1 else { return .nan }
         return angle((Precise.one - Precise.product(x, x)).squareRoot.value, x, 1)
     }
 
     // MARK: Hyperbolic functions
 
-    static func sinh(_ x: Double) -> Double {
+    package static func sinh(_ x: Double) -> Double {
         abs(x) < 1e-5 ? x + x * x * x / 6 : hyperbolic(x).sine
     }
-    static func cosh(_ x: Double) -> Double { hyperbolic(x).cosine }
-    static func tanh(_ x: Double) -> Double {
+    package static func cosh(_ x: Double) -> Double { hyperbolic(x).cosine }
+    package static func tanh(_ x: Double) -> Double {
         if abs(x) > 22 { return x > 0 ? 1 : -1 }
         if abs(x) < 1e-5 { return x - x * x * x / 3 }
         let square = Precise.one / growth(2 * x)
@@ -250,18 +250,5 @@ package enum Maths {
     private static func growth(_ x: Double) -> Precise {
         let (power, factor) = splitExponential(Precise(high: x))
         return factor * Precise(high: Double(sign: .plus, exponent: power, significand: 1))
-    }
-}
-
-/// The generator behind `math.random`: drand48, which Redis has, too.
-struct Random: BitwiseCopyable {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = (seed & 0xFFFF_FFFF) << 16 | 0x330E }
-
-    /// A number from 0 up to, but not including, 1.
-    mutating func next() -> Double {
-        state = (state &* 0x5_DEEC_E66D &+ 0xB) & 0xFFFF_FFFF_FFFF
-        return Double(state >> 17 % 0x7FFF_FFFF) / 0x7FFF_FFFF
     }
 }

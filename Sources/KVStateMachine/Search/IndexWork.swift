@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+/// Reads the keys that a command has changed into the indexes, and then releases its reply.
+struct IndexUpdate: StoreWork {
+    let reply: KVReply
+
+    /// Does as much as fits into a slice.
+    /// - Returns: What is left; nil if nothing is.
+    @inline(never)
+    static func begin(before reply: KVReply, _ steps: Int, in store: borrowing KVStore) -> IndexUpdate? {
+        let update: IndexUpdate = IndexUpdate(reply: reply)
+        var left: Int = max(1, steps)
+        guard store.isReady(for: update, left) else { return update }
+        let isDone: Bool = store.search.update(building: nil, &left, in: store.databases.first)
+        // Many commands in a row that each fit one slice do not fit one together.
+        store.lookups.handledBytes &+= (max(1, steps) - left) &* Semantics.bytesPerStep
+        return isDone ? nil : update
+    }
+
+    func isReady(for _: Int, in store: borrowing KVStore) -> Bool {
+        store.prepareSlice(keeping: .nothing) {
+            store.search.probe(building: nil, in: store.databases.first)
+        }
+    }
+
+    func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        store.search.update(building: nil, &steps, in: store.databases.first) ? reply : nil
+    }
+}
+
+/// The work on indexes that no command waits for: building new ones, removing expired keys, and freeing dropped ones.
+enum BackgroundIndexing {
+    /// Whether ``proceed(_:in:)`` has something to do.
+    @inline(never)
+    static func hasWork(in store: borrowing KVStore) -> Bool {
+        // With value files, keys are read by `maintain`, which may evict.
+        store.search.hasGarbage || !store.isTiered && hasKeysToRead(in: store)
+    }
+
+    /// Call it only while no command has paused.
+    @inline(never)
+    static func proceed(_ steps: Int, in store: borrowing KVStore) {
+        var left: Int = steps
+        if !store.isTiered {
+            _ = store.search.update(building: target(in: store), &left, in: store.databases.first)
+        }
+        left = steps
+        store.search.collectGarbage(&left)
+    }
+
+    /// The same for a store with value files. It never waits for the disk.
+    /// - Returns: Whether more can be done at once.
+    @inline(never)
+    static func maintain(_ steps: Int, in store: borrowing KVStore, _ cache: ValueCache) -> Bool {
+        let search: SearchIndexes = store.search
+        var (left, lease): (Int, ValueLease?) = (steps, search.lease.take())
+        guard hasKeysToRead(in: store), !cache.files.hasFailed else {
+            search.collectGarbage(&left)
+            return false
+        }
+        let target: SearchIndexes.Index? = target(in: store)
+        guard cache.isReady(&lease, { search.probe(building: target, in: store.databases.first) }) else {
+            search.lease = lease
+            return false
+        }
+        _ = search.update(building: target, &left, in: store.databases.first)
+        return true
+    }
+
+    /// Whether building has paused, because the data and the indexes are far beyond a limit on memory.
+    static func lacksMemory(_ store: borrowing KVStore) -> Bool {
+        if store.limits.data > 0, store.datasetBytes - store.limits.margin > store.limits.data {
+            return true
+        }
+        return store.limits.members.keys.smallest().map { store.keyBytes - $0 / 4 > $0 } ?? false
+    }
+
+    private static func hasKeysToRead(in store: borrowing KVStore) -> Bool {
+        store.search.hasChanges || target(in: store) != nil
+    }
+
+    private static func target(in store: borrowing KVStore) -> SearchIndexes.Index? {
+        guard let index = store.search.unbuilt, !lacksMemory(store) else { return nil }
+        return index
+    }
+}
+
+/// Marks the keys that are due, or have due fields, but have not been purged yet. The store must not change between its slices.
+struct DueKeys {
+    /// The positions that are left in the heap of the current shard. The heap of the hashes with field TTLs comes last.
+    private var positions: [Int] = [0]
+    private var shard: Int
+
+    init(in store: borrowing KVStore) {
+        let next: Int64 = store.databases.first.nextDeadline?.milliseconds ?? .max
+        shard = next <= store.now && store.search.hiddenUntil < store.now ? 0 : Shards.count + 1
+    }
+
+    var isDone: Bool { shard > Shards.count }
+
+    /// Marks a few keys.
+    mutating func proceed(_ steps: inout Int, in store: borrowing KVStore) {
+        for _ in 0..<256 where !isDone {
+            guard let position = positions.popLast() else {
+                (shard, positions) = (shard + 1, [0])
+                if isDone { store.search.hiddenUntil = store.now }
+                continue
+            }
+            guard let (entry, deadline) = item(at: position, in: store.databases.first),
+                deadline <= store.now
+            else { continue }
+            positions += [2 * position + 1, 2 * position + 2]
+            // A hash may have further fields that have become due.
+            if shard == Shards.count || deadline > store.search.hiddenUntil { store.search.mark(entry.key) }
+        }
+        steps -= 16
+    }
+
+    private func item(at position: Int, in keyspace: borrowing Keyspace) -> (Entry, Int64)? {
+        guard shard < Shards.count else {
+            guard position < keyspace.shards.expiringHashes.heap.count else { return nil }
+            let entry: Entry = keyspace.shards.expiringHashes.heap[position]
+            return (entry, entry.fieldExpiry.earliest)
+        }
+        guard position < keyspace.shards[shard].deadlines.count else { return nil }
+        let entry: Entry = keyspace.shards[shard].deadlines[position]
+        return (entry, entry.deadline)
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Passes rows through the steps of an aggregation. Groupings and sorts hold them back until the input has ended.
+final class Pipeline {
+    private typealias SortedRow = (row: Row, keys: [Value], number: Int)
+
+    /// The state of one step.
+    private final class Stage {
+        let step: AggregationPlan.Step
+        var rowCount: Int = 0
+        /// The groups in the order of their first rows.
+        var groups: [(keys: [Value], states: [Reducer.State])] = []
+        /// Only looked up.
+        var groupNumbers: [[Value]: Int] = [:]
+        var ranking: Ranking<SortedRow>?
+        var sorted: [SortedRow] = []
+        var emittedCount: Int = 0
+
+        init(_ step: AggregationPlan.Step) { self.step = step }
+    }
+
+    private let stages: [Stage]
+    private let meter: SearchMeter
+    /// The stages before this one have passed on all their rows.
+    private var finishedCount: Int = 0
+
+    init(_ plan: AggregationPlan, _ meter: SearchMeter) {
+        (stages, self.meter) = (plan.steps.map(Stage.init), meter)
+        for stage in stages {
+            guard case .sort(let keys, let limit) = stage.step else { continue }
+            stage.ranking = Ranking(capacity: limit) { a, b in
+                for (index, key) in keys.enumerated() {
+                    if let result = a.keys[index].precedes(b.keys[index], isDescending: key.isDescending) {
+                        return result
+                    }
+                }
+                return a.number < b.number
+            }
+        }
+    }
+
+    /// True if further rows cannot change the result.
+    var isSatisfied: Bool {
+        for stage in stages {
+            switch stage.step {
+            case .apply, .filter: continue
+            case .group, .sort: return false
+            case .page(let offset, let count): if stage.rowCount - offset >= count { return true }
+            }
+        }
+        return false
+    }
+
+    func accept(_ row: Row, output: inout [Row]) throws { try pass(row, from: 0, output: &output) }
+
+    /// Passes on the rows that are held back.
+    /// - Returns: False if the slice has ended first.
+    func finish(output: inout [Row]) throws -> Bool {
+        while finishedCount < stages.count {
+            let stage: Stage = stages[finishedCount]
+            if stage.ranking != nil {
+                guard let sorted = try stage.ranking?.drain(meter) else { return false }
+                (stage.sorted, stage.ranking) = (sorted, nil)
+            }
+            guard try meter.beginStep() else { return false }
+            if let row = stage.sorted.popLast()?.row ?? nextGroup(of: stage) {
+                try pass(row, from: finishedCount + 1, output: &output)
+            } else {
+                finishedCount += 1
+            }
+        }
+        return true
+    }
+
+    private func pass(_ input: Row, from start: Int, output: inout [Row]) throws {
+        var row: Row = input
+        for stage in stages[start...] {
+            meter.charge(4 + row.fields.count)
+            try meter.check()
+            stage.rowCount += 1
+            switch stage.step {
+            case .apply(let expression, let name): row[name] = try expression.value(in: row, meter)
+            case .filter(let expression):
+                guard try expression.value(in: row, meter).isTrue else { return }
+            case .page(let offset, let count):
+                guard stage.rowCount > offset, stage.rowCount - offset <= count else { return }
+            case .group(let names, let reducers):
+                return try add(row, toGroupOf: names, reducers, in: stage)
+            case .sort(let keys, _):
+                let values: [Value] = keys.map { row[$0.name] }
+                let steps: Int = stage.ranking?.steps ?? 0
+                meter.charge(steps * values.reduce(1) { $0 + 1 + $1.byteCount / 256 })
+                let dropped: Int = stage.ranking?.isFull == true ? stage.ranking?.last?.row.byteCount ?? 0 : 0
+                let old: Int? = dropped > 0 ? stage.ranking?.last?.number : nil
+                stage.ranking?.offer((row, values, stage.rowCount))
+                let isKept: Bool = old == nil || stage.ranking?.last?.number != old
+                return try meter.hold(isKept ? row.byteCount - dropped : 0)
+            }
+        }
+        meter.charge(row.byteCount / 32)
+        try meter.hold(row.byteCount)
+        output.append(row)
+    }
+
+    private func add(_ row: Row, toGroupOf names: [[UInt8]], _ reducers: [Reducer], in stage: Stage)
+        throws
+    {
+        let keys: [Value] = names.map { row[$0] }
+        let bytes: Int = keys.reduce(0) { $0 + 48 + $1.byteCount }
+        meter.charge(16 + names.count * row.fields.count + bytes / 16)
+        try meter.check()
+        let normalized: [Value] = keys.map(\.normalized)
+        let number: Int = stage.groupNumbers[normalized] ?? stage.groups.count
+        if number == stage.groups.count {
+            try meter.hold(192 + bytes + 48 * reducers.count)
+            stage.groupNumbers[normalized] = number
+            stage.groups.append((keys, reducers.map { _ in Reducer.State() }))
+        }
+        for (index, reducer) in reducers.enumerated() {
+            try reducer.add(row, to: &stage.groups[number].states[index], meter)
+            try meter.check()
+        }
+    }
+
+    private func nextGroup(of stage: Stage) -> Row? {
+        guard case .group(let names, let reducers) = stage.step, stage.emittedCount < stage.groups.count
+        else { return nil }
+        let (keys, states): ([Value], [Reducer.State]) = stage.groups[stage.emittedCount]
+        stage.groups[stage.emittedCount] = ([], [])
+        stage.groupNumbers[keys.map(\.normalized)] = nil
+        stage.emittedCount += 1
+        let results: [(name: [UInt8], value: Value)] = zip(reducers, states).map {
+            ($0.name, $0.result(of: $1, meter))
+        }
+        return Row(fields: zip(names, keys).map { ($0, $1) } + results)
+    }
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Checks a condition against the record of one document. The indexes only choose which documents are checked.
+struct Evaluator {
+    let definition: IndexDefinition
+    /// nil if the query needs no scores.
+    let scorer: Scorer?
+    let meter: SearchMeter
+
+    /// The positions that lie between two values of a field.
+    private static var gapWidth: Int { 100 }
+
+    /// - Returns: The condition's share of the score; nil unless it holds.
+    func score(_ condition: Condition, _ record: Record, id: UInt32) -> Double? {
+        guard meter.affords(1) else { return nil }
+        return unweightedScore(condition, record, id: id).map { $0 * condition.weight }
+    }
+
+    @inline(__always)
+    private func unweightedScore(_ condition: Condition, _ record: Record, id: UInt32) -> Double? {
+        switch condition.kind {
+        case .everything: return 1
+        case .nothing: return nil
+        case .all(let parts):
+            var sum: Double = 0
+            for part in parts {
+                guard let score = score(part, record, id: id) else { return nil }
+                sum += score
+            }
+            return condition.slop == nil && !condition.isOrdered || areClose(parts, condition, record)
+                ? sum : nil
+        case .any(let parts):
+            var sum: Double?
+            for part in parts {
+                guard let score = score(part, record, id: id) else { continue }
+                guard let scorer else { return 0 }
+                sum = scorer.scoring == .frequency ? max(sum ?? 0, score) : (sum ?? 0) + score
+            }
+            return sum
+        case .not(let part): return score(part, record, id: id) == nil ? 0 : nil
+        case .optional(let part): return scorer == nil ? 0 : score(part, record, id: id) ?? 0
+        case .terms(let set): return score(set, record)
+        case .phrase(let sets): return score(phrase: sets, record)
+        case .range(let field, let numbers):
+            let words: Range<Int> = record.range(of: field)
+            meter.charge(words.count / 16)
+            return stride(from: words.lowerBound, to: words.upperBound, by: 2)
+                .contains { numbers.contains(record.number(at: $0)) } ? 0 : nil
+        case .circle(let field, let circle):
+            let words: Range<Int> = record.range(of: field)
+            meter.charge(words.count / 16)
+            return stride(from: words.lowerBound, to: words.upperBound, by: 4).contains {
+                circle.contains(
+                    GeoPoint(longitude: record.number(at: $0 + 2), latitude: record.number(at: $0)), meter)
+            } ? 0 : nil
+        case .near(let vector, let radius):
+            return vector.distance(to: record, meter).flatMap { $0 <= radius ? 0 : nil }
+        case .missing(let field): return record.range(of: field).isEmpty ? 0 : nil
+        case .among(let ids):
+            let index: Int = partition(ids.count) { ids[$0] < id }
+            return index < ids.count && ids[index] == id ? 0 : nil
+        }
+    }
+
+    private func score(_ set: TermSet, _ record: Record) -> Double? {
+        let frequency: Int = set.frequency(in: record, meter)
+        guard frequency > 0 else { return nil }
+        guard let scorer else { return 0 }
+        meter.charge(1 + definition.textFields.count / 4)
+        return scorer.score(of: set, frequency: frequency, in: record)
+    }
+
+    private func score(phrase sets: [TermSet], _ record: Record) -> Double? {
+        var sum: Double = 0
+        for set in sets {
+            guard let score = score(set, record) else { return nil }
+            sum += score
+        }
+        let text: Range<Int> = record.sequence(of: sets[0].field)
+        let terms: [UInt32] = sets.map { $0.ids[0] }
+        meter.charge(4 + text.count / 16)
+        let isFound: Bool = text.dropLast(terms.count - 1).contains { start in
+            record.words[start] == terms[0] && meter.affords(1 + terms.count / 16)
+                && record.words[start..<start + terms.count].elementsEqual(terms)
+        }
+        return isFound ? sum : nil
+    }
+
+    // MARK: Proximity
+
+    /// Whether the words of some conditions are as close as a conjunction demands. Other conditions have no position.
+    private func areClose(_ parts: [Condition], _ conjunction: Condition, _ record: Record) -> Bool {
+        let lists: [[Int]] = parts.map { positions(of: $0, in: record).sorted() }.filter { !$0.isEmpty }
+        guard lists.count > 1 else { return true }
+        guard meter.affords(lists.reduce(0) { $0 + $1.count } * lists.count) else { return false }
+        var next: [Int] = Array(repeating: 0, count: lists.count)
+        while true {
+            for list in lists.indices.dropFirst() where conjunction.isOrdered {
+                while lists[list][next[list]] <= lists[list - 1][next[list - 1]] {
+                    next[list] += 1
+                    guard next[list] < lists[list].count else { return false }
+                }
+            }
+            var (first, last): (Int, Int) = (0, 0)
+            for list in lists.indices {
+                if lists[list][next[list]] < lists[first][next[first]] { first = list }
+                last = max(last, lists[list][next[list]])
+            }
+            let between: Int = last - lists[first][next[first]] - (lists.count - 1)
+            if between <= conjunction.slop ?? .max { return true }
+            next[first] += 1
+            guard next[first] < lists[first].count else { return false }
+        }
+    }
+
+    /// Positions run through all text fields of a document, as in RediSearch.
+    private func positions(of condition: Condition, in record: Record) -> [Int] {
+        switch condition.kind {
+        case .all(let parts), .any(let parts): parts.flatMap { positions(of: $0, in: record) }
+        case .terms(let set): positions(of: set, in: record)
+        case .phrase(let sets): sets.flatMap { positions(of: $0, in: record) }
+        case .everything, .nothing, .not, .optional, .range, .circle, .near, .missing, .among: []
+        }
+    }
+
+    private func positions(of set: TermSet, in record: Record) -> [Int] {
+        guard definition.fields[set.field].isText,
+            meter.affords(4 + definition.textFields.count + 2 * record.terms(of: set.field).count)
+        else { return [] }
+        var position: Int = definition.textFields.prefix { $0 < set.field }.reduce(0) { sum, field in
+            let terms: Range<Int> = record.terms(of: field)
+            return sum + terms.count + Self.gapWidth * record.frequency(of: Record.gap, in: terms)
+        }
+        var found: [Int] = []
+        for term in record.words[record.sequence(of: set.field)] {
+            position += term == Record.gap ? 1 + Self.gapWidth : 1
+            if set.contains(term) { found.append(position) }
+        }
+        return found
+    }
+}

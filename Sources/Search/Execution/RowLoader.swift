@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftDocuments
+
+/// Reads the values that a query returns from the documents.
+final class RowLoader {
+    private enum Source {
+        case key, score
+        case distance(VectorQuery)
+        case field([UInt8], isNumeric: Bool)
+        case path(Path)
+        case wholeHash
+    }
+
+    private var columns: [(name: [UInt8], source: Source)] = []
+    /// The length of the longest value, and of all values of one document.
+    private static var maximumBytes: Int { 64 << 20 }
+
+    private let index: SearchIndex
+    private let meter: SearchMeter
+    /// The meter of the document that is being read.
+    private var pathMeter: WorkMeter = WorkMeter()
+    private var paused: Sliced<Row>?
+
+    init(_ request: SearchRequest, _ query: Query, _ index: SearchIndex, _ meter: SearchMeter) throws
+    {
+        (self.index, self.meter) = (index, meter)
+        if request.isAggregation || request.returnsDocument {
+            for vector in query.vectors {
+                if let alias = vector.alias { columns.append((alias, .distance(vector))) }
+            }
+        }
+        if request.isAggregation, request.hasScores { columns.append(([UInt8]("__score"), .score)) }
+        for column in request.columns { try add(column.source, as: column.name, query) }
+        for name in request.plan?.inputs ?? [] where !columns.contains(where: { $0.name == name }) {
+            if index.definition.number(of: name) != nil || name.string == "__key" {
+                try add(name, as: name, query)
+            } else if !request.returnsDocument {
+                throw SearchError("Property \(name.quoted) not loaded nor in schema")
+            }
+        }
+        guard request.returnsDocument else { return }
+        columns.append(([UInt8]("$"), index.definition.isJSON ? .path(.root) : .wholeHash))
+    }
+
+    private func add(_ text: [UInt8], as name: [UInt8], _ query: Query) throws {
+        guard !columns.contains(where: { $0.name == name }) else { return }
+        let field: Field? = index.definition.number(of: text).map { index.definition.fields[$0] }
+        if let vector = query.vector(named: text) {
+            columns.append((name, .distance(vector)))
+        } else if text == [UInt8]("__key") {
+            columns.append((name, .key))
+        } else if !index.definition.isJSON {
+            columns.append((name, .field(field?.identifier ?? text, isNumeric: field?.isNumeric == true)))
+        } else if let path = field?.path {
+            columns.append((name, .path(path)))
+        } else if text.first == UInt8(ascii: "$") {
+            guard meter.affords(8 * text.count) else { throw SearchError.tooMuchWork }
+            columns.append((name, .path(try text.withSpan { try Path($0, pathMeter) })))
+        }
+    }
+
+    /// False if the index has all values.
+    var needsDocuments: Bool {
+        columns.contains {
+            switch $0.source {
+            case .key, .score, .distance: false
+            case .field, .path, .wholeHash: true
+            }
+        }
+    }
+
+    /// True if a document has been begun. It has to stay where it is until ``resume()`` returns its row.
+    var isPaused: Bool { paused != nil }
+
+    /// - Returns: nil if the slice has ended first.
+    func load(_ hit: Hit, from content: Content?) throws -> Row? {
+        pathMeter = WorkMeter()
+        return try slice {
+            let work: Sliced<Row> = try read(hit, content)
+            if work.value == nil { paused = work }
+            return work.value
+        }
+    }
+
+    func resume() throws -> Row? {
+        let row: Row? = try slice { try paused?.resume() }
+        if row != nil { paused = nil }
+        return row
+    }
+
+    private func slice(_ body: () throws -> Row?) rethrows -> Row? {
+        var steps: Int = max(64, meter.stepsLeft / 2)
+        let before: Int = pathMeter.total
+        defer { meter.charge(2 * (pathMeter.total - before)) }
+        // A slice must not exceed the limit on work without a pause, whatever its length.
+        steps = min(steps, SearchLimits.unslicedSteps / 8)
+        return try pathMeter.slice(&steps, body)
+    }
+
+    private func read(_ hit: Hit, _ content: Content?) throws -> Sliced<Row> {
+        var (row, bytes): (Row, Int) = (Row(hit: hit), 0)
+        let pathMeter: WorkMeter = pathMeter
+        func add(_ name: [UInt8], _ value: Value) throws {
+            guard value != .null else { return }
+            bytes += name.count + value.byteCount
+            guard bytes <= Self.maximumBytes else { throw SearchError.tooMuchData }
+            pathMeter.charge(4 + value.byteCount / 256)
+            row.fields.append((name, value))
+        }
+        return try pathMeter.forEach(columns.indices) { [self] number in
+            let (name, source): ([UInt8], Source) = columns[number]
+            switch (source, content) {
+            case (.key, _): try add(name, .text(hit.key))
+            case (.score, _): try add(name, .number(hit.score))
+            case (.distance(let vector), _):
+                let distance: Double? = vector.distance(to: index.records[Int(hit.id)], meter)
+                try add(name, distance.map(Value.number) ?? .null)
+            case (.field(let field, let isNumeric), .hash(let hash)):
+                guard let text = field.withSpan(hash.value).map([UInt8].init(span:)) else { break }
+                try add(name, (isNumeric ? text.number : nil).map { .numeral($0, text) } ?? .text(text))
+            case (.path(let path), .json(let pages)):
+                return try Self.value(at: path, in: Document(pages, pathMeter)).map { try add(name, $0) }
+            case (.wholeHash, .hash(let hash)):
+                // The fields that an aggregation has loaded by name are not repeated.
+                let known: Set<[UInt8]> = Set(row.fields.map(\.name))
+                let count: Int = hash.count
+                return try pathMeter.forEach(0..<(count + 15) / 16) { part in
+                    var result: Result<Void, any Error> = .success(())
+                    hash.visit(16 * part..<min(count, 16 * part + 16)) { field, value in
+                        let name: [UInt8] = [UInt8](span: field)
+                        guard case .success = result, !known.contains(name) else { return }
+                        result = Result { try add(name, .text([UInt8](span: value))) }
+                    }
+                    return .done(try result.get())
+                }
+            case (.field, _), (.path, _), (.wholeHash, _): break
+            }
+            return .done(())
+        }.map { row }
+    }
+
+    /// The first value that a path selects. As in RediSearch, a string has no quotes, and a boolean is 1 or 0.
+    private static func value(at path: Path, in document: Document) throws -> Sliced<Value> {
+        let selector: PathSelector = PathSelector(document)
+        return try selector.select(path).then { found in
+            guard let match = found.first.map(selector.match) else { return .done(.null) }
+            switch match.node.kind {
+            case .null where !path.isRoot: return .done(.null)
+            case .string where !path.isRoot: return .done(.text(StringText.decode(match.node.text)))
+            case .boolean where !path.isRoot:
+                return .done(.number(match.node.text.first == UInt8(ascii: "t") ? 1 : 0))
+            case .integer, .number:
+                let text: [UInt8] = [UInt8](span: match.node.text)
+                let short: [UInt8] = text.suffix(2) == [0x2E, 0x30] ? text.dropLast(2) : text
+                return .done(.numeral(Number(match.node)?.real ?? 0, short))
+            case .null, .string, .boolean, .array, .object:
+                let writer: TextWriter = TextWriter(limit: maximumBytes, document.meter)
+                return try writer.write(match.index, of: document).map { .text(writer.text) }
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftMath
+
+/// The values of the option `SCORER`.
+enum Scoring: String {
+    case bm25 = "BM25STD"
+    /// What RediSearch first called BM25. It uses the average length of all documents in place of each one's own.
+    case legacyBM25 = "BM25"
+    case tfidf = "TFIDF"
+    case tfidfByLength = "TFIDF.DOCNORM"
+    case frequency = "DISMAX"
+    case documentScore = "DOCSCORE"
+    /// It compares payloads. No document has one, so all scores are 0.
+    case hamming = "HAMMING"
+}
+
+/// Computes the relevance of words in documents.
+struct Scorer {
+    let scoring: Scoring
+    private let index: SearchIndex
+    private let averageLength: Double
+
+    init(_ scoring: Scoring, _ index: SearchIndex) {
+        (self.scoring, self.index) = (scoring, index)
+        averageLength = Double(max(1, index.wordCount)) / Double(max(1, index.documentCount))
+    }
+
+    /// The share of a set's terms in a document's score.
+    func score(of set: TermSet, frequency count: Int, in record: Record) -> Double {
+        guard index.definition.fields[set.field].isText else { return 0 }
+        let frequency: Double = Double(count) * index.definition.fields[set.field].weight
+        let rarity: Double = set.rarity ?? rarity(of: set)
+        set.rarity = rarity
+        switch scoring {
+        case .bm25:
+            let relativeLength: Double = Double(index.length(of: record)) / averageLength
+            return rarity * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * relativeLength))
+        case .legacyBM25:
+            return rarity * frequency / (frequency + Double(Float(1.2)) * (0.5 + 0.5 * averageLength))
+        case .tfidf, .tfidfByLength: return rarity * frequency
+        case .frequency, .documentScore, .hamming: return frequency
+        }
+    }
+
+    /// Turns the sum of the shares into the document's score.
+    func finish(_ sum: Double, for record: Record, _ meter: SearchMeter) -> Double {
+        var divisor: Double = 0
+        switch scoring {
+        case .documentScore: return index.definition.score
+        case .hamming: return 0
+        case .frequency: return sum
+        case .bm25, .legacyBM25: break
+        case .tfidf, .tfidfByLength:
+            for field in index.definition.textFields where sum > 0 {
+                let terms: Range<Int> = record.terms(of: field)
+                let weight: Double = index.definition.fields[field].weight
+                meter.charge(1 + terms.count / 8)
+                divisor =
+                    scoring == .tfidf
+                    ? max(divisor, weight * Double(longestRun(record.words[terms])))
+                    : divisor + weight * Double(terms.count)
+            }
+        }
+        let score: Double = sum * index.definition.score / (divisor > 0 ? divisor : 1)
+        return score.isNaN ? 0 : score
+    }
+
+    /// The inverse document frequency.
+    private func rarity(of set: TermSet) -> Double {
+        let all: Double = Double(index.documentCount)
+        let some: Double = Double(max(1, min(set.postingCount, index.documentCount)))
+        guard scoring == .bm25 else { return Double((1 + all / some).exponent) }
+        return Maths.log(1 + (all - some + 0.5) / (some + 0.5))
+    }
+
+    private func longestRun(_ terms: ArraySlice<UInt32>) -> Int {
+        var (longest, length, last): (Int, Int, UInt32) = (0, 0, Record.gap)
+        for term in terms where term != Record.gap {
+            (length, last) = (term == last ? length + 1 : 1, term)
+            longest = max(longest, length)
+        }
+        return longest
+    }
+}

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Parses the parts of a query that are in brackets or braces, and collects what the query needs besides its condition.
+struct ClauseParser {
+    var scanner: QueryScanner
+    let definition: IndexDefinition
+    private(set) var query: Query = Query()
+    private var nodeCount: Int = 0
+
+    /// They trade accuracy or memory for speed. An exact search has nothing to trade.
+    private static let tuningOptions: [String] = [
+        "EF_RUNTIME", "EPSILON", "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO",
+    ]
+
+    init(_ request: SearchRequest, _ definition: IndexDefinition) throws {
+        scanner = try QueryScanner(
+            request.query, parameters: request.dialect == 1 ? nil : request.parameters)
+        self.definition = definition
+    }
+
+    // MARK: Nodes
+
+    /// - Parameter field: The field that the condition searches.
+    mutating func make(_ kind: Condition.Kind, on field: Int? = nil) throws -> Condition {
+        try countNode()
+        let isHidden: Bool = field.map { definition.fields[$0].flags.contains(.noIndex) } ?? false
+        return Condition(isHidden ? .nothing : kind)
+    }
+
+    mutating func makeSet(_ patterns: [TermPattern], field: Int) throws -> TermSet {
+        try countNode()
+        let set: TermSet = TermSet(patterns, field: field)
+        query.termSets.append(set)
+        return set
+    }
+
+    private mutating func countNode() throws {
+        nodeCount += 1
+        guard nodeCount <= 2 * SearchLimits.conditions else {
+            throw SearchError(limit: "a query has at most \(SearchLimits.conditions) conditions")
+        }
+    }
+
+    /// The number of a field that has to have one of some types, or any if none is given.
+    func field(named name: [UInt8], _ types: String...) throws -> Int {
+        guard let number = definition.number(of: name) else {
+            throw scanner.error("Unknown field \(name.quoted)")
+        }
+        let type: String = definition.fields[number].kind.name
+        guard types.isEmpty || types.contains(type) else {
+            throw scanner.error(
+                "expected a field of the type \(types.joined(separator: " or ")), but \(name.quoted) has the type \(type)"
+            )
+        }
+        return number
+    }
+
+    func checked(_ term: [UInt8]) throws -> [UInt8] {
+        guard term.count <= SearchLimits.termBytes else {
+            throw SearchError(limit: "a word or a tag has at most \(SearchLimits.termBytes) bytes")
+        }
+        return term
+    }
+
+    func requireEmptyValues(in fields: [Int]) throws {
+        guard fields.contains(where: { definition.fields[$0].flags.contains(.indexEmpty) }) else {
+            throw scanner.error("Use `INDEXEMPTY` in field creation to search for empty strings")
+        }
+    }
+
+    /// Reads what follows `ismissing(`.
+    mutating func readMissing() throws -> Condition {
+        try scanner.expect("@")
+        let field: Int = try field(named: try scanner.name(of: "a field"))
+        guard definition.fields[field].flags.contains(.indexMissing) else {
+            throw scanner.error("Use `INDEXMISSING` in field creation to search with ismissing")
+        }
+        try scanner.expect(")")
+        return try make(.missing(field: field))
+    }
+
+    // MARK: Tags
+
+    /// Reads what follows `{`.
+    mutating func readTags(of name: [UInt8]) throws -> Condition {
+        let field: Int = try field(named: name, "TAG")
+        var patterns: [TermPattern] = []
+        repeat { patterns.append(try readTag(of: field)) } while scanner.take("|")
+        try scanner.expect("}")
+        return try make(.terms(try makeSet(patterns, field: field)), on: field)
+    }
+
+    private mutating func readTag(of field: Int) throws -> TermPattern {
+        let lowers: Bool = !definition.fields[field].flags.contains(.caseSensitive)
+        scanner.skipSpace()
+        if scanner.has("w'") { return try readGlob(lowers) }
+        let openStart: Bool = scanner.takeAdjacent("*")
+        var text: [UInt8]
+        if scanner.current == "\"" || scanner.current == "'" {
+            text = QueryScanner.unescape(try scanner.quoted()) { byte, _ in byte }
+        } else {
+            text = try scanner.parameter() ?? readBareTag()
+        }
+        let openEnd: Bool = scanner.takeAdjacent("*")
+        if text.isEmpty, !openStart { try requireEmptyValues(in: [field]) }
+        if lowers { text = Tokenizer.lowercased(text) }
+        return TermPattern(try checked(text), openStart: openStart, openEnd: openEnd)
+    }
+
+    /// Reads up to a delimiter, without the spaces before that.
+    private mutating func readBareTag() throws -> [UInt8] {
+        var (text, length): ([UInt8], Int) = ([], 0)
+        while let next = scanner.current, next != "|", next != "}", next != "*" {
+            if next == "\\", scanner.offset + 1 < scanner.text.count { scanner.offset += 1 }
+            text.append(scanner.text[scanner.offset])
+            if next.value > 0x20 { length = text.count }
+            scanner.offset += 1
+        }
+        guard length > 0 else { throw scanner.expected("a tag") }
+        return Array(text.prefix(length))
+    }
+
+    /// Reads `w'…'`.
+    mutating func readGlob(_ lowers: Bool) throws -> TermPattern {
+        scanner.offset += 1
+        let text: [UInt8] = try checked(try scanner.quoted())
+        return .glob(
+            QueryScanner.unescape(lowers ? Tokenizer.lowercased(text) : text) { byte, isEscaped in
+                switch isEscaped ? " " : Unicode.Scalar(byte) {
+                case "*": TermPattern.anyBytes
+                case "?": TermPattern.anyByte
+                default: Int16(byte)
+                }
+            })
+    }
+
+    // MARK: Ranges
+
+    /// Reads what follows `[`.
+    mutating func readBrackets(of name: [UInt8]) throws -> Condition {
+        let field: Int = try field(named: name, "NUMERIC", "GEO", "VECTOR")
+        var words: [[UInt8]] = []
+        repeat {
+            let prefix: String = (scanner.take("(") ? "(" : "") + (scanner.take("-$") ? "-" : "")
+            if prefix.hasSuffix("-") { scanner.offset -= 1 }
+            words.append([UInt8](prefix) + (try scanner.operand("a number or ']'")))
+            _ = scanner.take(",")
+        } while !scanner.take("]")
+        do {
+            return try condition(on: field, words)
+        } catch let error as SearchError where !error.isLimit {
+            throw scanner.error(error.message)
+        }
+    }
+
+    /// The condition of an option `FILTER` or `GEOFILTER`.
+    mutating func condition(for filter: SearchRequest.Filter) throws -> Condition {
+        let type: String = filter.words.count == 2 ? "NUMERIC" : "GEO"
+        return try condition(on: try field(named: filter.field, type), filter.words)
+    }
+
+    private mutating func condition(on field: Int, _ words: [[UInt8]]) throws -> Condition {
+        switch definition.fields[field].kind {
+        case .numeric where words.count <= 2:
+            return try range(
+                try Self.bound(words[0], isLower: true),
+                try Self.bound(words[words.count - 1], isLower: false), on: field)
+        case .geo where words.count == 4:
+            return try make(.circle(field: field, try GeoCircle(words)), on: field)
+        case .vector(let format) where words.count == 3 && words[0].keyword == "VECTOR_RANGE":
+            guard let radius = words[1].number, radius >= 0 else {
+                throw SearchError("\(words[1].quoted) is not a radius")
+            }
+            let vector: VectorQuery = try addVector(words[2], field, format)
+            return try make(.near(vector, radius: radius), on: field)
+        case .numeric, .text, .tag: throw SearchError("expected [minimum maximum]")
+        case .geo: throw SearchError("expected [longitude latitude radius unit]")
+        case .vector: throw SearchError("expected [VECTOR_RANGE radius $vector]")
+        }
+    }
+
+    /// The first or the last number of a range.
+    private static func bound(_ word: [UInt8], isLower: Bool) throws -> Double {
+        let isExclusive: Bool = word.first == UInt8(ascii: "(")
+        guard let number = Array(word.dropFirst(isExclusive ? 1 : 0)).number else {
+            throw SearchError("\(word.quoted) is not a number")
+        }
+        return !isExclusive ? number : isLower ? number.nextUp : number.nextDown
+    }
+
+    private mutating func range(_ low: Double, _ high: Double, on field: Int) throws -> Condition {
+        try make(low <= high ? .range(field: field, low...high) : .nothing, on: field)
+    }
+
+    /// Reads an operator such as `>=` and a number; nil if no operator follows.
+    mutating func readComparison(of name: [UInt8]) throws -> Condition? {
+        guard let relation = ["==", "!=", "<=", ">=", "<", ">"].first(where: { scanner.take($0) })
+        else { return nil }
+        let field: Int = try field(named: name, "NUMERIC")
+        guard let number = try scanner.operand("a number").number else {
+            throw scanner.error("\(relation) needs a number")
+        }
+        switch relation {
+        case "==": return try range(number, number, on: field)
+        case "!=": return try make(.not(try range(number, number, on: field)))
+        case "<=": return try range(-.infinity, number, on: field)
+        case "<": return try range(-.infinity, number.nextDown, on: field)
+        case ">=": return try range(number, .infinity, on: field)
+        default: return try range(number.nextUp, .infinity, on: field)
+        }
+    }
+
+    // MARK: Vectors and attributes
+
+    private mutating func addVector(_ blob: [UInt8], _ field: Int, _ format: VectorFormat) throws
+        -> VectorQuery
+    {
+        guard query.vectors.count < 64 else {
+            throw SearchError(limit: "a query has at most 64 vectors")
+        }
+        let vector: VectorQuery = try VectorQuery(blob, field: field, format)
+        query.vectors.append(vector)
+        return vector
+    }
+
+    /// Reads `[KNN count @field $vector …]` and its attributes.
+    mutating func readNearest() throws {
+        try scanner.expect("[")
+        guard try scanner.operand("KNN").keyword == "KNN" else { throw scanner.error("expected KNN") }
+        var counts: Arguments = Arguments([try scanner.operand("a count")])
+        let count: Int = try counts.integer(for: "KNN")
+        try scanner.expect("@")
+        let name: [UInt8] = try scanner.name(of: "a field")
+        let field: Int = try field(named: name, "VECTOR")
+        scanner.skipSpace()
+        guard case .vector(let format) = definition.fields[field].kind,
+            let blob = try scanner.parameter()
+        else { throw scanner.expected("a parameter with the vector") }
+        let vector: VectorQuery = try addVector(blob, field, format)
+        vector.alias = [UInt8]("__") + name + [UInt8]("_score")
+        query.nearest = (count, vector)
+        while !scanner.take("]") {
+            let option: [UInt8] = try scanner.operand("an option or ']'")
+            let value: [UInt8] = try scanner.operand("a value")
+            if option.keyword == "AS" {
+                try setAlias(value, of: vector)
+            } else if !Self.tuningOptions.contains(option.keyword) {
+                throw SearchError.unsupported(option, in: "KNN")
+            }
+        }
+        try readAttributes(of: Condition(.near(vector, radius: .infinity)))
+    }
+
+    /// Reads `=>{$name: value; …}`, if that follows.
+    mutating func readAttributes(of condition: Condition) throws {
+        let start: Int = scanner.offset
+        guard scanner.take("=>"), scanner.take("{") else { return scanner.offset = start }
+        while !scanner.take("}") {
+            try scanner.expect("$")
+            let name: [UInt8] = try scanner.name(of: "an attribute")
+            try scanner.expect(":")
+            try apply(name, try scanner.operand("a value"), to: condition)
+            _ = scanner.take(";")
+        }
+    }
+
+    private func apply(_ name: [UInt8], _ value: [UInt8], to condition: Condition) throws {
+        var arguments: Arguments = Arguments([value])
+        switch (name.keyword, condition.kind) {
+        case ("WEIGHT", _): condition.weight = try arguments.number(for: "$weight", in: 0...1e4)
+        case ("SLOP", .phrase): throw scanner.error("$slop needs words without quotes")
+        case ("SLOP", _): condition.slop = try arguments.integer(for: "$slop")
+        case ("INORDER", _) where ["TRUE", "FALSE"].contains(value.keyword):
+            condition.isOrdered = value.keyword == "TRUE"
+        case ("YIELD_DISTANCE_AS", .near(let vector, _)): try setAlias(value, of: vector)
+        case (let option, .near) where Self.tuningOptions.contains(option): break
+        case (_, _):
+            throw scanner.error("the attribute \(name.quoted) with \(value.quoted) is not supported here")
+        }
+    }
+
+    private func setAlias(_ alias: [UInt8], of vector: VectorQuery) throws {
+        guard definition.number(of: alias) == nil, query.vector(named: alias) ?? vector === vector
+        else { throw scanner.error("the name \(alias.quoted) already exists") }
+        vector.alias = try checked(alias)
+    }
+}

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Parses the query language of RediSearch, in its dialects 1 and 2.
+///
+/// In dialect 2, `|` binds less than juxtaposition, and a field or a `-` applies to one word. In dialect 1, adjacent words form one
+/// operand, and `|` binds more than other juxtapositions.
+struct QueryParser {
+    private var clauses: ClauseParser
+    private let request: SearchRequest
+
+    private var scanner: QueryScanner {
+        get { clauses.scanner }
+        _modify { yield &clauses.scanner }
+    }
+
+    private var isLegacy: Bool { request.dialect == 1 }
+
+    static func parse(_ request: SearchRequest, for index: SearchIndex) throws -> Query {
+        var parser: QueryParser = QueryParser(
+            clauses: try ClauseParser(request, index.definition), request: request)
+        let scope: [Int] =
+            try request.fields?.map { try parser.clauses.field(named: $0, "TEXT") }
+            ?? index.definition.textFields
+        let condition: Condition? = try parser.expression(scope)
+        if parser.scanner.take("=>") { try parser.clauses.readNearest() }
+        parser.skipPunctuation()
+        guard parser.scanner.current == nil else { throw parser.scanner.expected("a condition") }
+        var all: [Condition] = [condition ?? Condition(.nothing)]
+        for filter in request.filters { all.append(try parser.clauses.condition(for: filter)) }
+        if let keys = request.keys {
+            all.append(Condition(.among(Set(keys.compactMap(index.id)).sorted())))
+        }
+        var query: Query = parser.clauses.query
+        query.condition = Condition.all(of: all) ?? query.condition
+        return query
+    }
+
+    /// - Parameter scope: The fields in which words are looked for.
+    /// - Returns: nil if there are only stop words.
+    private mutating func expression(_ scope: [Int]) throws -> Condition? {
+        isLegacy ? try conjunction(scope) : try disjunction(scope)
+    }
+
+    private mutating func disjunction(_ scope: [Int]) throws -> Condition? {
+        var parts: [Condition?] = []
+        repeat {
+            parts.append(isLegacy ? try operand(scope) : try conjunction(scope))
+            skipPunctuation()
+        } while scanner.take("|")
+        return Condition.any(of: parts.compactMap(\.self))
+    }
+
+    private mutating func conjunction(_ scope: [Int]) throws -> Condition? {
+        var parts: [Condition?] = []
+        repeat {
+            parts.append(isLegacy ? try disjunction(scope) : try operand(scope))
+            skipPunctuation()
+        } while scanner.current.map({ !")|=".unicodeScalars.contains($0) }) ?? false
+        return join(parts)
+    }
+
+    private func join(_ parts: [Condition?]) -> Condition? {
+        let conditions: [Condition] = parts.compactMap(\.self)
+        let joined: Condition? = Condition.all(of: conditions)
+        if conditions.count > 1 {
+            joined?.slop = request.slop
+            joined?.isOrdered = request.isOrdered
+        }
+        return joined
+    }
+
+    private mutating func operand(_ scope: [Int]) throws -> Condition? {
+        try scanner.enter()
+        defer { scanner.leave() }
+        skipPunctuation()
+        if scanner.take("-") { return try operand(scope).map { try clauses.make(.not($0)) } }
+        if scanner.take("~") { return try operand(scope).map { try clauses.make(.optional($0)) } }
+        let condition: Condition? = try primary(scope)
+        try clauses.readAttributes(of: condition ?? Condition(.nothing))
+        return condition
+    }
+
+    private mutating func primary(_ scope: [Int]) throws -> Condition? {
+        if scanner.take("(") {
+            let condition: Condition? = try expression(scope)
+            try scanner.expect(")")
+            return condition
+        }
+        if scanner.take("@") { return try fieldClause() }
+        if !isLegacy, scanner.take("ismissing(") { return try clauses.readMissing() }
+        var words: [Condition?] = [try words(scope)]
+        while isLegacy {
+            skipPunctuation()
+            guard let next = scanner.current, Tokenizer.isPartOfWord(UInt8(next.value)) else { break }
+            words.append(try self.words(scope))
+        }
+        return join(words)
+    }
+
+    private mutating func fieldClause() throws -> Condition? {
+        var names: [[UInt8]] = [try scanner.name(of: "a field")]
+        while scanner.takeAdjacent("|") { names.append(try scanner.name(of: "a field")) }
+        if !isLegacy, names.count == 1, let comparison = try clauses.readComparison(of: names[0]) {
+            return comparison
+        }
+        try scanner.expect(":")
+        if names.count == 1, scanner.take("{") { return try clauses.readTags(of: names[0]) }
+        if names.count == 1, scanner.take("[") { return try clauses.readBrackets(of: names[0]) }
+        let scope: [Int] = try names.map { try clauses.field(named: $0, "TEXT") }
+        return isLegacy ? try disjunction(scope) : try operand(scope)
+    }
+
+    /// Reads a word, a phrase or a pattern.
+    private mutating func words(_ scope: [Int]) throws -> Condition? {
+        if scanner.current == "\"" || scanner.current == "'" { return try phrase(scope) }
+        if !isLegacy, scanner.has("w'") { return try terms([try clauses.readGlob(true)], scope) }
+        var distance: Int = 0
+        while distance < 3, scanner.takeAdjacent("%") { distance += 1 }
+        let openStart: Bool = distance == 0 && scanner.takeAdjacent("*")
+        let parameter: [UInt8]? = try scanner.parameter()
+        let word: [UInt8] = try clauses.checked(Tokenizer.lowercased(parameter ?? scanner.word()))
+        guard !word.isEmpty else {
+            if openStart { return try clauses.make(.everything) }
+            guard parameter != nil else { throw scanner.expected("a condition") }
+            return try empty(scope)
+        }
+        if distance > 0 {
+            try scanner.expect(String(repeating: "%", count: distance))
+            guard word.count <= 256 else { throw scanner.error("a fuzzy word has at most 256 bytes") }
+            return try terms([.similar(word, distance: distance)], scope)
+        }
+        let openEnd: Bool = scanner.takeAdjacent("*")
+        if openStart || openEnd {
+            return try terms([TermPattern(word, openStart: openStart, openEnd: openEnd)], scope)
+        }
+        guard !clauses.definition.stopWords.contains(word) else { return nil }
+        let stem: TermPattern? = request.isVerbatim ? nil : .stem(EnglishStemmer.stem(word))
+        return try terms([.exact(word)], scope, stem: stem)
+    }
+
+    private mutating func terms(_ patterns: [TermPattern], _ scope: [Int], stem: TermPattern? = nil)
+        throws -> Condition
+    {
+        let conditions: [Condition] = try scope.map { field in
+            let stems: Bool = !clauses.definition.fields[field].flags.contains(.noStem)
+            let all: [TermPattern] = patterns + (stems ? stem.map { [$0] } ?? [] : [])
+            return try clauses.make(.terms(try clauses.makeSet(all, field: field)), on: field)
+        }
+        return try Condition.any(of: conditions) ?? clauses.make(.nothing)
+    }
+
+    private mutating func phrase(_ scope: [Int]) throws -> Condition? {
+        let text: [UInt8] = try scanner.quoted()
+        guard !text.isEmpty else { return try empty(scope) }
+        var words: [[UInt8]] = []
+        try Tokenizer.forEachWord(in: text) {
+            if !clauses.definition.stopWords.contains($0) { words.append(try clauses.checked($0)) }
+        }
+        guard words.count > 1 else { return try words.first.map { try terms([.exact($0)], scope) } }
+        let conditions: [Condition] = try scope.map { field in
+            let sets: [TermSet] = try words.map { try clauses.makeSet([.exact($0)], field: field) }
+            return try clauses.make(.phrase(sets), on: field)
+        }
+        return try Condition.any(of: conditions) ?? clauses.make(.nothing)
+    }
+
+    private mutating func empty(_ scope: [Int]) throws -> Condition {
+        try clauses.requireEmptyValues(in: scope)
+        return try terms([.exact([])], scope)
+    }
+
+    /// Skips what separates words in a document, and has no meaning in a query.
+    private mutating func skipPunctuation() {
+        while true {
+            scanner.skipSpace()
+            guard let next = scanner.current else { return }
+            // An apostrophe within or after a word starts no phrase.
+            let followsWord: Bool =
+                scanner.offset > 0 && Tokenizer.isPartOfWord(scanner.text[scanner.offset - 1])
+            guard
+                ",./!#^&+<>?;`".unicodeScalars.contains(next) || next == "'" && followsWord
+                    || next == "=" && !scanner.has("=>")
+            else { return }
+            scanner.offset += 1
+        }
+    }
+}

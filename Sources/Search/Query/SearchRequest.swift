@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The arguments of `FT.SEARCH` or `FT.AGGREGATE`, as far as they can be checked without the index.
+package struct SearchRequest {
+    /// An option `FILTER`, with two words, or `GEOFILTER`, with four.
+    struct Filter {
+        let field: [UInt8]
+        let words: [[UInt8]]
+    }
+
+    /// A value to return.
+    struct Column {
+        /// A field of the schema or of the hash, a JSON path, or the alias of a distance.
+        let source: [UInt8]
+        let name: [UInt8]
+    }
+
+    package let index: [UInt8]
+    let query: [UInt8]
+    private(set) var dialect: Int = 1
+    /// Only looked up.
+    private(set) var parameters: [[UInt8]: [UInt8]] = [:]
+    private(set) var isVerbatim: Bool = false
+    private(set) var slop: Int?
+    private(set) var isOrdered: Bool = false
+    private(set) var fields: [[UInt8]]?
+    private(set) var keys: [[UInt8]]?
+    private(set) var filters: [Filter] = []
+    private(set) var scoring: Scoring
+    private(set) var stepLimit: Int = SearchLimits.steps
+    private(set) var sort: (field: [UInt8], isDescending: Bool)?
+    private(set) var page: Range<Int> = 0..<10
+    private(set) var columns: [Column] = []
+    /// Whether the whole document is returned, after the columns.
+    private(set) var returnsDocument: Bool
+    package private(set) var hasScores: Bool = false
+    package private(set) var hasPayloads: Bool = false
+    package private(set) var hasCursor: Bool = false
+    /// nil for `FT.SEARCH`.
+    private(set) var plan: AggregationPlan?
+
+    package var isAggregation: Bool { plan != nil }
+
+    /// False if `FT.SEARCH` returns only keys.
+    package var hasContent: Bool { returnsDocument || !columns.isEmpty }
+
+    package init(_ words: [[UInt8]], isAggregation: Bool) throws {
+        let name: String = isAggregation ? "FT.AGGREGATE" : "FT.SEARCH"
+        var arguments: Arguments = Arguments(words)
+        (index, query) = (try arguments.next(for: name), try arguments.next(for: name))
+        (scoring, returnsDocument) = (isAggregation ? .tfidf : .bm25, !isAggregation)
+        var steps: [AggregationPlan.StepText] = []
+        var hidesContent: Bool = false
+        while !arguments.isEmpty {
+            let option: [UInt8] = try arguments.next(for: name)
+            if try takeCommon(option.keyword, from: &arguments) { continue }
+            if isAggregation {
+                if try takeForAggregation(option.keyword, from: &arguments, after: steps) { continue }
+                guard let step = try AggregationPlan.StepText(option.keyword, from: &arguments) else {
+                    throw SearchError.unsupported(option, in: name)
+                }
+                steps.append(step)
+            } else if option.keyword == "NOCONTENT" {
+                hidesContent = true
+            } else if try !takeForSearch(option.keyword, from: &arguments) {
+                throw SearchError.unsupported(option, in: name)
+            }
+        }
+        if hidesContent { (columns, returnsDocument) = ([], false) }
+        guard dialect > 1 || parameters.isEmpty else { throw SearchError("PARAMS needs DIALECT 2") }
+        guard isAggregation else { return }
+        page = 0..<SearchLimits.results
+        plan = try AggregationPlan(steps, loaded: columns.map(\.name), parameters: parameters)
+    }
+
+    private mutating func takeCommon(_ option: String, from arguments: inout Arguments) throws -> Bool {
+        switch option {
+        case "DIALECT":
+            dialect = try arguments.integer(for: option)
+            guard dialect == 1 || dialect == 2 else {
+                throw SearchError("DIALECT \(dialect) is not supported; use 1 or 2")
+            }
+        case "PARAMS":
+            let words: [[UInt8]] = try arguments.list(for: option)
+            guard words.count.isMultiple(of: 2) else {
+                throw SearchError("PARAMS needs a value for each name")
+            }
+            for index in stride(from: 0, to: words.count, by: 2) {
+                guard parameters.updateValue(words[index + 1], forKey: words[index]) == nil else {
+                    throw SearchError("Duplicate parameter \(words[index].quoted)")
+                }
+            }
+        case "VERBATIM": isVerbatim = true
+        case "SLOP":
+            let count: Int = try arguments.integer(for: option, in: -1...Int.max)
+            slop = count < 0 ? nil : count
+        case "INORDER": isOrdered = true
+        case "LANGUAGE": try arguments.takeLanguage()
+        case "SCORER":
+            let name: [UInt8] = try arguments.next(for: option)
+            guard let known = Scoring(rawValue: name.keyword) else {
+                throw SearchError.unsupported(name, in: "SCORER")
+            }
+            scoring = known
+        case "TIMEOUT":
+            let steps: Int = min(try arguments.integer(for: option), 1 << 32) * 50_000
+            stepLimit = steps == 0 ? SearchLimits.steps : min(steps, SearchLimits.steps)
+        // Counts are always exact.
+        case "WITHCOUNT", "WITHOUTCOUNT": break
+        default: return false
+        }
+        return true
+    }
+
+    private mutating func takeForSearch(_ option: String, from arguments: inout Arguments) throws
+        -> Bool
+    {
+        switch option {
+        case "WITHSCORES": hasScores = true
+        case "WITHPAYLOADS": hasPayloads = true
+        case "INKEYS": keys = try arguments.list(for: option)
+        case "INFIELDS": fields = try arguments.list(for: option, atMost: SearchLimits.fields)
+        case "FILTER", "GEOFILTER":
+            let field: [UInt8] = try arguments.next(for: option)
+            let count: Int = option == "FILTER" ? 2 : 4
+            filters.append(
+                Filter(field: field, words: try (0..<count).map { _ in try arguments.next(for: option) }))
+        case "RETURN":
+            returnsDocument = false
+            try takeColumns(for: option, from: &arguments)
+        case "SORTBY":
+            let field: [UInt8] = try arguments.next(for: option)
+            sort = (field.withoutAtSign, !arguments.take("ASC") && arguments.take("DESC"))
+        case "LIMIT":
+            let range: ClosedRange<Int> = 0...SearchLimits.results
+            let offset: Int = try arguments.integer(for: option, in: range)
+            page = offset..<offset + (try arguments.integer(for: option, in: range))
+        default: return false
+        }
+        return true
+    }
+
+    private mutating func takeForAggregation(
+        _ option: String, from arguments: inout Arguments, after steps: [AggregationPlan.StepText]
+    ) throws -> Bool {
+        switch option {
+        case "ADDSCORES": hasScores = true
+        case "LOAD":
+            guard !steps.contains(where: \.isGrouping) else {
+                throw SearchError("LOAD cannot follow GROUPBY")
+            }
+            if arguments.take("*") {
+                returnsDocument = true
+            } else {
+                try takeColumns(for: option, from: &arguments)
+            }
+        case "WITHCURSOR":
+            // The first reply has all rows, so these have nothing to limit.
+            hasCursor = true
+            while let name = ["COUNT", "MAXIDLE"].first(where: { arguments.take($0) }) {
+                _ = try arguments.integer(for: name)
+            }
+        default: return false
+        }
+        return true
+    }
+
+    private mutating func takeColumns(for option: String, from outer: inout Arguments) throws {
+        var arguments: Arguments = Arguments(try outer.list(for: option))
+        while !arguments.isEmpty {
+            let source: [UInt8] = try arguments.next(for: option).withoutAtSign
+            let name: [UInt8] = arguments.take("AS") ? try arguments.next(for: "AS") : source
+            guard columns.count < SearchLimits.fields, name.count <= SearchLimits.termBytes else {
+                throw SearchError(
+                    limit:
+                        "\(option) takes at most \(SearchLimits.fields) names of \(SearchLimits.termBytes) bytes"
+                )
+            }
+            guard !columns.contains(where: { $0.name == name }) else { continue }
+            columns.append(Column(source: source, name: name))
+        }
+    }
+}
+
+extension [UInt8] {
+    var withoutAtSign: [UInt8] { first == UInt8(ascii: "@") ? Array(dropFirst()) : self }
+}
