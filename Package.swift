@@ -213,7 +213,7 @@ let package = Package(
                 "SwiftRaftLua", "Raft",
                 "RaftSimulation", "SwiftRaftLineEditor", "KVCLISupport", "KVImportExport",
                 "RaftTransport", "SwiftRaftPlatform", "kvcli", "kvd", "Certificates", "Fuzzing",
-                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots",
+                "SwiftRaftRDB", "SwiftRaftJSON", "SwiftRaftSlots", "SwiftRaftSearch",
             ],
             exclude: ["Logs", "Fuzzers/Seeds", "Fuzzers/Program"],
             swiftSettings: common),

@@ -24,14 +24,15 @@ package struct SearchError: Error, Equatable {
 
     static var tooMuchData: SearchError {
         SearchError(
-            limit: "the query would hold more than \(SearchLimits.heldBytes) bytes; make it narrower"
+            limit:
+                "the query would hold more than \(SearchLimits.heldBytes) bytes; make it narrower"
         )
     }
 }
 
 /// The bounds on indexes and queries. They decide which commands fail, so they are replicated behavior.
 package enum SearchLimits {
-    package static var indexes: Int { 256 }
+    package static var indexes: Int { 1024 }
     /// The bytes of all definitions and aliases.
     package static var catalogBytes: Int { 1 << 20 }
     package static var prefixes: Int { 16 }
@@ -86,7 +87,8 @@ extension [UInt8] {
     }
 
     var trimmed: [UInt8] {
-        guard let start = firstIndex(where: { $0 > 0x20 }), let end = lastIndex(where: { $0 > 0x20 })
+        guard let start = firstIndex(where: { $0 > 0x20 }),
+            let end = lastIndex(where: { $0 > 0x20 })
         else { return [] }
         return end - start + 1 == count ? self : Array(self[start...end])
     }

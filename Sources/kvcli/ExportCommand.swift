@@ -44,12 +44,13 @@ struct ExportCommand: Equatable {
                 let output: ExportOutput = ExportOutput { try Self.write($0, to: file) }
                 do {
                     return try Self.finish(
-                        try output.copy(try download(from: server, arguments)), file)
+                        try output.copy(try download(from: server, arguments)), file, from: server)
                 } catch is ClusterIsSharded {
                     let export: ShardedExport = try await ShardedExport(
                         from: server.place, arguments)
                     do {
-                        return try Self.finish(try output.copy(export.parts(in: format)), file)
+                        return try Self.finish(
+                            try output.copy(export.parts(in: format)), file, from: server)
                     } catch {
                         let cause: any Error =
                             (error as? KVError).map { Self.refusal($0.message) } ?? error
@@ -106,10 +107,14 @@ struct ExportCommand: Equatable {
 
     /// Commits the file, and prints the result.
     private static func finish(
-        _ result: (summary: String, warning: String?), _ file: SnapshotDestination?
+        _ result: (summary: String, warning: String?), _ file: SnapshotDestination?,
+        from server: ServerLink.Server
     ) throws(Complaint) {
         try file?.commitUnverified()
-        for line in [result.summary] + (result.warning?.wrapped(to: 80) ?? []) {
+        let warnings: [String?] = [
+            result.warning, ExportSource.warning(aboutIndexesOf: server, timeout: .seconds(2)),
+        ]
+        for line in [result.summary] + warnings.flatMap({ $0?.wrapped(to: 80) ?? [] }) {
             Console.show(line + "\n", to: .standardError)
         }
     }

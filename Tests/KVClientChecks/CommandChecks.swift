@@ -9,7 +9,8 @@ struct CommandChecks {
     func run() async throws {
         let groups: [() async throws -> Void] = [
             keys, expiry, strings, bitmaps, hyperLogLogs, hashes, lists, blockingPops, sets,
-            sortedSets, sortedSetCombinations, streams, consumerGroups, geo, json, scripts, scans,
+            sortedSets, sortedSetCombinations, streams, consumerGroups, geo, json, search, scripts,
+            scans,
         ]
         for group in groups {
             try await kv.flushdb()
@@ -39,6 +40,20 @@ struct CommandChecks {
         expect(try await kv.get("c", as: Int.self), 1)
         expect(try await kv.ttl("c").isNear(500), true)
         expect(try await kv.publish("hello", to: "nobody"), 0)
+    }
+
+    func search() async throws {
+        try await kv.createIndex(
+            "items", prefix: "item:", onJSON: true, schema: ["$.price", "AS", "price", "NUMERIC"])
+        for price in 1...4 { _ = try await kv.jsonSet("item:\(price)", to: ["price": price]) }
+        let found = try await kv.search(
+            "items", query: "@price:[$least +inf]", parameters: ["least": Array("2".utf8)],
+            fields: ["price"],
+            sortBy: "price", descending: true, offset: 1, count: 1)
+        expect(found.total, 3)
+        expect(found.documents.map(\.key), ["item:3"])
+        expect(found.documents.map(\.fields), [["price": "3"]])
+        try await kv.dropIndex("items")
     }
 
     func json() async throws {

@@ -31,8 +31,9 @@ extension StoreBench {
             CommandScenarios.all.compactMap { CommandScenarios.command(of: $0)?.name })
         let commands = CommandID.all.filter { $0.kind == .read || $0.kind == .write }
         // These need a sharded store. `GroupBench` applies them both whole and in slices.
-        let sharding: [String] = ShardCommands.all.map(\.name.description)
-        #expect(commands.map(\.name).filter { !covered.contains($0) } == sharding)
+        // Only database 0 has indexes. `Every query` does the same for their commands.
+        let exempt: [String] = (ShardCommands.all + SearchCommands.all).map(\.name.description)
+        #expect(commands.map(\.name).filter { !covered.contains($0) } == exempt)
         #expect(CommandScenarios.all.filter { CommandScenarios.command(of: $0) == nil } == [])
     }
 

@@ -20,12 +20,15 @@ private final class KeyMirror: WriteObserver {
         openCalls == 0 && states.filter { !$0.value.isEmpty } == Self.states(in: bench)
     }
 
-    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause) {
+    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause)
+        -> Bool
+    {
         #expect(openCalls == 0 && states[database]?[key.bytes] == entry.map(Self.state))
         // The old elements are still there.
         #expect(entry?.isDigestRight ?? true)
         causes.insert(String("\(cause)".prefix { $0 != "(" }))
         openCalls += 1
+        return true
     }
 
     func didChange(_ key: ByteView, to entry: Entry?, in database: UInt8, _: WriteCause) {

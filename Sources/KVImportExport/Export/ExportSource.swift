@@ -29,6 +29,19 @@ package enum ExportSource {
         return try parts(from: link)
     }
 
+    /// Names the indexes, which an RDB file of kvd does not hold; nil if there are none, or if the member does not tell.
+    package static func warning(aboutIndexesOf server: ServerLink.Server, timeout: Duration)
+        -> String?
+    {
+        guard let link = try? ServerLink(server, timeout: timeout, silence: timeout),
+            let names = try? link.call(["FT._LIST".word]).elements?.compactMap(\.text),
+            !names.isEmpty
+        else { return nil }
+        return
+            "Warning: the file has the keys, but not the indexes. Create them again with FT.CREATE: "
+            + names.map(\.word.quoted).joined(separator: ", ") + "."
+    }
+
     /// Converts the snapshots of all groups. If the data does not fit the format, the first part throws `KVError`.
     package static func convert(
         snapshotCount: Int, to format: RDBExport.Format,

@@ -67,6 +67,7 @@ package final class ShardedRun {
         case .users: return PermissionWorkload(cluster, longestPause: 400, random: random)
         case .tracking: return TrackingWorkload(cluster, longestPause: 200, random: random)
         case .backups: return BackupWorkload(cluster, longestPause: 1500, random: random)
+        case .search: return SearchWorkload(cluster, longestPause: 100, random: random)
         case .eviction: return CacheWorkload(cluster, longestPause: 80, random: random)
         }
     }

@@ -2,6 +2,7 @@
 
 import KVStateMachine
 import RESP
+import Raft
 
 /// Answers a read command in a database, from a state that the simulator inspects directly.
 typealias StoreQuery = (_ database: UInt8, _ command: [String]) -> Value
@@ -17,13 +18,27 @@ extension KVStore {
     }
 }
 
+extension KVStore {
+    /// The reply to `FT.SEARCH`, as if this were the only group.
+    borrowing func search(_ arguments: [String]) -> Value {
+        let reply: Value = query(0, ["FT.SEARCH"] + arguments)
+        guard case .bulk(let part) = reply, let id = CommandID(named: Array("ft.search".utf8))
+        else { return reply }
+        var writer: ByteWriter = ByteWriter()
+        for argument in arguments { writer.write(counted: Array(argument.utf8)) }
+        return Value(SearchMerge.reply(to: id, writer.bytes, from: [part[...]]))
+    }
+}
+
 extension Value {
     fileprivate init(_ reply: KVReply) {
         self =
             switch reply {
             case .integer(let number): .integer(number)
             case .bytes(let bytes), .marked(let bytes, _): .bulk(bytes)
-            case .array(let items), .grouped(let items, _): .array(items.map { Value($0) })
+            case .array(let items): .array(items.map { Value($0) })
+            case .grouped(let items, let grouping):
+                Value(KVReply.variant(of: items, grouping, isRESP3: false) ?? .array(items))
             case .error(let error): .error(String(decoding: error.text, as: UTF8.self))
             case .null, .noArray, .unmet: .null
             case .ok, .type, .double, .published, .boolean: .simpleString("\(reply)")

@@ -113,7 +113,8 @@ package struct Selector: Sendable {
         hasAllKeys
             || keys.contains { key in
                 // Whatever else a pattern says is taken to leave some of them out.
-                guard key.access.isSuperset(of: access), key.pattern.last == UInt8(ascii: "*") else {
+                guard key.access.isSuperset(of: access), key.pattern.last == UInt8(ascii: "*")
+                else {
                     return false
                 }
                 let start = key.pattern.dropLast()

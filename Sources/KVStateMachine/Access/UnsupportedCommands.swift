@@ -9,7 +9,8 @@ enum UnsupportedCommands {
     static func contains(_ subject: some StringProtocol) -> Bool {
         let name = String(subject)
         if let dot = name.firstIndex(of: "."), !name.contains("|") {
-            return modulePrefixes.contains(String(name[..<dot])) && CommandUnits.place(of: name) == nil
+            return modulePrefixes.contains(String(name[..<dot]))
+                && CommandUnits.place(of: name) == nil
         }
         return names.contains(name)
     }

@@ -142,7 +142,9 @@ extension CommandID {
         if spec.flags.contains(.noAuth) { return true }
         return switch spec.action {
         case .gateway(.idem), .gateway(.readonly), .gateway(.readwrite): true
-        case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite, .transaction: false
+        case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite,
+            .transaction:
+            false
         }
     }
 

@@ -169,7 +169,8 @@ public struct KVCommand: Sendable {
         }
         let check: CommandSpec.Check
         switch command.spec.action {
-        case .read(let its, _), .storeRead(let its, _), .write(let its, _), .longWrite(let its, _), .storeWrite(let its, _),
+        case .read(let its, _), .storeRead(let its, _), .write(let its, _), .longWrite(let its, _),
+            .storeWrite(let its, _),
             .longStoreWrite(let its, _):
             check = its
         case .transaction, .gateway: preconditionFailure("'\(command.name)' holds no words")

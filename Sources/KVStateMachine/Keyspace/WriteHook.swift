@@ -21,7 +21,8 @@ enum WriteCause {
 protocol WriteObserver: AnyObject {
     /// - Parameter entry: nil if the key does not exist.
     /// - Returns: Whether it needs the second call of the pair.
-    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause) -> Bool
+    func willChange(_ key: ByteView, from entry: Entry?, in database: UInt8, _ cause: WriteCause)
+        -> Bool
     func didChange(_ key: ByteView, to entry: Entry?, in database: UInt8, _ cause: WriteCause)
     /// All keys of a database are about to be flushed or swapped.
     func willReplaceKeys(of keyspace: borrowing Keyspace)

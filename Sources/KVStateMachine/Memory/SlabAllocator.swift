@@ -30,7 +30,7 @@
     /// Bytes of the slab blocks that are in use.
     @safe @exclusivity(unchecked) private var slabBlockBytes = 0
     /// Bytes of the large blocks that are in use.
-    @safe @exclusivity(unchecked) private var largeBytes = 0
+    @safe @exclusivity(unchecked) private(set) var largeBytes: Int = 0
     /// Bytes of large blocks that were freed without discarding their pages, and not needed again since.
     @safe @exclusivity(unchecked) private var idleLargeBytes = 0
     /// Bytes of the slab blocks that were freed since fragmentation was last examined.
@@ -61,6 +61,9 @@
 
     /// An upper bound for the physical memory of all slabs, including their free blocks and empty slabs.
     var slabBytes: Int { (supply.takenCount + supply.idleCount) * Slab.bytes }
+
+    /// Bytes that are free in partly used slabs. Large blocks cannot use them.
+    var freeSlabBytes: Int { supply.takenCount * Slab.bytes - slabBlockBytes }
 
     // MARK: - Sizes
 
@@ -175,10 +178,7 @@
     /// Whether compaction may be worthwhile.
     ///
     /// Only new frees make this true again, so blocks that cannot move do not cause endless passes.
-    var mayBeFragmented: Bool {
-        freedBytes > toleratedBytes
-            && supply.takenCount * Slab.bytes - slabBlockBytes > toleratedBytes
-    }
+    var mayBeFragmented: Bool { freedBytes > toleratedBytes && freeSlabBytes > toleratedBytes }
 
     /// Decides how many slabs of each size class a compaction pass should empty.
     /// - Returns: Whether they are enough to justify the pass.

@@ -95,7 +95,8 @@ struct ScriptEngine {
             semantics.has(.redis8Commands)
         case .gateway(.group), .gateway(.forward): semantics.has(.sharding)
         case .gateway(.scrub): semantics.has(.selfHealing)
-        case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite, .transaction:
+        case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite,
+            .transaction:
             command.spec.version <= max(clock.version, StoreFeature.scripts.version)
         }
     }

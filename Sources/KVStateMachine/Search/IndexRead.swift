@@ -34,7 +34,8 @@ final class IndexRead {
         _ request: SearchRequest?, on definition: IndexDefinition, _ call: CommandCall,
         in store: borrowing KVStore
     ) throws(KVError) -> KVAnswer {
-        guard let index = store.search.index(of: definition), call.turn == 0 || !store.isSharded else {
+        guard let index = store.search.index(of: definition), call.turn == 0 || !store.isSharded
+        else {
             throw KVError("ERR scripts cannot use an index of a sharded cluster")
         }
         let read: IndexRead = IndexRead(index, request, call, store)
@@ -109,7 +110,9 @@ final class IndexRead {
         }
         defer { steps = min(steps - 1, left / Self.scale) }
         let isDone: Bool = try run.proceed(&left, documentCount: documentCount) { key in
-            store.databases.first.document(key, of: definition).map { store.databases.first.content(of: $0) }
+            store.databases.first.document(key, of: definition).map {
+                store.databases.first.content(of: $0)
+            }
         }
         for row in run.takeRows() { try reply.add(row) }
         guard isDone else { return nil }
@@ -126,7 +129,9 @@ final class IndexRead {
             let builds: Bool = isReplicated || isPatient
             let before: Int = steps
             defer { if isPatient { index.patience -= before - steps } }
-            guard store.search.update(building: builds ? index : nil, &steps, in: store.databases.first)
+            guard
+                store.search.update(
+                    building: builds ? index : nil, &steps, in: store.databases.first)
             else { return false }
             guard !due.isDone else { return true }
             due.proceed(&steps, in: store)

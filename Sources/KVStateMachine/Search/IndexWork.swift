@@ -9,7 +9,9 @@ struct IndexUpdate: StoreWork {
     /// Does as much as fits into a slice.
     /// - Returns: What is left; nil if nothing is.
     @inline(never)
-    static func begin(before reply: KVReply, _ steps: Int, in store: borrowing KVStore) -> IndexUpdate? {
+    static func begin(before reply: KVReply, _ steps: Int, in store: borrowing KVStore)
+        -> IndexUpdate?
+    {
         let update: IndexUpdate = IndexUpdate(reply: reply)
         var left: Int = max(1, steps)
         guard store.isReady(for: update, left) else { return update }
@@ -61,7 +63,8 @@ enum BackgroundIndexing {
             return false
         }
         let target: SearchIndexes.Index? = target(in: store)
-        guard cache.isReady(&lease, { search.probe(building: target, in: store.databases.first) }) else {
+        guard cache.isReady(&lease, { search.probe(building: target, in: store.databases.first) })
+        else {
             search.lease = lease
             return false
         }
@@ -113,7 +116,9 @@ struct DueKeys {
             else { continue }
             positions += [2 * position + 1, 2 * position + 2]
             // A hash may have further fields that have become due.
-            if shard == Shards.count || deadline > store.search.hiddenUntil { store.search.mark(entry.key) }
+            if shard == Shards.count || deadline > store.search.hiddenUntil {
+                store.search.mark(entry.key)
+            }
         }
         steps -= 16
     }

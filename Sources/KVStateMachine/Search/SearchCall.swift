@@ -47,12 +47,15 @@ struct SearchCall {
     }
 
     /// The caller needs a permission for every key that the index could ever cover.
-    func authorize(_ definition: IndexDefinition, in store: borrowing KVStore, for access: KeyAccess = .read)
+    func authorize(
+        _ definition: IndexDefinition, in store: borrowing KVStore, for access: KeyAccess = .read
+    )
         throws(KVError)
     {
         guard let caller else { return }
         let unit: Int = CommandUnits.place(of: command, [])
-        let isAllowed: Bool? = store.users.user(named: caller)?.rules.selectors.contains { selector in
+        let isAllowed: Bool? = store.users.user(named: caller)?.rules.selectors.contains {
+            selector in
             selector.commands.allow(unit, [])
                 && definition.prefixes.allSatisfy { selector.allows(allWith: $0, access) }
         }

@@ -21,7 +21,8 @@ enum SearchCommands: CommandFamily {
         },
         define(
             641, "ft.alter", -6, .denyoom, "Add fields to an index",
-            syntax: "index SCHEMA ADD field [AS name] <TEXT | TAG | NUMERIC | GEO | VECTOR> [option ...]",
+            syntax:
+                "index SCHEMA ADD field [AS name] <TEXT | TAG | NUMERIC | GEO | VECTOR> [option ...]",
             check: { _ = try addedFields(of: $0) }
         ) { catalog, call, store in
             try catalog.addFields(
@@ -30,13 +31,16 @@ enum SearchCommands: CommandFamily {
         CommandSpec.longStoreWrite(
             642, "ft.dropindex", -2, .noscript, .search, since: "2.0.0",
             "Delete an index, and with DD also its keys", syntax: "index [DD]", keys: .none,
-            complexity: "O(1), or with DD O(N) where N is the number of keys that exist.", from: .search,
+            complexity: "O(1), or with DD O(N) where N is the number of keys that exist.",
+            from: .search,
             check: checking(.small) { _ = try deletesKeys($0) }
         ) { store, call throws(KVError) in
             try translatingErrors { try drop(try SearchCall(call), by: call.command, in: store) }
         }.notifying("del", as: .generic, onRemoval: .event),
         alias(643, "ft.aliasadd", "Give an index another name", mayReplace: false),
-        alias(644, "ft.aliasupdate", "Give an index another name, even if that is in use", mayReplace: true),
+        alias(
+            644, "ft.aliasupdate", "Give an index another name, even if that is in use",
+            mayReplace: true),
         define(
             645, "ft.aliasdel", -2, [], "Delete an alias of an index", syntax: "alias",
             check: { try $0.expect(count: 1) }
@@ -44,12 +48,14 @@ enum SearchCommands: CommandFamily {
             try catalog.removeAlias(call.words[0])
             _ = try call.definition(named: call.words[0], in: store)
         },
-        read(646, "ft._list", -1, "List the indexes", syntax: "", complexity: "O(1)") { call, _, store in
+        read(646, "ft._list", -1, "List the indexes", syntax: "", complexity: "O(1)") {
+            call, _, store in
             try call.expect(count: 0)
             return .reply(.array(store.search.catalog.definitions.map { .bytes($0.name) }))
-        },
+        }.inCategory([.search, .admin]),
         read(
-            647, "ft.info", -2, "Get the definition, size and progress of an index", syntax: "index",
+            647, "ft.info", -2, "Get the definition, size and progress of an index",
+            syntax: "index",
             complexity: "O(1)"
         ) { call, context, store in
             try call.expect(count: 1)
@@ -73,11 +79,14 @@ enum SearchCommands: CommandFamily {
     /// An entry for a command that changes a copy of the catalog, which replaces it if nothing is thrown.
     private static func define(
         _ number: UInt16, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
-        _ summary: StaticString, syntax: StaticString, check: @escaping @Sendable (SearchCall) throws -> Void,
-        change: @escaping @Sendable (inout IndexCatalog, SearchCall, borrowing KVStore) throws -> Void
+        _ summary: StaticString, syntax: StaticString,
+        check: @escaping @Sendable (SearchCall) throws -> Void,
+        change:
+            @escaping @Sendable (inout IndexCatalog, SearchCall, borrowing KVStore) throws -> Void
     ) -> CommandSpec {
         .storeWrite(
-            number, name, arity, flags.union(.noscript), .search, since: "1.0.0", summary, syntax: syntax,
+            number, name, arity, flags.union(.noscript), .search, since: "1.0.0", summary,
+            syntax: syntax,
             keys: .none, complexity: "O(1). An index is built in the background.", from: .search,
             check: checking(.small, check)
         ) { store, call throws(KVError) in
@@ -88,24 +97,33 @@ enum SearchCommands: CommandFamily {
         }
     }
 
-    private static func alias(_ number: UInt16, _ name: StaticString, _ summary: StaticString, mayReplace: Bool)
+    private static func alias(
+        _ number: UInt16, _ name: StaticString, _ summary: StaticString, mayReplace: Bool
+    )
         -> CommandSpec
     {
-        define(number, name, -3, [], summary, syntax: "alias index", check: { try $0.expect(count: 2) }) {
+        define(
+            number, name, -3, [], summary, syntax: "alias index", check: { try $0.expect(count: 2) }
+        ) {
             catalog, call, store in
-            if let old = try? catalog.definition(named: call.words[0]) { try call.authorize(old, in: store) }
+            if let old = try? catalog.definition(named: call.words[0]) {
+                try call.authorize(old, in: store)
+            }
             try catalog.addAlias(
-                call.words[0], for: try call.definition(named: call.words[1], in: store), mayReplace: mayReplace)
+                call.words[0], for: try call.definition(named: call.words[1], in: store),
+                mayReplace: mayReplace)
         }
     }
 
     private static func read(
-        _ number: UInt16, _ name: StaticString, _ arity: Int, _ summary: StaticString, syntax: StaticString,
+        _ number: UInt16, _ name: StaticString, _ arity: Int, _ summary: StaticString,
+        syntax: StaticString,
         complexity: StaticString, check: @escaping @Sendable (SearchCall) throws -> Void = { _ in },
         run: @escaping @Sendable (SearchCall, CommandCall, borrowing KVStore) throws -> KVAnswer
     ) -> CommandSpec {
         CommandSpec(
-            number, name, arity, .readonly, .search, since: "1.0.0", summary, syntax: syntax, keys: .none,
+            number, name, arity, .readonly, .search, since: "1.0.0", summary, syntax: syntax,
+            keys: .none,
             complexity: complexity, from: .search,
             .storeRead(checking(.values, check)) { store, call in
                 do {
@@ -116,12 +134,15 @@ enum SearchCommands: CommandFamily {
             })
     }
 
-    private static func query(_ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString)
+    private static func query(
+        _ number: UInt16, _ name: StaticString, _ summary: StaticString, syntax: StaticString
+    )
         -> CommandSpec
     {
         read(
             number, name, -3, summary, syntax: syntax,
-            complexity: "O(N) where N is the number of keys that match the narrowest required condition.",
+            complexity:
+                "O(N) where N is the number of keys that match the narrowest required condition.",
             check: { _ = try $0.request() }
         ) { call, context, store in
             let request: SearchRequest = try call.request()
@@ -139,7 +160,9 @@ enum SearchCommands: CommandFamily {
         }
     }
 
-    private static func translatingErrors<Result>(_ body: () throws -> Result) throws(KVError) -> Result {
+    private static func translatingErrors<Result>(_ body: () throws -> Result) throws(KVError)
+        -> Result
+    {
         do { return try body() } catch { throw KVError(search: error) }
     }
 
@@ -152,7 +175,8 @@ enum SearchCommands: CommandFamily {
     }
 
     private static func addedFields(of call: SearchCall) throws(KVError) -> [[UInt8]] {
-        guard call.words[1].withView({ $0.matches("SCHEMA") }), call.words[2].withView({ $0.matches("ADD") })
+        guard call.words[1].withView({ $0.matches("SCHEMA") }),
+            call.words[2].withView({ $0.matches("ADD") })
         else { throw KVError("ERR FT.ALTER supports only SCHEMA ADD") }
         return Array(call.words[3...])
     }
@@ -161,23 +185,29 @@ enum SearchCommands: CommandFamily {
     private static func deletesKeys(_ call: SearchCall) throws(KVError) -> Bool {
         guard call.words.count > 1 else { return false }
         try call.expect(count: 2)
-        guard call.words[1].isEmpty || call.words[1].withView({ $0.matches("DD") }) else { throw .syntax }
+        guard call.words[1].isEmpty || call.words[1].withView({ $0.matches("DD") }) else {
+            throw .syntax
+        }
         return !call.words[1].isEmpty
     }
 
-    private static func drop(_ call: SearchCall, by command: CommandID, in store: borrowing KVStore) throws
+    private static func drop(_ call: SearchCall, by command: CommandID, in store: borrowing KVStore)
+        throws
         -> any StoreWork
     {
         let deletes: Bool = try deletesKeys(call)
         let definition: IndexDefinition = try call.definition(
             named: call.words[0], in: store, for: deletes ? .all : .read)
         guard !deletes || !store.isSharded else {
-            throw KVError("ERR DD is not available in a sharded cluster: delete the keys, then drop the index")
+            throw KVError(
+                "ERR DD is not available in a sharded cluster: delete the keys, then drop the index"
+            )
         }
         var catalog: IndexCatalog = store.search.catalog
         catalog.remove(definition)
         replace(catalog, in: store)
-        return deletes ? KeyDeletion(definition: definition, command: command) : FinishedWork(reply: .ok)
+        return deletes
+            ? KeyDeletion(definition: definition, command: command) : FinishedWork(reply: .ok)
     }
 }
 
@@ -193,7 +223,8 @@ private struct KeyDeletion: StoreWork {
             for name in walk.next(for: definition, &steps, in: store.databases.first) {
                 steps -= 1
                 name.withView { bytes in
-                    store.databases.first.recordingChange(of: Key(bytes), by: Change.Cause(command)) {
+                    store.databases.first.recordingChange(of: Key(bytes), by: Change.Cause(command))
+                    {
                         $0.remove(Key(bytes))
                     }
                 }

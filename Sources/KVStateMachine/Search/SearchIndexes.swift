@@ -17,9 +17,12 @@ final class SearchIndexes: WriteObserver {
         /// The keys that the first build has found, and not read yet.
         fileprivate let found: KeyQueue = KeyQueue()
         fileprivate var walk: CoveredKeys = CoveredKeys()
+        fileprivate var isKept: Bool = true
 
         fileprivate init(_ definition: IndexDefinition, _ secret: PlaceSecret) {
-            contents = SearchIndex(definition) { $0.withView { secret.place(of: Key($0)).rawValue } }
+            contents = SearchIndex(definition) {
+                $0.withView { secret.place(of: Key($0)).rawValue }
+            }
         }
 
         var isBuilt: Bool { walk.place == nil && found.keys.isEmpty }
@@ -61,11 +64,20 @@ final class SearchIndexes: WriteObserver {
         if new.isEmpty { keyspace.hook.remove(self) }
         catalog = new
         digest = new.isEmpty ? 0 : new.encoded.withView { ValueDigest($0).rawValue | 1 }
-        replaceIndexes(by: new.definitions.map { index(of: $0) ?? Index($0, keyspace.secret) })
+        // Only looked up.
+        var old: [[UInt8]: Index] = [:]
+        for index in indexes { old[index.contents.definition.name] = index }
+        replaceIndexes(
+            by: new.definitions.map { definition in
+                old[definition.name].flatMap { $0.contents.definition === definition ? $0 : nil }
+                    ?? Index(definition, keyspace.secret)
+            })
     }
 
     private func replaceIndexes(by new: [Index]) {
-        discarded += indexes.filter { old in !new.contains { $0 === old } }.map(\.contents)
+        for index in indexes { index.isKept = false }
+        for index in new { index.isKept = true }
+        discarded += indexes.filter { !$0.isKept }.map(\.contents)
         indexes = new
         byteCount = new.reduce(0) { $0 + $1.contents.byteCount }
         hasChanges = new.contains { !$0.changed.keys.isEmpty }
@@ -110,14 +122,21 @@ final class SearchIndexes: WriteObserver {
     /// Reaches for the cold values that ``update(building:_:in:)`` reads next.
     func probe(building target: Index?, in keyspace: borrowing Keyspace) {
         guard let (index, queue) = nextQueue(building: target) else { return }
-        for case let entry? in keyspace.batch(of: queue.keys.reversed(), index.contents.definition) {
-            if entry.isTree { index.contents.probe(keyspace.content(of: entry)) } else { entry.requireAll() }
+        for case let entry? in keyspace.batch(of: queue.keys.reversed(), index.contents.definition)
+        {
+            if entry.isTree {
+                index.contents.probe(keyspace.content(of: entry))
+            } else {
+                entry.requireAll()
+            }
         }
     }
 
     /// Reads the changed keys of all indexes, and then continues to build one. With cold values, it stops after one batch.
     /// - Returns: Whether all that is done.
-    func update(building target: Index?, _ steps: inout Int, in keyspace: borrowing Keyspace) -> Bool {
+    func update(building target: Index?, _ steps: inout Int, in keyspace: borrowing Keyspace)
+        -> Bool
+    {
         let isCold: Bool = keyspace.hasColdValues
         var left: Int = .max
         if isCold {
@@ -157,7 +176,9 @@ final class SearchIndexes: WriteObserver {
         return target.flatMap { $0.found.keys.isEmpty ? nil : ($0, $0.found) }
     }
 
-    private func read(_ key: [UInt8], into index: SearchIndex, from keyspace: borrowing Keyspace) -> Int {
+    private func read(_ key: [UInt8], into index: SearchIndex, from keyspace: borrowing Keyspace)
+        -> Int
+    {
         let entry: Entry? = keyspace.document(key, of: index.definition)
         let content: Content? = entry.map { keyspace.content(of: $0) }
         byteCount -= index.byteCount
@@ -173,7 +194,9 @@ private final class KeyQueue {
     private var known: Set<[UInt8]> = []
 
     func add(_ key: [UInt8]) {
-        guard !keys.prefix(4).contains(key), keys.count < 4 || known.insert(key).inserted else { return }
+        guard !keys.prefix(4).contains(key), keys.count < 4 || known.insert(key).inserted else {
+            return
+        }
         keys.append(key)
     }
 
@@ -183,6 +206,10 @@ private final class KeyQueue {
         if keys.isEmpty, keys.capacity > 1024 { (keys, known) = ([], []) }
         return key
     }
+}
+
+extension KVStore {
+    package var indexCount: Int { search.catalog.definitions.count }
 }
 
 extension IndexCatalog {
@@ -199,7 +226,8 @@ extension IndexCatalog {
         let start: Int = reader.position
         var records: [[[UInt8]]] = []
         for _ in 0..<(try reader.read(UInt32.self)) { records.append(try reader.readWords()) }
-        guard let catalog = try? IndexCatalog(records: records, reusing: known), !catalog.isEmpty else {
+        guard let catalog = try? IndexCatalog(records: records, reusing: known), !catalog.isEmpty
+        else {
             throw DecodingFailure("definitions of indexes", at: start)
         }
         self = catalog

@@ -63,9 +63,14 @@ final class SearchReply {
     }
 
     /// The reply of `FT.INFO`. A group of a sharded cluster returns the definition, the counts, and a failure's key and reason.
-    static func information(about index: SearchIndexes.Index, in store: borrowing KVStore) -> KVReply {
-        let figures: IndexReport.Figures = IndexReport.Figures(of: index.contents, progress: index.progress)
-        guard store.isSharded else { return KVReply(IndexReport(index.contents.definition, figures)) }
+    static func information(about index: SearchIndexes.Index, in store: borrowing KVStore)
+        -> KVReply
+    {
+        let figures: IndexReport.Figures = IndexReport.Figures(
+            of: index.contents, progress: index.progress)
+        guard store.isSharded else {
+            return KVReply(IndexReport(index.contents.definition, figures))
+        }
         var writer: ByteWriter = ByteWriter()
         writer.write(words: index.contents.definition.words)
         for count in figures.counts { writer.write(Int64(count)) }
@@ -85,7 +90,9 @@ final class SearchReply {
 /// Combines what the groups of a sharded cluster have answered to a read of an index.
 package enum SearchMerge {
     /// - Parameter arguments: In their log format.
-    package static func reply(to command: CommandID, _ arguments: [UInt8], from parts: [ArraySlice<UInt8>])
+    package static func reply(
+        to command: CommandID, _ arguments: [UInt8], from parts: [ArraySlice<UInt8>]
+    )
         -> KVReply
     {
         do {
@@ -115,9 +122,13 @@ package enum SearchMerge {
             let words: [[UInt8]] = try reader.readWords()
             guard words == definition ?? words else { throw changing }
             definition = words
-            for index in sum.counts.indices { sum.counts[index] &+= Int(try reader.read(Int64.self)) }
+            for index in sum.counts.indices {
+                sum.counts[index] &+= Int(try reader.read(Int64.self))
+            }
             let failure: [[UInt8]] = try reader.readWords()
-            if failure.count == 2 { sum.failure = (failure[0], String(decoding: failure[1], as: UTF8.self)) }
+            if failure.count == 2 {
+                sum.failure = (failure[0], String(decoding: failure[1], as: UTF8.self))
+            }
         }
         return KVReply(IndexReport(try IndexDefinition(definition ?? []), sum))
     }
@@ -145,9 +156,12 @@ extension KVReply {
         case .list(let items): self = .array(items.map(KVReply.init))
         case .map(let properties): self = .grouped(pairs(properties), .map)
         case .attribute(let properties, let flags):
-            let (start, words): ([KVReply], [KVReply]) = (pairs(properties), flags.map(KVReply.word))
+            let (start, words): ([KVReply], [KVReply]) = (
+                pairs(properties), flags.map(KVReply.word)
+            )
             self = .byProtocol(
-                resp2: .array(start + words), resp3: .grouped(start + [.word("flags"), .array(words)], .map))
+                resp2: .array(start + words),
+                resp3: .grouped(start + [.word("flags"), .array(words)], .map))
         }
     }
 }

@@ -83,7 +83,9 @@ package final class Definitions: Sendable {
                 restoring: &reader, secret: store.databases.first.secret,
                 reusing: store.scripting.libraries.all)
             let catalog: IndexCatalog =
-                flagged == flushes ? IndexCatalog() : try IndexCatalog(restoring: &reader, reusing: store.search.catalog)
+                flagged == flushes
+                ? IndexCatalog()
+                : try IndexCatalog(restoring: &reader, reusing: store.search.catalog)
             store.users = reader.remaining == 0 ? .empty : try UserTable(restoring: &reader)
             store.search.replaceCatalog(by: catalog, in: store.databases.first)
             store.scripting.libraries = libraries
@@ -125,7 +127,8 @@ extension KVStore {
 
 extension ShardState {
     func digest(ofDefinitionsIn store: borrowing KVStore) -> UInt64 {
-        store.users.digest &+ store.scripting.libraries.digest &* 3 &+ scriptFlushes &+ store.search.digest
+        store.users.digest &+ store.scripting.libraries.digest &* 3 &+ scriptFlushes
+            &+ store.search.digest
     }
 
     /// Raises the directory's version if the last command has changed its definitions.

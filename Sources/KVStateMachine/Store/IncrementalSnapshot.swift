@@ -150,7 +150,8 @@ extension KVStore {
 
     /// Whether there is memory to free or to return to the system, an abandoned snapshot to clear, or an index to build.
     public var hasLeftovers: Bool {
-        reclaimer.hasWork(in: databases, snapshot) || search.mayHaveWork && BackgroundIndexing.hasWork(in: self)
+        reclaimer.hasWork(in: databases, snapshot)
+            || search.mayHaveWork && BackgroundIndexing.hasWork(in: self)
     }
 
     /// About how many bytes were removed and can be freed, but are not yet.

@@ -125,7 +125,8 @@ extension KVStore {
         if limits.data > 0, limits.refuses(call, in: databases) { return .error(.outOfMemory) }
         do throws(KVError) {
             switch call.command.spec.action {
-            case .read, .storeRead: return try executeRead(&call, isInTransaction: isInTransaction, steps)
+            case .read, .storeRead:
+                return try executeRead(&call, isInTransaction: isInTransaction, steps)
             case .write(_, let write):
                 guard call.command.database == 0 else { return try execute(write, &call, steps) }
                 let reply: KVReply = try databases.first.execute(write, &call)

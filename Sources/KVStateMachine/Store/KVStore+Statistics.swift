@@ -34,7 +34,8 @@ extension KVStore {
         var sum: Statistics = databases.visibleData
         sum.payloadBytes += datasetBytes - sum.datasetBytes
         sum.expired = expiredCount
-        sum.allocatedBytes = allocator.usedBytes + databases.sum { $0.shards.indexBytes } + search.byteCount
+        sum.allocatedBytes =
+            allocator.usedBytes + databases.sum { $0.shards.indexBytes } + search.byteCount
         sum.evicted = lookups.evictedCount
         sum.keyBytes = keyBytes
         return sum

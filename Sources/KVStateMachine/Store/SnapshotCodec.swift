@@ -135,11 +135,14 @@ enum SnapshotCodec {
             try ShardState(restoring: &reader).resume(in: &store)
         }
         if parts & indexesInFormat != 0 {
-            let catalog: IndexCatalog = try IndexCatalog(restoring: &reader, reusing: IndexCatalog())
+            let catalog: IndexCatalog = try IndexCatalog(
+                restoring: &reader, reusing: IndexCatalog())
             store.search.replaceCatalog(by: catalog, in: store.databases.first)
         }
         // A restored store assumes that the version of its definitions is current.
-        if let state = store.sharding { state.definitionsDigest = state.digest(ofDefinitionsIn: store) }
+        if let state = store.sharding {
+            state.definitionsDigest = state.digest(ofDefinitionsIn: store)
+        }
         let hash: UInt64 = try reader.read()
         guard hash == store.stateHash else {
             throw DecodingFailure("a state with hash \(hash)", at: reader.position - 8)

@@ -55,7 +55,8 @@ extension KVStore: TieredStateMachine {
         let pressure: ValueCache.Pressure = cache.evict(steps: 16 * steps)
         let hasMore: Bool =
             pressure == .more
-            || pressure == .relieved && search.mayHaveWork && BackgroundIndexing.maintain(steps, in: self, cache)
+            || pressure == .relieved && search.mayHaveWork
+                && BackgroundIndexing.maintain(steps, in: self, cache)
         guard cache.files.isCompacting, !cache.files.hasFailed else { return hasMore }
         var pass: ValueCompaction = cache.compaction ?? ValueCompaction()
         let canContinue: Bool? = pass.proceed(in: self, cache, steps: 32 * steps)

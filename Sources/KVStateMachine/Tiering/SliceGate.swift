@@ -50,6 +50,8 @@ struct SliceGate {
     fileprivate var maximumSteps: Int = .max
     /// The length of the slice that is about to be prepared, if it may be shortened; otherwise 0.
     fileprivate var variableSteps: Int = 0
+    /// The lowest value of ``SlabAllocator/largeBytes`` before any of the command's slices.
+    fileprivate var leastLargeBytes: Int = .max
 
     /// Random changes to a collection that is larger than the cache write a whole run each, and files are not compacted
     /// during a command. Beyond this many bytes, the command exceeds the allowance instead of filling the disk.
@@ -57,7 +59,7 @@ struct SliceGate {
 
     mutating func reset() {
         if lease != nil { lease = nil }
-        (spilledBytes, maximumSteps, variableSteps) = (0, .max, 0)
+        (spilledBytes, maximumSteps, variableSteps, leastLargeBytes) = (0, .max, 0, .max)
     }
 }
 
@@ -166,7 +168,11 @@ extension ValueCache {
         guard !gate.slice.isAllPinned, gate.slice.spilledBytes < SliceGate.maximumSpilledBytes
         else { return true }
         gate.lease = nil
-        report()
+        // Evicting small values leaves holes in slabs, which are not compacted during a command. New large
+        // blocks cannot fill the holes, so the holes count as used, up to the size of those blocks.
+        gate.slice.leastLargeBytes = min(gate.slice.leastLargeBytes, allocator.largeBytes)
+        let addedLargeBytes: Int = allocator.largeBytes - gate.slice.leastLargeBytes
+        report(unusableBytes: min(addedLargeBytes, allocator.freeSlabBytes))
         let before: Int = spilledBytes
         defer {
             gate.slice.spilledBytes += spilledBytes - before

@@ -90,12 +90,14 @@ internal import Raft
     var sortBytes: Int { max(2 * runBytes, min(files.budget.cacheBytes, files.budget.bytes / 8)) }
 
     /// Tells the budget how much memory the store takes, which updates the allowance.
-    func report() {
+    /// - Parameter unusableBytes: Free memory that can neither be reused nor returned to the system yet.
+    func report(unusableBytes: Int = 0) {
         var usage: ValueUsage = ValueUsage()
         // An estimate: the real capacities depend on malloc, and would make simulations unrepeatable.
         let ringBytes: Int =
             unsafe 2 * (ring.count * MemoryLayout<Evictable>.stride + runs.count * 8)
         usage.fixedBytes = max(0, allocator.usedBytes - cachedBytes) + indexBytes + ringBytes
+        usage.fixedBytes += unusableBytes
         (usage.cachedBytes, usage.coldBytes) = (cachedBytes, coldBytes)
         (usage.hits, usage.misses) = outcomes
         files.report(usage)

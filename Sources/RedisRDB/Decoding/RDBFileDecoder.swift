@@ -99,6 +99,9 @@ package struct RDBFileDecoder {
         case .moduleState:
             let name: String = try input.moduleName()
             try input.skipModuleData()
+            if name == "ft_index0" {
+                return .unsupported("the search indexes, which FT.CREATE can make again")
+            }
             return .unsupported("the state of the module \(name)")
         case .idleTime: _ = try input.number()
         case .frequency: try input.skip(1)

@@ -23,7 +23,8 @@ struct AggregationPlan {
             switch option {
             case "APPLY":
                 let text: [UInt8] = try arguments.next(for: option)
-                self = .apply(text, name: arguments.take("AS") ? try arguments.next(for: "AS") : text)
+                self = .apply(
+                    text, name: arguments.take("AS") ? try arguments.next(for: "AS") : text)
             case "FILTER": self = .filter(try arguments.next(for: option))
             case "GROUPBY":
                 let names: [[UInt8]] = try arguments.list(for: option, atMost: 64)
@@ -86,12 +87,18 @@ struct AggregationPlan {
         }
     }
 
-    private static func uses(of step: Step) -> (reads: [[UInt8]], writes: [[UInt8]], operations: Int) {
+    private static func uses(of step: Step) -> (
+        reads: [[UInt8]], writes: [[UInt8]], operations: Int
+    ) {
         switch step {
-        case .apply(let expression, let name): (expression.inputs, [name], expression.operationCount)
+        case .apply(let expression, let name):
+            (expression.inputs, [name], expression.operationCount)
         case .filter(let expression): (expression.inputs, [], expression.operationCount)
         case .group(let names, let reducers):
-            (names + reducers.flatMap(\.inputs), names + reducers.map(\.name), names.count + reducers.count)
+            (
+                names + reducers.flatMap(\.inputs), names + reducers.map(\.name),
+                names.count + reducers.count
+            )
         case .sort(let keys, _): (keys.map(\.name), [], keys.count)
         case .page: ([], [], 1)
         }

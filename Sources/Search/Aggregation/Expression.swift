@@ -129,7 +129,8 @@ struct Expression {
 
     /// Only looked up.
     private static let functions: [String: Function] = [
-        "||": test(2) { $0[0].isTrue || $0[1].isTrue }, "&&": test(2) { $0[0].isTrue && $0[1].isTrue },
+        "||": test(2) { $0[0].isTrue || $0[1].isTrue },
+        "&&": test(2) { $0[0].isTrue && $0[1].isTrue },
         "!": test(1) { !$0[0].isTrue }, "EXISTS": test(1) { $0[0] != .null },
         "==": test(2) { compare($0) == 0 }, "!=": test(2) { compare($0) != 0 },
         "<": test(2) { compare($0) == -1 }, "<=": test(2) { compare($0) ?? 1 <= 0 },
@@ -148,7 +149,9 @@ struct Expression {
         "STARTSWITH": textual(2) { .number($0[0].starts(with: $0[1]) ? 1 : 0) },
     ]
 
-    private static func test(_ arity: Int, _ body: @escaping @Sendable ([Value]) -> Bool) -> Function {
+    private static func test(_ arity: Int, _ body: @escaping @Sendable ([Value]) -> Bool)
+        -> Function
+    {
         Function(arity: arity) { .number(body($0) ? 1 : 0) }
     }
 

@@ -30,7 +30,9 @@ final class Pipeline {
             guard case .sort(let keys, let limit) = stage.step else { continue }
             stage.ranking = Ranking(capacity: limit) { a, b in
                 for (index, key) in keys.enumerated() {
-                    if let result = a.keys[index].precedes(b.keys[index], isDescending: key.isDescending) {
+                    if let result = a.keys[index].precedes(
+                        b.keys[index], isDescending: key.isDescending)
+                    {
                         return result
                     }
                 }
@@ -90,7 +92,8 @@ final class Pipeline {
                 let values: [Value] = keys.map { row[$0.name] }
                 let steps: Int = stage.ranking?.steps ?? 0
                 meter.charge(steps * values.reduce(1) { $0 + 1 + $1.byteCount / 256 })
-                let dropped: Int = stage.ranking?.isFull == true ? stage.ranking?.last?.row.byteCount ?? 0 : 0
+                let dropped: Int =
+                    stage.ranking?.isFull == true ? stage.ranking?.last?.row.byteCount ?? 0 : 0
                 let old: Int? = dropped > 0 ? stage.ranking?.last?.number : nil
                 stage.ranking?.offer((row, values, stage.rowCount))
                 let isKept: Bool = old == nil || stage.ranking?.last?.number != old
@@ -123,7 +126,8 @@ final class Pipeline {
     }
 
     private func nextGroup(of stage: Stage) -> Row? {
-        guard case .group(let names, let reducers) = stage.step, stage.emittedCount < stage.groups.count
+        guard case .group(let names, let reducers) = stage.step,
+            stage.emittedCount < stage.groups.count
         else { return nil }
         let (keys, states): ([Value], [Reducer.State]) = stage.groups[stage.emittedCount]
         stage.groups[stage.emittedCount] = ([], [])

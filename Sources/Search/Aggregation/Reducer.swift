@@ -46,7 +46,8 @@ struct Reducer {
         self.function = function
         name =
             outer.take("AS")
-            ? try outer.next(for: "AS") : [UInt8]("__generated_alias") + Tokenizer.lowercased(generated)
+            ? try outer.next(for: "AS")
+            : [UInt8]("__generated_alias") + Tokenizer.lowercased(generated)
         var arguments: Arguments = Arguments(words)
         if function != .count { inputs = [try arguments.next(for: option).withoutAtSign] }
         if function == .quantile { amount = try arguments.number(for: option, in: 0...1) }
@@ -70,9 +71,12 @@ struct Reducer {
             if function == .list { state.values.append(value) }
         case .first:
             let key: Value = inputs.count > 1 ? row[inputs[1]] : .null
-            guard state.values.isEmpty || key.precedes(state.values[1], isDescending: isDescending) == true
+            guard
+                state.values.isEmpty
+                    || key.precedes(state.values[1], isDescending: isDescending) == true
             else { return }
-            try meter.hold(value.byteCount + key.byteCount - state.values.reduce(0) { $0 + $1.byteCount })
+            try meter.hold(
+                value.byteCount + key.byteCount - state.values.reduce(0) { $0 + $1.byteCount })
             state.values = [value, key]
         case .sample:
             // Reservoir sampling. The choices follow from the count, so that all members agree.
@@ -81,7 +85,11 @@ struct Reducer {
             let place: Int = Int(mixed % UInt64(state.count))
             guard state.count <= amount || place < state.values.count else { return }
             try meter.hold(24 + value.byteCount)
-            if state.count <= amount { state.values.append(value) } else { state.values[place] = value }
+            if state.count <= amount {
+                state.values.append(value)
+            } else {
+                state.values[place] = value
+            }
         case .sum, .minimum, .maximum, .average, .deviation, .quantile:
             if let number = value.number { try add(number, to: &state, meter) }
         }

@@ -24,20 +24,24 @@ struct Candidates {
 
     init(for condition: Condition, in index: SearchIndex) {
         self.index = index
-        sources = Self.plan(condition, index).flatMap { $0.count < index.documentCount ? $0.sources : nil }
+        sources = Self.plan(condition, index).flatMap {
+            $0.count < index.documentCount ? $0.sources : nil
+        }
         if sources != nil { visited = Array(repeating: 0, count: index.records.count / 64 + 1) }
     }
 
     /// - Returns: nil for all documents.
     private static func plan(_ condition: Condition, _ index: SearchIndex) -> Plan? {
         func keys(_ field: Int, _ numbers: ClosedRange<Double>) -> Plan {
-            let keys: ClosedRange<UInt64> = numbers.lowerBound.orderKey...numbers.upperBound.orderKey
+            let keys: ClosedRange<UInt64> =
+                numbers.lowerBound.orderKey...numbers.upperBound.orderKey
             return ([.keys(field: field, keys)], index.fields[field].postings.count(in: keys))
         }
         switch condition.kind {
         case .everything, .not, .optional, .near, .missing: return nil
         case .nothing: return ([], 0)
-        case .all(let parts): return parts.compactMap { plan($0, index) }.min { $0.count < $1.count }
+        case .all(let parts):
+            return parts.compactMap { plan($0, index) }.min { $0.count < $1.count }
         case .any(let parts):
             var sum: Plan = ([], 0)
             for part in parts {
@@ -48,7 +52,9 @@ struct Candidates {
             return sum
         case .terms(let set): return ([.terms(set)], set.postingCount)
         case .phrase(let sets):
-            return sets.min { $0.postingCount < $1.postingCount }.map { ([.terms($0)], $0.postingCount) }
+            return sets.min { $0.postingCount < $1.postingCount }.map {
+                ([.terms($0)], $0.postingCount)
+            }
         case .range(let field, let numbers): return keys(field, numbers)
         case .circle(let field, let circle): return keys(field, circle.latitudes)
         case .among(let ids): return ([.documents(ids)], ids.count)

@@ -27,7 +27,8 @@ struct Evaluator {
                 guard let score = score(part, record, id: id) else { return nil }
                 sum += score
             }
-            return condition.slop == nil && !condition.isOrdered || areClose(parts, condition, record)
+            return condition.slop == nil && !condition.isOrdered
+                || areClose(parts, condition, record)
                 ? sum : nil
         case .any(let parts):
             var sum: Double?
@@ -51,7 +52,8 @@ struct Evaluator {
             meter.charge(words.count / 16)
             return stride(from: words.lowerBound, to: words.upperBound, by: 4).contains {
                 circle.contains(
-                    GeoPoint(longitude: record.number(at: $0 + 2), latitude: record.number(at: $0)), meter)
+                    GeoPoint(longitude: record.number(at: $0 + 2), latitude: record.number(at: $0)),
+                    meter)
             } ? 0 : nil
         case .near(let vector, let radius):
             return vector.distance(to: record, meter).flatMap { $0 <= radius ? 0 : nil }
@@ -89,8 +91,11 @@ struct Evaluator {
     // MARK: Proximity
 
     /// Whether the words of some conditions are as close as a conjunction demands. Other conditions have no position.
-    private func areClose(_ parts: [Condition], _ conjunction: Condition, _ record: Record) -> Bool {
-        let lists: [[Int]] = parts.map { positions(of: $0, in: record).sorted() }.filter { !$0.isEmpty }
+    private func areClose(_ parts: [Condition], _ conjunction: Condition, _ record: Record) -> Bool
+    {
+        let lists: [[Int]] = parts.map { positions(of: $0, in: record).sorted() }.filter {
+            !$0.isEmpty
+        }
         guard lists.count > 1 else { return true }
         guard meter.affords(lists.reduce(0) { $0 + $1.count } * lists.count) else { return false }
         var next: [Int] = Array(repeating: 0, count: lists.count)
@@ -127,7 +132,8 @@ struct Evaluator {
         guard definition.fields[set.field].isText,
             meter.affords(4 + definition.textFields.count + 2 * record.terms(of: set.field).count)
         else { return [] }
-        var position: Int = definition.textFields.prefix { $0 < set.field }.reduce(0) { sum, field in
+        var position: Int = definition.textFields.prefix { $0 < set.field }.reduce(0) {
+            sum, field in
             let terms: Range<Int> = record.terms(of: field)
             return sum + terms.count + Self.gapWidth * record.frequency(of: Record.gap, in: terms)
         }

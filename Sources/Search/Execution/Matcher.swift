@@ -41,7 +41,8 @@ final class Matcher {
         let capacity: Int = keepsAll ? .max : request.page.isEmpty ? 0 : request.page.upperBound
         let needsScores: Bool = capacity > 0 && (request.hasScores || order == .score)
         evaluator = Evaluator(
-            definition: index.definition, scorer: needsScores ? Scorer(request.scoring, index) : nil,
+            definition: index.definition,
+            scorer: needsScores ? Scorer(request.scoring, index) : nil,
             meter: meter)
         limit = isPartial ? SearchLimits.mergedResults : SearchLimits.results
         ranking = Ranking(capacity: capacity, by: order.precedes)

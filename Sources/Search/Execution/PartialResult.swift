@@ -19,7 +19,9 @@ package struct PartialResult {
 
     package static func append(_ row: Row, to bytes: inout [UInt8]) {
         append(row.hit.key, to: &bytes)
-        for word in [row.hit.score.bitPattern, UInt64(row.hit.revision), row.hit.distance.bitPattern] {
+        for word in [
+            row.hit.score.bitPattern, UInt64(row.hit.revision), row.hit.distance.bitPattern,
+        ] {
             append(word, to: &bytes)
         }
         append(row.hit.sortValue, to: &bytes)
@@ -47,11 +49,14 @@ package struct PartialResult {
             (definition, nearestCount) = (digest, Int(exactly: try reader.word()))
             while reader.offset < part.endIndex {
                 rows.append(try reader.row())
-                guard rows.count <= SearchLimits.mergedResults else { throw SearchError.tooMuchWork }
+                guard rows.count <= SearchLimits.mergedResults else {
+                    throw SearchError.tooMuchWork
+                }
             }
         }
         if let nearestCount {
-            rows = Array(rows.sorted { HitOrder.distance.precedes($0.hit, $1.hit) }.prefix(nearestCount))
+            rows = Array(
+                rows.sorted { HitOrder.distance.precedes($0.hit, $1.hit) }.prefix(nearestCount))
             total = rows.count
         }
         let order: HitOrder = HitOrder(request, hasNearest: nearestCount != nil)
@@ -59,7 +64,8 @@ package struct PartialResult {
         guard let plan = request.plan else {
             return (total, Array(rows[request.page.clamped(to: rows.indices)]))
         }
-        let meter: SearchMeter = SearchMeter(limit: min(request.stepLimit, 2 * SearchLimits.unslicedSteps))
+        let meter: SearchMeter = SearchMeter(
+            limit: min(request.stepLimit, 2 * SearchLimits.unslicedSteps))
         let pipeline: Pipeline = Pipeline(plan, meter)
         var output: [Row] = []
         for row in rows where try meter.beginStep() { try pipeline.accept(row, output: &output) }

@@ -22,7 +22,8 @@ final class RowLoader {
     private var pathMeter: WorkMeter = WorkMeter()
     private var paused: Sliced<Row>?
 
-    init(_ request: SearchRequest, _ query: Query, _ index: SearchIndex, _ meter: SearchMeter) throws
+    init(_ request: SearchRequest, _ query: Query, _ index: SearchIndex, _ meter: SearchMeter)
+        throws
     {
         (self.index, self.meter) = (index, meter)
         if request.isAggregation || request.returnsDocument {
@@ -51,7 +52,8 @@ final class RowLoader {
         } else if text == [UInt8]("__key") {
             columns.append((name, .key))
         } else if !index.definition.isJSON {
-            columns.append((name, .field(field?.identifier ?? text, isNumeric: field?.isNumeric == true)))
+            columns.append(
+                (name, .field(field?.identifier ?? text, isNumeric: field?.isNumeric == true)))
         } else if let path = field?.path {
             columns.append((name, .path(path)))
         } else if text.first == UInt8(ascii: "$") {
@@ -118,9 +120,12 @@ final class RowLoader {
                 try add(name, distance.map(Value.number) ?? .null)
             case (.field(let field, let isNumeric), .hash(let hash)):
                 guard let text = field.withSpan(hash.value).map([UInt8].init(span:)) else { break }
-                try add(name, (isNumeric ? text.number : nil).map { .numeral($0, text) } ?? .text(text))
+                try add(
+                    name, (isNumeric ? text.number : nil).map { .numeral($0, text) } ?? .text(text))
             case (.path(let path), .json(let pages)):
-                return try Self.value(at: path, in: Document(pages, pathMeter)).map { try add(name, $0) }
+                return try Self.value(at: path, in: Document(pages, pathMeter)).map {
+                    try add(name, $0)
+                }
             case (.wholeHash, .hash(let hash)):
                 // The fields that an aggregation has loaded by name are not repeated.
                 let known: Set<[UInt8]> = Set(row.fields.map(\.name))

@@ -30,14 +30,15 @@ struct Scorer {
     func score(of set: TermSet, frequency count: Int, in record: Record) -> Double {
         guard index.definition.fields[set.field].isText else { return 0 }
         let frequency: Double = Double(count) * index.definition.fields[set.field].weight
-        let rarity: Double = set.rarity ?? rarity(of: set)
-        set.rarity = rarity
+        let rarity: Double = set.word.rarity ?? rarity(of: set.word)
+        set.word.rarity = rarity
         switch scoring {
         case .bm25:
             let relativeLength: Double = Double(index.length(of: record)) / averageLength
             return rarity * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * relativeLength))
         case .legacyBM25:
-            return rarity * frequency / (frequency + Double(Float(1.2)) * (0.5 + 0.5 * averageLength))
+            return rarity * frequency
+                / (frequency + Double(Float(1.2)) * (0.5 + 0.5 * averageLength))
         case .tfidf, .tfidfByLength: return rarity * frequency
         case .frequency, .documentScore, .hamming: return frequency
         }
@@ -67,9 +68,9 @@ struct Scorer {
     }
 
     /// The inverse document frequency.
-    private func rarity(of set: TermSet) -> Double {
+    private func rarity(of word: TermSet.Word) -> Double {
         let all: Double = Double(index.documentCount)
-        let some: Double = Double(max(1, min(set.postingCount, index.documentCount)))
+        let some: Double = Double(max(1, min(word.postingCount, index.documentCount)))
         guard scoring == .bm25 else { return Double((1 + all / some).exponent) }
         return Maths.log(1 + (all - some + 0.5) / (some + 0.5))
     }

@@ -75,7 +75,8 @@ struct FieldReader {
                     try forEachScalar(at: match, in: selector.document) { node in
                         guard node.kind != .null else { return }
                         let isString: Bool = node.kind == .string
-                        texts.append(isString ? StringText.decode(node.text) : .init(span: node.text))
+                        texts.append(
+                            isString ? StringText.decode(node.text) : .init(span: node.text))
                     }
                 }
             }
@@ -125,7 +126,8 @@ struct FieldReader {
             let start: [UInt8] = Array(first.prefix(field.sortBytes))
             let keepsCase: Bool = !field.flags.isDisjoint(with: [.unnormalized, .caseSensitive])
             return .terms(
-                terms(of: texts, for: field), sortText: keepsCase ? start : Tokenizer.lowercased(start))
+                terms(of: texts, for: field),
+                sortText: keepsCase ? start : Tokenizer.lowercased(start))
         case .numeric:
             for text in texts where !text.isEmpty {
                 guard let number = text.number else {
@@ -157,7 +159,9 @@ struct FieldReader {
             if field.isText {
                 if !terms.isEmpty { terms.append(nil) }
                 if text.isEmpty { add([]) }
-                Tokenizer.forEachWord(in: text) { if !definition.stopWords.contains($0) { add($0) } }
+                Tokenizer.forEachWord(in: text) {
+                    if !definition.stopWords.contains($0) { add($0) }
+                }
             } else if let separator = field.separator {
                 guard text.contains(separator) else {
                     add(text.trimmed)

@@ -26,7 +26,9 @@ package enum IndexReport {
 
         /// - Parameter progress: From 0 to 1, which is reached only when the index is complete.
         package init(of index: SearchIndex, progress: Double) {
-            func sum(_ figure: (FieldIndex) -> Int) -> Int { index.fields.reduce(0) { $0 + figure($1) } }
+            func sum(_ figure: (FieldIndex) -> Int) -> Int {
+                index.fields.reduce(0) { $0 + figure($1) }
+            }
             counts = [
                 index.documentCount, sum(\.order.count), sum(\.postings.count), index.wordCount,
                 index.failureCount, sum(\.byteCount), index.recordBytes, index.keyTableBytes,
@@ -41,9 +43,11 @@ package enum IndexReport {
     package init(_ definition: IndexDefinition, _ figures: Figures) {
         func megabytes(_ bytes: Int) -> IndexReport { .number(Double(bytes) / 0x1p20) }
         func ratio(_ a: Int, _ b: Int) -> IndexReport { .number(Double(a) / Double(max(1, b))) }
-        let progress: Double = Double(figures[.builtMillionths]) / 1e6 / Double(max(1, figures[.parts]))
+        let progress: Double =
+            Double(figures[.builtMillionths]) / 1e6 / Double(max(1, figures[.parts]))
         let stopWords: [(name: String, value: IndexReport)] =
-            definition.customStopWords.map { [("stopwords_list", .list($0.map(IndexReport.text)))] } ?? []
+            definition.customStopWords.map { [("stopwords_list", .list($0.map(IndexReport.text)))] }
+            ?? []
         let all: [(name: String, value: IndexReport)] = [
             ("index_name", .text(definition.name)),
             ("index_options", .list(definition.options.map(IndexReport.init))),
@@ -66,7 +70,8 @@ package enum IndexReport {
             ("key_table_size_mb", megabytes(figures[.keyTableBytes])),
             (
                 "total_index_memory_sz_mb",
-                megabytes(figures[.postingBytes] &+ figures[.recordBytes] &+ figures[.keyTableBytes])
+                megabytes(
+                    figures[.postingBytes] &+ figures[.recordBytes] &+ figures[.keyTableBytes])
             ),
             ("records_per_doc_avg", ratio(figures[.postings], figures[.documents])),
             ("bytes_per_record_avg", ratio(figures[.postingBytes], figures[.postings])),
@@ -105,7 +110,8 @@ package enum IndexReport {
                 ("dim", .integer(format.dimensions)),
                 ("distance_metric", IndexReport(format.metric.rawValue)),
             ]
-            for (name, standard) in [("M", 16.0), ("ef_construction", 200)] where format.algorithm == "HNSW" {
+            for (name, standard) in [("M", 16.0), ("ef_construction", 200)]
+            where format.algorithm == "HNSW" {
                 let given: Double? = format.tuning.last { $0.name == name.uppercased() }?.value
                 properties.append((name, .integer(Int(given ?? standard))))
             }

@@ -75,7 +75,8 @@ struct Record {
         var keys: [UInt64] = []
         switch field.kind {
         case .text, .tag:
-            for term in words[terms(of: number)] where term != Self.gap && keys.last != UInt64(term) {
+            for term in words[terms(of: number)] where term != Self.gap && keys.last != UInt64(term)
+            {
                 keys.append(UInt64(term))
             }
         case .numeric, .geo:

@@ -27,9 +27,11 @@ struct ClauseParser {
         return Condition(isHidden ? .nothing : kind)
     }
 
-    mutating func makeSet(_ patterns: [TermPattern], field: Int) throws -> TermSet {
+    mutating func makeSet(
+        _ patterns: [TermPattern], field: Int, word: TermSet.Word = TermSet.Word()
+    ) throws -> TermSet {
         try countNode()
-        let set: TermSet = TermSet(patterns, field: field)
+        let set: TermSet = TermSet(patterns, field: field, word: word)
         query.termSets.append(set)
         return set
     }
@@ -226,7 +228,9 @@ struct ClauseParser {
     /// Reads `[KNN count @field $vector …]` and its attributes.
     mutating func readNearest() throws {
         try scanner.expect("[")
-        guard try scanner.operand("KNN").keyword == "KNN" else { throw scanner.error("expected KNN") }
+        guard try scanner.operand("KNN").keyword == "KNN" else {
+            throw scanner.error("expected KNN")
+        }
         var counts: Arguments = Arguments([try scanner.operand("a count")])
         let count: Int = try counts.integer(for: "KNN")
         try scanner.expect("@")
@@ -275,7 +279,8 @@ struct ClauseParser {
         case ("YIELD_DISTANCE_AS", .near(let vector, _)): try setAlias(value, of: vector)
         case (let option, .near) where Self.tuningOptions.contains(option): break
         case (_, _):
-            throw scanner.error("the attribute \(name.quoted) with \(value.quoted) is not supported here")
+            throw scanner.error(
+                "the attribute \(name.quoted) with \(value.quoted) is not supported here")
         }
     }
 

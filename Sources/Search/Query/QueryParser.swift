@@ -91,7 +91,9 @@ struct QueryParser {
         var words: [Condition?] = [try words(scope)]
         while isLegacy {
             skipPunctuation()
-            guard let next = scanner.current, Tokenizer.isPartOfWord(UInt8(next.value)) else { break }
+            guard let next = scanner.current, Tokenizer.isPartOfWord(UInt8(next.value)) else {
+                break
+            }
             words.append(try self.words(scope))
         }
         return join(words)
@@ -126,7 +128,9 @@ struct QueryParser {
         }
         if distance > 0 {
             try scanner.expect(String(repeating: "%", count: distance))
-            guard word.count <= 256 else { throw scanner.error("a fuzzy word has at most 256 bytes") }
+            guard word.count <= 256 else {
+                throw scanner.error("a fuzzy word has at most 256 bytes")
+            }
             return try terms([.similar(word, distance: distance)], scope)
         }
         let openEnd: Bool = scanner.takeAdjacent("*")
@@ -141,10 +145,12 @@ struct QueryParser {
     private mutating func terms(_ patterns: [TermPattern], _ scope: [Int], stem: TermPattern? = nil)
         throws -> Condition
     {
+        let word: TermSet.Word = TermSet.Word()
         let conditions: [Condition] = try scope.map { field in
             let stems: Bool = !clauses.definition.fields[field].flags.contains(.noStem)
             let all: [TermPattern] = patterns + (stems ? stem.map { [$0] } ?? [] : [])
-            return try clauses.make(.terms(try clauses.makeSet(all, field: field)), on: field)
+            return try clauses.make(
+                .terms(try clauses.makeSet(all, field: field, word: word)), on: field)
         }
         return try Condition.any(of: conditions) ?? clauses.make(.nothing)
     }

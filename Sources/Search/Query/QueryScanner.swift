@@ -22,7 +22,8 @@ struct QueryScanner {
     func error(_ problem: String) -> SearchError { SearchError(at: offset, problem) }
 
     func expected(_ what: String) -> SearchError {
-        let found: String = offset < text.count ? Array(text[offset...].prefix(16)).quoted : "the end"
+        let found: String =
+            offset < text.count ? Array(text[offset...].prefix(16)).quoted : "the end"
         return error("expected \(what), found \(found)")
     }
 
@@ -96,7 +97,9 @@ struct QueryScanner {
     }
 
     /// Calls `body` with each byte of a text, and whether a backslash has preceded it.
-    static func unescape<Part>(_ text: [UInt8], _ body: (UInt8, _ isEscaped: Bool) -> Part) -> [Part] {
+    static func unescape<Part>(_ text: [UInt8], _ body: (UInt8, _ isEscaped: Bool) -> Part)
+        -> [Part]
+    {
         var isEscaped: Bool = false
         return text.compactMap { byte in
             let startsEscape: Bool = !isEscaped && byte == UInt8(ascii: "\\")

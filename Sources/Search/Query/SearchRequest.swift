@@ -55,8 +55,11 @@ package struct SearchRequest {
             let option: [UInt8] = try arguments.next(for: name)
             if try takeCommon(option.keyword, from: &arguments) { continue }
             if isAggregation {
-                if try takeForAggregation(option.keyword, from: &arguments, after: steps) { continue }
-                guard let step = try AggregationPlan.StepText(option.keyword, from: &arguments) else {
+                if try takeForAggregation(option.keyword, from: &arguments, after: steps) {
+                    continue
+                }
+                guard let step = try AggregationPlan.StepText(option.keyword, from: &arguments)
+                else {
                     throw SearchError.unsupported(option, in: name)
                 }
                 steps.append(step)
@@ -73,7 +76,9 @@ package struct SearchRequest {
         plan = try AggregationPlan(steps, loaded: columns.map(\.name), parameters: parameters)
     }
 
-    private mutating func takeCommon(_ option: String, from arguments: inout Arguments) throws -> Bool {
+    private mutating func takeCommon(_ option: String, from arguments: inout Arguments) throws
+        -> Bool
+    {
         switch option {
         case "DIALECT":
             dialect = try arguments.integer(for: option)
@@ -124,7 +129,9 @@ package struct SearchRequest {
             let field: [UInt8] = try arguments.next(for: option)
             let count: Int = option == "FILTER" ? 2 : 4
             filters.append(
-                Filter(field: field, words: try (0..<count).map { _ in try arguments.next(for: option) }))
+                Filter(
+                    field: field,
+                    words: try (0..<count).map { _ in try arguments.next(for: option) }))
         case "RETURN":
             returnsDocument = false
             try takeColumns(for: option, from: &arguments)

@@ -2,12 +2,18 @@
 
 /// The terms of one field that match some patterns. They are scored as one term.
 final class TermSet {
+    /// What the sets of one word have in common, whichever field they search.
+    final class Word {
+        fileprivate(set) var postingCount: Int = 0
+        /// What a ``Scorer`` has computed from that.
+        var rarity: Double?
+    }
+
     let field: Int
     private(set) var ids: [UInt32] = []
     /// The sum of the terms' document counts.
     private(set) var postingCount: Int = 0
-    /// What a ``Scorer`` has computed from that.
-    var rarity: Double?
+    let word: Word
 
     /// The same as `ids`, if there are more than a few. Only looked up.
     private var members: Set<UInt32> = []
@@ -17,7 +23,9 @@ final class TermSet {
 
     private static var few: Int { 4 }
 
-    init(_ patterns: [TermPattern], field: Int) { (self.patterns, self.field) = (patterns[...], field) }
+    init(_ patterns: [TermPattern], field: Int, word: Word) {
+        (self.patterns, self.field, self.word) = (patterns[...], field, word)
+    }
 
     /// Finds the terms.
     /// - Returns: False if the slice has ended first.
@@ -80,6 +88,7 @@ final class TermSet {
         try meter.countExpansion()
         ids.append(id)
         postingCount += Int(index.documentCounts[Int(id)])
+        word.postingCount += Int(index.documentCounts[Int(id)])
         if ids.count > Self.few { members.formUnion(members.isEmpty ? ids : [id]) }
     }
 }

@@ -60,7 +60,8 @@ struct VectorFormat {
             case "DISTANCE_METRIC":
                 found.metric = try Self.choose("DISTANCE_METRIC", from: &arguments)
             case "DIM":
-                found.dimensions = try arguments.integer(for: "DIM", in: 1...SearchLimits.dimensions)
+                found.dimensions = try arguments.integer(
+                    for: "DIM", in: 1...SearchLimits.dimensions)
             case "M", "EF_CONSTRUCTION", "EF_RUNTIME", "EPSILON", "INITIAL_CAP", "BLOCK_SIZE":
                 let name: String = attribute.keyword
                 tuning.append((name, try arguments.number(for: name, in: 0...1e12)))

@@ -70,19 +70,23 @@ struct EnglishStemmer {
     }
 
     private func match(_ rules: Rules) -> (suffix: String, start: Int, replacement: [UInt8])? {
-        rules.first { $0.suffix.last == word.last && word.suffix($0.suffix.count) == $0.suffix[...] }
-            .map { ($0.suffix.string, word.count - $0.suffix.count, $0.replacement) }
+        rules.first {
+            $0.suffix.last == word.last && word.suffix($0.suffix.count) == $0.suffix[...]
+        }
+        .map { ($0.suffix.string, word.count - $0.suffix.count, $0.replacement) }
     }
 
     private mutating func markRegions() {
-        for index in word.indices where has("y", at: index) && (index == 0 || isVowel(at: index - 1)) {
+        for index in word.indices
+        where has("y", at: index) && (index == 0 || isVowel(at: index - 1)) {
             word[index] = UInt8(ascii: "Y")
         }
         func region(after start: Int) -> Int {
             word.indices.dropFirst(start + 1).first { !isVowel(at: $0) && isVowel(at: $0 - 1) }
                 .map { $0 + 1 } ?? word.count
         }
-        first = Self.prefixes.first { word.starts(with: $0.suffix) }?.suffix.count ?? region(after: 0)
+        first =
+            Self.prefixes.first { word.starts(with: $0.suffix) }?.suffix.count ?? region(after: 0)
         second = region(after: first)
     }
 
@@ -97,7 +101,9 @@ struct EnglishStemmer {
     private mutating func removeParticiple() {
         defer {
             let last: Int = word.count - 1
-            if last > 1, has("yY", at: last), !isVowel(at: last - 1) { word[last] = UInt8(ascii: "i") }
+            if last > 1, has("yY", at: last), !isVowel(at: last - 1) {
+                word[last] = UInt8(ascii: "i")
+            }
         }
         guard let (_, start, replacement) = match(Self.participles) else { return }
         guard replacement.isEmpty else {
@@ -137,7 +143,8 @@ struct EnglishStemmer {
     private mutating func removeLastLetter() {
         let last: Int = word.count - 1
         let isSilentE: Bool =
-            has("e", at: last) && (last >= second || last >= first && !isShortSyllable(before: last))
+            has("e", at: last)
+            && (last >= second || last >= first && !isShortSyllable(before: last))
         if isSilentE || last >= second && has("l", at: last) && has("l", at: last - 1) {
             word.removeLast()
         }

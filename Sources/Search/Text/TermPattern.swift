@@ -55,7 +55,8 @@ enum TermPattern {
             if part < parts.count, parts[part] == anyBytes {
                 part += 1
                 retry = (part, byte + 1)
-            } else if part < parts.count, parts[part] == anyByte || parts[part] == Int16(term[byte]) {
+            } else if part < parts.count, parts[part] == anyByte || parts[part] == Int16(term[byte])
+            {
                 (part, byte) = (part + 1, byte + 1)
             } else if let next = retry {
                 (part, byte, retry) = (next.part, next.byte, (next.part, next.byte + 1))

@@ -59,6 +59,7 @@ struct InfoReport {
         case .replication: member.replicationRole(for: view).infoLines
         case .cpu: cpuLines
         case .modules: ModuleList(supports: member.view.supports).infoLines
+        case .search: [("search_number_of_indexes", String(store.indexCount))]
         case .commandstats: member.diagnostics.statistics.commandLines
         case .errorstats: member.diagnostics.statistics.errorLines
         case .latencystats: member.diagnostics.statistics.latencyLines
@@ -240,7 +241,7 @@ struct InfoReport {
 
 /// A section of `INFO`.
 enum InfoSection: String, CaseIterable {
-    case server, clients, memory, persistence, stats, replication, cpu, modules
+    case server, clients, memory, persistence, stats, replication, cpu, modules, search
     case commandstats, errorstats, latencystats, cluster, keyspace, raft
 
     /// False for the sections that have a line for each command.

@@ -211,7 +211,8 @@ private struct Command {
                     : router.layout.admitsFlush(led, at: now, router.links.switchboard)
             else { return reject(ErrorText.layoutChanged) }
         }
-        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: router.next.isForwarded)
+        let groups: [RoutingTable.Group] = table.groupsWithKeys(
+            isForwarded: router.next.isForwarded)
         if let lost = groups.first(where: \.replicas.isEmpty) {
             return reject(ErrorText.unreachable(lost.id))
         }

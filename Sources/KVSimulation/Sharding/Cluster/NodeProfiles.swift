@@ -10,7 +10,7 @@ enum Feature: String, CaseIterable {
     case coldValues = "cold values"
     case eviction
     case fieldTTLs = "field TTLs"
-    case scripts, users, tracking, backups
+    case scripts, users, tracking, backups, search
 }
 
 /// Something that happens to a cluster in some seeds, beside the scheduled faults.
@@ -76,8 +76,11 @@ extension SimulationProfile {
         profile.member.applySteps = random.one(of: [4, 256])
         if random.isOne(in: 2) { profile.compactOften() }
         profile.features = [ShardedRun.command]
+        var indexes: SplitMix64 = SplitMix64(seed: seed).split("search")
         profile.features += Feature.allCases.filter {
-            random.isOne(in: 2) || $0 == .sharding && isSharded == true
+            // It has its own stream, so that the seeds keep their other choices.
+            guard $0 != .search else { return indexes.isOne(in: 2) }
+            return random.isOne(in: 2) || $0 == .sharding && isSharded == true
         }.map(\.rawValue)
         if profile.has(.coldValues) { profile.valueFiles = .swarm(seed: seed) }
         profile.add(.adminCommands)

@@ -26,7 +26,7 @@ extension FuzzTarget {
 
 let fuzzTargets: [any FuzzTarget] = [
     LuaTarget(), CommandTarget(), CBORTarget(), RDBTarget(), HTTPTarget(), PeerTarget(),
-    ClientTarget(), DocumentTarget(),
+    ClientTarget(), DocumentTarget(), SearchTarget(),
 ]
 
 /// A violated property.

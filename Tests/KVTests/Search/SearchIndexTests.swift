@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftSearch
+import Testing
+
+@testable import KVStateMachine
+
+@Suite struct `An index` {
+    let kv = StoreBench()
+
+    private func fill(_ count: Int, on bench: StoreBench, ttl: Int? = nil) throws {
+        let expire = ttl.map { "redis.call('PEXPIRE','d:'..i,\($0))" } ?? ""
+        _ = try bench.show(
+            "EVAL", "for i=1,\(count) do redis.call('HSET','d:'..i,'n',i) \(expire) end", "0")
+    }
+
+    private func exhaustPatience() throws {
+        let definition = try kv.store.search.catalog.definition(named: "i".bytes)
+        kv.store.search.index(of: definition)?.patience = 0
+    }
+
+    @Test func `is built in slices, shows its progress, and never answers partially`() throws {
+        try fill(600, on: kv)
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try exhaustPatience()
+        var refusals: Set<String> = []
+        while kv.store.hasLeftovers {
+            refusals.insert(try kv.show("FT.SEARCH i * LIMIT 0 0"))
+            #expect(try kv.show("FT.INFO i").contains("indexing 1 percent_indexed"))
+            _ = kv.store.proceed(100)
+        }
+        #expect(
+            refusals.count > 5 && refusals.allSatisfy { $0.hasPrefix("-LOADING the index 'i' is") })
+        #expect(try kv.show("FT.SEARCH i * LIMIT 0 0") == "(600)")
+        #expect(try kv.show("FT.INFO i").contains("indexing 0 percent_indexed 1.0"))
+    }
+
+    @Test func `is completed for a script, whose reply is the same on all members`() throws {
+        try fill(300, on: kv)
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try exhaustPatience()
+        #expect(
+            try kv.show("EVAL", "return redis.call('FT.SEARCH','i','*','LIMIT',0,0)", "0")
+                == "(300)")
+    }
+
+    @Test func `is up to date when a write is answered`() throws {
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        for steps in [nil, 1, 256] {
+            let before = kv.store.search.byteCount
+            _ = kv.apply(try KVCommand("HSET", "d:\(before)", "n", "1"), steps: steps)
+            _ = kv.apply(
+                try KVCommand("EVAL", "redis.call('HSET','e:\(before)','n',1)", "0"), steps: steps)
+            let isPending = kv.store.search.hasChanges
+            #expect(!isPending && kv.store.search.byteCount > before)
+        }
+    }
+
+    @Test func `hides keys that are due but not purged yet`() throws {
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try fill(KVStore.purgeBound + 200, on: kv, ttl: 50)
+        try kv.run("HSET stays n 1")
+        kv.pass(50)
+        #expect(kv.store.statistics.keys > 100)
+        let reply = kv.store.answer(try KVCommand("FT.SEARCH", "i", "*", "NOCONTENT"))
+        #expect(StoreBench.show(reply) == "(1 stays)")
+    }
+
+    @Test func `counts towards the limit on memory, and gives its memory back`() throws {
+        try fill(200, on: kv)
+        let plain = kv.store.datasetBytes
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC n AS g TAG")
+        try kv.run("FT.INFO i")
+        #expect(kv.store.datasetBytes > plain + 200 * 100)
+        try kv.run("FT.DROPINDEX i")
+        #expect(kv.store.datasetBytes == plain)
+        let isListening = kv.store.databases.first.hook.isListening
+        #expect(!isListening)
+    }
+
+    @Test func `stops building when there is no memory`() throws {
+        try fill(600, on: kv)
+        kv.store.limits.margin = 0
+        try kv.run("KV.DATALIMIT \(kv.store.datasetBytes + 5000)")
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        while kv.store.hasLeftovers { _ = kv.store.proceed(50) }
+        #expect(try kv.show("FT.SEARCH i *").hasPrefix("-OOM the index 'i' is"))
+        try kv.run("KV.DATALIMIT 0")
+        #expect(try kv.show("FT.SEARCH i * LIMIT 0 0") == "(600)")
+    }
+
+    @Test func `leaves out a document whose value does not fit, and says so`() throws {
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try kv.run("HSET d n many")
+        #expect(try kv.show("FT.SEARCH i *") == "(0)")
+        #expect(try kv.show("FT.INFO i").contains("field 'n': 'many' is not a number"))
+        try kv.run("HSET d n 1")
+        #expect(try kv.show("FT.INFO i").contains("hash_indexing_failures 0"))
+    }
+
+    @Test func `keeps its fields and aliases in a snapshot, and goes with a flush`() throws {
+        for line in [
+            "FT.CREATE i SCHEMA n NUMERIC", "HSET d g x", "FT.ALTER i SCHEMA ADD g TAG",
+            "FT.ALIASADD a i",
+        ] {
+            try kv.run(line)
+        }
+        let restored = try StoreBench(restoring: kv.captured)
+        #expect(try restored.show("FT.SEARCH a @g:{x}") == "(1 d (g x))")
+        #expect(try restored.show("FT.CREATE a SCHEMA n TAG") == "-ERR Index already exists")
+        try restored.run("FLUSHALL")
+        #expect(try restored.show("FT.SEARCH a *").contains("no such index"))
+    }
+
+    @Test func `takes its keys along with DD, and only those`() throws {
+        try fill(300, on: kv)
+        for line in [
+            "SET d:string 1", "HSET other n 1", "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC",
+        ] {
+            try kv.run(line)
+        }
+        #expect(kv.apply(try KVCommand("FT.DROPINDEX", "i", "DD"), steps: 3) == .ok)
+        #expect(try kv.show("DBSIZE") == "2")
+    }
+
+    @Test func `is built from cold values without waiting for the disk`() throws {
+        let disk = ValueDisk()
+        let cold = StoreBench(on: disk)
+        try fill(300, on: cold)
+        cold.settle()
+        let before = disk.statistics.blockingLoads
+        try cold.run("FT.CREATE i SCHEMA n NUMERIC")
+        cold.settle()
+        let isBuilt = cold.store.search.unbuilt == nil
+        let reply = cold.apply(
+            try KVCommand("FT.AGGREGATE i * GROUPBY 0 REDUCE SUM 1 n AS s".words), steps: 9)
+        #expect(isBuilt && StoreBench.show(reply) == "(1 (s 45150))")
+        #expect(disk.statistics.blockingLoads == before)
+    }
+
+    @Test func `pauses within a long query, and ends it at its timeout`() throws {
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try fill(600, on: kv)
+        let query = (0..<100).map { "-@n:[-\($0) 0]" }.joined(separator: " ")
+        let context = ApplyContext(
+            index: LogIndex(9), term: Term(1), now: kv.store.clusterTime, version: kv.version,
+            steps: 64)
+        var (reply, slices) = (
+            kv.store.begin(try KVCommand("FT.SEARCH", "i", query, "LIMIT", "0", "0"), context), 1
+        )
+        while reply == nil { (reply, slices) = (kv.store.proceed(64), slices + 1) }
+        #expect(reply.map(StoreBench.show) == "(600)" && slices > 50)
+        #expect(try kv.show("FT.SEARCH i", query, "TIMEOUT", "1").hasPrefix("-TOOLARGE"))
+    }
+
+    @Test(arguments: [
+        ("~d:*", "FT.SEARCH i * LIMIT 0 0", "(0)"), ("~d:1*", "FT.SEARCH i *", "-NOPERM"),
+        ("%W~*", "FT.AGGREGATE i *", "-NOPERM"), ("~e:*", "FT.INFO i", "-NOPERM"),
+        ("%R~d:*", "FT.DROPINDEX i DD", "-NOPERM"), ("~d:*", "FT.CREATE j SCHEMA n TAG", "-NOPERM"),
+        ("~e:*", "EVAL return(redis.pcall('FT.SEARCH','i','*')) 0", "-NOPERM"),
+    ])
+    func `serves only users who may use all of its keys`(rule: String, line: String, start: String)
+        throws
+    {
+        try kv.run("FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC")
+        try kv.run("KV.SETUSER app on +@all \(rule)")
+        let user = try #require(kv.store.users.user(named: "app".bytes))
+        let reply = kv.apply(try KVCommand(line.words).adding(caller: user))
+        #expect(StoreBench.show(reply).hasPrefix(start))
+    }
+}

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""LangGraph's checkpointer and store, redis-om and RedisVL run their usual flows through a failover.
+
+Each flow writes through a follower, the leader is killed, and the flow goes on at once with the same
+objects. The flows then run on the proxy port of a sharded cluster, as far as their keys allow it.
+"""
+
+# [test]
+# topic = "compatibility"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 40
+# settings = ["io-threads", "cold"]
+
+import subprocess
+from pathlib import Path
+
+import _harness  # noqa: F401
+import environment
+from cluster import Cluster, clean_environment, expect
+from script import run, say
+from sharded import Sharded
+
+PACKAGES = [
+    "langgraph==1.3.6",
+    "langgraph-checkpoint-redis==0.5.2",
+    "redis-om==1.2.0",
+    "redisvl==0.30.0",
+]
+FLOWS = Path(__file__).with_name("applications") / "search_flows.py"
+
+
+def run_flows(port, names, interrupt):
+    command = [environment.python(PACKAGES), FLOWS, f"redis://127.0.0.1:{port}", *names]
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen(command, env=clean_environment(), **pipes) as flows:
+        expect(flows.stdout.readline() == "paused\n", "the flows failed in their first half")
+        interrupt()
+        flows.communicate("\n", timeout=120)
+        expect(flows.returncode == 0, "the flows failed in their second half")
+
+
+def body(_):
+    with Cluster(3) as cluster:
+        cluster.start().wait_caught_up()
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        run_flows(follower.client_port, ["checkpointer", "store", "om", "redisvl"], leader.kill)
+        leader.start()
+        leader.wait_ready()
+        cluster.wait_equal()
+        say("all four flows survive the loss of the leader")
+    with Sharded(groups=3, election_timeout=500) as cluster:
+        cluster.start()
+        run_flows(cluster.proxy_port(cluster.members[0]), ["om"], lambda: cluster.move("any"))
+        say("redis-om works on the proxy port of a sharded cluster")
+
+
+if __name__ == "__main__":
+    run(__doc__, body)
