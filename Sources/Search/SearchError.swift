@@ -36,6 +36,8 @@ package enum SearchLimits {
     /// The bytes of all definitions and aliases.
     package static var catalogBytes: Int { 1 << 20 }
     package static var prefixes: Int { 16 }
+    /// The prefixes of all indexes that one key can have. It bounds the memory that one write can add.
+    package static var overlap: Int { 32 }
     /// The fields of a schema, and those that a query returns.
     package static var fields: Int { 1024 }
     package static var dimensions: Int { 32_768 }

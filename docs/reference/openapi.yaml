@@ -506,6 +506,63 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Conflict"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/indexes:
+    get:
+      operationId: getIndexes
+      summary: List the secondary indexes.
+      responses:
+        "200":
+          description: The names.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Indexes"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/search:
+    get:
+      operationId: search
+      summary: Find the keys of an index that match a query.
+      parameters:
+        - name: index
+          in: query
+          required: true
+          description: The name or alias of the index.
+          schema: {type: string}
+        - name: query
+          in: query
+          description: A query of FT.SEARCH, in dialect 2.
+          schema: {type: string, default: "*"}
+        - name: offset
+          in: query
+          description: The number of matches to skip.
+          schema: {type: integer, minimum: 0, maximum: 1000000, default: 0}
+        - name: limit
+          in: query
+          description: The maximum number of keys.
+          schema: {type: integer, minimum: 0, maximum: 1000, default: 10}
+        - name: sort
+          in: query
+          description: The field to sort by. Without it, the best matches come first.
+          schema: {type: string}
+        - name: descending
+          in: query
+          description: If present, the order of `sort` is reversed.
+          schema: {type: string}
+        - name: field
+          in: query
+          description: The fields to return. Without it, all are returned.
+          schema: {type: array, items: {type: string}}
+        - name: keys-only
+          in: query
+          description: If present, no fields are returned.
+          schema: {type: string}
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: A page of the matches.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/SearchResults"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/slowlog:
     get:
       operationId: getSlowLog
@@ -967,6 +1024,32 @@ components:
       required: [id]
       properties:
         id: {type: string}
+    Indexes:
+      type: object
+      required: [indexes, warnings]
+      properties:
+        indexes: {type: array, items: {$ref: "#/components/schemas/Bytes"}}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    SearchResults:
+      type: object
+      required: [total, keys]
+      properties:
+        total: {type: integer, description: "The number of matches, on all pages."}
+        keys:
+          type: array
+          items:
+            type: object
+            required: [key, fields]
+            properties:
+              key: {$ref: "#/components/schemas/Bytes"}
+              fields:
+                type: array
+                items:
+                  type: object
+                  required: [field, value]
+                  properties:
+                    field: {$ref: "#/components/schemas/Bytes"}
+                    value: {$ref: "#/components/schemas/Bytes"}
     SlowLog:
       type: object
       required: [entries]

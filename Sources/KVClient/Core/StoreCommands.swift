@@ -16,7 +16,7 @@ enum StoreCommands {
         (
             .read, nil,
             """
-            DBSIZE KEYS RANDOMKEY SCAN XREAD
+            DBSIZE FT.AGGREGATE FT.INFO FT.SEARCH FT._LIST KEYS RANDOMKEY SCAN XREAD
             """
         ),
         (
@@ -48,7 +48,8 @@ enum StoreCommands {
         (
             .write, nil,
             """
-            FLUSHALL FLUSHDB FUNCTION PUBLISH SCRIPT SWAPDB XREADGROUP
+            FLUSHALL FLUSHDB FT.ALIASADD FT.ALIASDEL FT.ALIASUPDATE FT.ALTER FT.CREATE FT.DROPINDEX
+            FUNCTION PUBLISH SCRIPT SWAPDB XREADGROUP
             """
         ),
         (

@@ -32,7 +32,7 @@ package struct EvictionSample {
         let total: KVStore.Statistics = store.databases.visibleData
         let population = policy == .allKeysLRU ? total.keys : total.keysWithDeadline
         guard policy != .noEviction, population > 0 else { return nil }
-        let needed = bytes / (total.datasetBytes / total.keys) + 1
+        let needed = bytes / ((total.datasetBytes + store.search.byteCount) / total.keys) + 1
         let victims = min(max(needed, minimumVictims), maximumVictims)
         let size = min(population, victims * samplesPerVictim)
 
@@ -114,6 +114,9 @@ package struct EvictionSample {
             freed.keys += 1
             freed.keysWithDeadline += entry.hasDeadline ? 1 : 0
             freed.payloadBytes += entry.payloadBytes + (entry.tree?.countedBytes ?? 0)
+            if candidate.database == 0 {
+                freed.payloadBytes += store.search.byteCount(of: entry.key)
+            }
             keyBytes += entry.key.count
             if freed.datasetBytes >= bytes || keyBytes >= Self.maximumKeyBytes { break }
         }

@@ -242,7 +242,7 @@ struct ScriptRun: StoreWork {
     private mutating func call(
         _ words: LuaWords, on store: inout KVStore
     ) throws(KVError) -> KVReply? {
-        if callCount == 0 { store.search.markedBytes = 0 }
+        if callCount == 0 { _ = store.search.takeMarkedBytes() }
         callCount &+= 1
         charge(for: words)
         let named: CommandID? = unsafe words.withUnsafeWords { unsafe CommandID(named: $0(0)) }
@@ -288,6 +288,9 @@ struct ScriptRun: StoreWork {
         command.database = database
         var encoded: KVCommand = try KVCommand(command, words, version: store.version)
         if let caller, command.needsCaller { encoded = encoded.adding(caller: caller) }
+        if command.spec.usesIndexes, store.isSharded {
+            throw KVError("ERR scripts cannot use the indexes of a sharded cluster")
+        }
         try store.sharding?.checkSlot(ofScriptCall: encoded)
         return execute(encoded, isRead: command.kind == .read, on: &store)
     }

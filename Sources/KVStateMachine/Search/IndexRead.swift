@@ -33,10 +33,9 @@ final class IndexRead {
     static func answer(
         _ request: SearchRequest?, on definition: IndexDefinition, _ call: CommandCall,
         in store: borrowing KVStore
-    ) throws(KVError) -> KVAnswer {
-        guard let index = store.search.index(of: definition), call.turn == 0 || !store.isSharded
-        else {
-            throw KVError("ERR scripts cannot use an index of a sharded cluster")
+    ) -> KVAnswer {
+        guard let index = store.search.index(of: definition) else {
+            preconditionFailure("an index of the catalog has no contents")
         }
         let read: IndexRead = IndexRead(index, request, call, store)
         return .inParts(ofStore: store) {
@@ -85,14 +84,15 @@ final class IndexRead {
         // The work differs between members, so it only causes pauses. The script is charged at the end.
         store.lookups.handledBytes &+= max(1, length - left) &* Semantics.bytesPerStep
         guard reply != nil else { return nil }
-        let total: Int = isLimited ? SearchLimits.steps : search?.run.meter.total ?? 0
-        steps -= 200 + total / 2 + exchange(&store.search.markedBytes, with: 0)
+        let limit: Int = search == nil ? SearchLimits.unslicedSteps / 4 : SearchLimits.steps
+        let total: Int = isLimited ? limit : search?.run.meter.total ?? 0
+        steps -= 200 + total / 2 + store.search.takeMarkedBytes() / 4
         return reply
     }
 
     private func work(_ steps: inout Int, in store: borrowing KVStore) throws -> KVReply? {
         if search == nil {
-            guard catchUp(&steps, in: store) else { return nil }
+            guard try catchUp(&steps, in: store) else { return nil }
             guard let request else { return SearchReply.information(about: index, in: store) }
             guard index.isBuilt else { throw incomplete(in: store) }
             let isPartial: Bool = store.isSharded
@@ -122,21 +122,35 @@ final class IndexRead {
     }
 
     /// - Returns: False if the slice has ended first.
-    private func catchUp(_ steps: inout Int, in store: borrowing KVStore) -> Bool {
-        while true {
-            let isPatient: Bool =
-                !index.isBuilt && index.patience > 0 && !BackgroundIndexing.lacksMemory(store)
-            let builds: Bool = isReplicated || isPatient
-            let before: Int = steps
-            defer { if isPatient { index.patience -= before - steps } }
-            guard
-                store.search.update(
-                    building: builds ? index : nil, &steps, in: store.databases.first)
-            else { return false }
-            guard !due.isDone else { return true }
-            due.proceed(&steps, in: store)
+    private func catchUp(_ steps: inout Int, in store: borrowing KVStore) throws -> Bool {
+        while store.search.hasChanges || !due.isDone {
+            guard store.search.update(building: nil, &steps, in: store.databases.first) else {
+                return false
+            }
+            if !due.isDone { due.proceed(&steps, in: store) }
             guard steps > 0, !store.isTiered else { return false }
         }
+        let isPatient: Bool =
+            !index.isBuilt && index.patience > 0 && !BackgroundIndexing.lacksMemory(store)
+        guard isReplicated || isPatient else { return true }
+        let before: Int = steps
+        defer { if isPatient { index.patience -= before - steps } }
+        try checkSize(in: store)
+        let isBuilt: Bool = store.search.update(building: index, &steps, in: store.databases.first)
+        try checkSize(in: store)
+        return isBuilt
+    }
+
+    /// Keeps a replicated read from building an index that cannot fit. All members agree on the outcome: once the changed keys have
+    /// been read, an index only grows, to the same size everywhere.
+    private func checkSize(in store: borrowing KVStore) throws(KVError) {
+        guard isReplicated,
+            BackgroundIndexing.exceedsLimits(
+                data: index.contents.byteCount, keys: index.contents.byteCount, of: store)
+        else { return }
+        throw KVError(
+            "OOM the index \(index.contents.definition.name.quoted) exceeds the memory limit: raise the limit or drop the index"
+        )
     }
 
     private func incomplete(in store: borrowing KVStore) -> KVError {

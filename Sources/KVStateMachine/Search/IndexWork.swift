@@ -74,10 +74,13 @@ enum BackgroundIndexing {
 
     /// Whether building has paused, because the data and the indexes are far beyond a limit on memory.
     static func lacksMemory(_ store: borrowing KVStore) -> Bool {
-        if store.limits.data > 0, store.datasetBytes - store.limits.margin > store.limits.data {
-            return true
-        }
-        return store.limits.members.keys.smallest().map { store.keyBytes - $0 / 4 > $0 } ?? false
+        exceedsLimits(data: store.datasetBytes, keys: store.keyBytes, of: store)
+    }
+
+    /// Whether so many bytes of data, or of keys, are far beyond the replicated limits.
+    static func exceedsLimits(data: Int, keys: Int, of store: borrowing KVStore) -> Bool {
+        if store.limits.data > 0, data - store.limits.margin > store.limits.data { return true }
+        return store.limits.members.keys.smallest().map { keys - $0 / 4 > $0 } ?? false
     }
 
     private static func hasKeysToRead(in store: borrowing KVStore) -> Bool {

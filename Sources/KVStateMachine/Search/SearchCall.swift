@@ -56,7 +56,7 @@ struct SearchCall {
         let unit: Int = CommandUnits.place(of: command, [])
         let isAllowed: Bool? = store.users.user(named: caller)?.rules.selectors.contains {
             selector in
-            selector.commands.allow(unit, [])
+            words[0].withView { selector.commands.allow(unit, [$0]) }
                 && definition.prefixes.allSatisfy { selector.allows(allWith: $0, access) }
         }
         guard isAllowed == true else {

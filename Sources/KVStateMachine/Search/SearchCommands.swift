@@ -60,7 +60,7 @@ enum SearchCommands: CommandFamily {
         ) { call, context, store in
             try call.expect(count: 1)
             let definition: IndexDefinition = try call.definition(named: call.words[0], in: store)
-            return try IndexRead.answer(nil, on: definition, context, in: store)
+            return IndexRead.answer(nil, on: definition, context, in: store)
         }.routed(.readsAll),
         query(
             648, "ft.search", "Find the keys that match a query",
@@ -147,7 +147,7 @@ enum SearchCommands: CommandFamily {
         ) { call, context, store in
             let request: SearchRequest = try call.request()
             let definition: IndexDefinition = try call.definition(named: request.index, in: store)
-            return try IndexRead.answer(request, on: definition, context, in: store)
+            return IndexRead.answer(request, on: definition, context, in: store)
         }.routed(.readsAll)
     }
 

@@ -39,7 +39,9 @@ final class SearchIndexes: WriteObserver {
     /// An estimate of the memory of all contents.
     @safe @exclusivity(unchecked) private(set) var byteCount: Int = 0
     /// The bytes that commands have marked for reading since a script began, or was last charged for them.
-    @safe @exclusivity(unchecked) var markedBytes: Int = 0
+    @safe @exclusivity(unchecked) private var markedBytes: Int = 0
+    /// The key that was counted last. Changing it again adds no work.
+    private var markedKey: [UInt8]?
     /// The keys and fields that were due at this time are in no index.
     var hiddenUntil: Int64 = -1
     /// Keeps the cold values of the next keys of a build.
@@ -91,7 +93,8 @@ final class SearchIndexes: WriteObserver {
     {
         guard database == 0 else { return false }
         let count: Int = mark(key)
-        if count > 0, case .command = cause {
+        if count > 0, case .command = cause, markedKey?.withView({ $0 == key }) != true {
+            markedKey = key.bytes
             markedBytes += count * min(entry?.contentBytes ?? 0, SearchLimits.documentBytes)
         }
         return false
@@ -103,6 +106,17 @@ final class SearchIndexes: WriteObserver {
     func didReplaceKeys(of keyspace: borrowing Keyspace) {
         guard keyspace.number == 0 else { return }
         replaceIndexes(by: catalog.definitions.map { Index($0, keyspace.secret) })
+    }
+
+    func takeMarkedBytes() -> Int {
+        markedKey = nil
+        return exchange(&markedBytes, with: 0)
+    }
+
+    /// About how much of ``byteCount`` a key of database 0 accounts for.
+    func byteCount(of key: ByteView) -> Int {
+        indexes.lazy.map(\.contents).filter { $0.definition.covers(key) }
+            .reduce(0) { $0 + $1.byteCount / max(1, $1.documentCount) }
     }
 
     /// Has a key read again.

@@ -10,6 +10,7 @@ import {Clients, LargestKeys, SlowLog} from './inspect.js'
 import {Keys} from './keys.js'
 import {Members} from './members.js'
 import {drawMember, drawSeries, span} from './score.js'
+import {IndexSearch} from './search.js'
 import {count, duration, list, number, rate, write} from './words.js'
 
 const $ = id => document.getElementById(id)
@@ -17,6 +18,7 @@ const cluster = new Cluster()
 const keys = new Keys(cluster)
 const editor = new Editor(cluster)
 const largest = new LargestKeys(cluster, keys)
+const indexSearch = new IndexSearch(cluster)
 const memberPanels = [new SlowLog(cluster), new Clients(cluster)]
 const members = new Members(cluster)
 const changes = new Changes(cluster)
@@ -212,7 +214,7 @@ keys.addEventListener('search', () => {
 })
 keys.addEventListener('database', () => editor.create(keys.scope.db))
 $('new-key').addEventListener('click', () => editor.create(keys.scope.db, true))
-for (const source of [keys, changes, largest]) source.addEventListener('open', ({detail}) => editor.open(detail.db, detail.key))
+for (const source of [keys, changes, largest, indexSearch]) source.addEventListener('open', ({detail}) => editor.open(detail.db, detail.key))
 for (const source of [changes, editor]) source.addEventListener('change', event => keys.notice(event.detail))
 editor.addEventListener('select', event => keys.select(event.detail))
 

@@ -16,6 +16,7 @@ enum WebPage: String, CaseIterable {
     case api = "/api.js"
     case table = "/table.js"
     case inspect = "/inspect.js"
+    case search = "/search.js"
     case members = "/members.js"
     case changes = "/changes.js"
     case words = "/words.js"
@@ -30,9 +31,7 @@ enum WebPage: String, CaseIterable {
         case .index: "text/html; charset=utf-8"
         case .style: "text/css; charset=utf-8"
         case .script, .cluster, .score, .groups, .keys, .editor, .form, .types, .byteStrings, .api,
-            .table,
-            .inspect,
-            .members, .changes, .words:
+            .table, .inspect, .search, .members, .changes, .words:
             "text/javascript; charset=utf-8"
         case .icon: "image/svg+xml"
         }
@@ -55,6 +54,7 @@ enum WebPage: String, CaseIterable {
         case .api: PackageResources.api_js
         case .table: PackageResources.table_js
         case .inspect: PackageResources.inspect_js
+        case .search: PackageResources.search_js
         case .members: PackageResources.members_js
         case .changes: PackageResources.changes_js
         case .words: PackageResources.words_js

@@ -97,6 +97,16 @@ enum WebRoute {
                 database = try Self.takeDatabase(from: &query)
                 self = try KeyRequest.route(String(path.dropFirst(7)), head, QueryParameters(query))
                 return
+            case "/v1/indexes":
+                database = 0
+                try QueryParameters(query).finish()
+                self = .query(IndexQuery.list)
+            case "/v1/search":
+                database = 0
+                var parameters = QueryParameters(query)
+                let isStale: Bool = try parameters.isStale()
+                self = .query(try IndexQuery(search: &parameters), isStale: isStale)
+                try parameters.finish()
             case "/v1/slowlog", "/v1/clients",
                 _ where path.hasPrefix("/v1/clients/"):
                 self = .query(try MemberQuery(path, head.method, QueryParameters(query)))

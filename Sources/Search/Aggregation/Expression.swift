@@ -42,7 +42,7 @@ struct Expression {
             switch operation {
             case .constant(let value): stack.append(value)
             case .property(let name):
-                meter.charge(row.fields.count * (1 + name.count / 64))
+                meter.charge(row.steps(toFind: name))
                 stack.append(row[name])
             case .call(let function):
                 let operands: [Value] = stack.suffix(function.arity)

@@ -81,7 +81,9 @@ final class Pipeline {
             try meter.check()
             stage.rowCount += 1
             switch stage.step {
-            case .apply(let expression, let name): row[name] = try expression.value(in: row, meter)
+            case .apply(let expression, let name):
+                meter.charge(row.steps(toFind: name))
+                row[name] = try expression.value(in: row, meter)
             case .filter(let expression):
                 guard try expression.value(in: row, meter).isTrue else { return }
             case .page(let offset, let count):
@@ -90,6 +92,7 @@ final class Pipeline {
                 return try add(row, toGroupOf: names, reducers, in: stage)
             case .sort(let keys, _):
                 let values: [Value] = keys.map { row[$0.name] }
+                meter.charge(keys.reduce(0) { $0 + row.steps(toFind: $1.name) })
                 let steps: Int = stage.ranking?.steps ?? 0
                 meter.charge(steps * values.reduce(1) { $0 + 1 + $1.byteCount / 256 })
                 let dropped: Int =
@@ -110,7 +113,7 @@ final class Pipeline {
     {
         let keys: [Value] = names.map { row[$0] }
         let bytes: Int = keys.reduce(0) { $0 + 48 + $1.byteCount }
-        meter.charge(16 + names.count * row.fields.count + bytes / 16)
+        meter.charge(names.reduce(16 + bytes / 16) { $0 + row.steps(toFind: $1) })
         try meter.check()
         let normalized: [Value] = keys.map(\.normalized)
         let number: Int = stage.groupNumbers[normalized] ?? stage.groups.count

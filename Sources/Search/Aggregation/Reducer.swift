@@ -61,7 +61,7 @@ struct Reducer {
 
     func add(_ row: Row, to state: inout State, _ meter: SearchMeter) throws {
         let value: Value = inputs.first.map { row[$0] } ?? .number(0)
-        meter.charge(4 + row.fields.count + value.byteCount / 16)
+        meter.charge(inputs.reduce(4 + value.byteCount / 16) { $0 + row.steps(toFind: $1) })
         guard value != .null else { return }
         switch function {
         case .count: state.count += 1

@@ -32,8 +32,12 @@ final class RowLoader {
             }
         }
         if request.isAggregation, request.hasScores { columns.append(([UInt8]("__score"), .score)) }
-        for column in request.columns { try add(column.source, as: column.name, query) }
-        for name in request.plan?.inputs ?? [] where !columns.contains(where: { $0.name == name }) {
+        var names: Set<[UInt8]> = Set(columns.map(\.name))
+        for column in request.columns where names.insert(column.name).inserted {
+            meter.charge(16 + column.source.count + column.name.count)
+            try add(column.source, as: column.name, query)
+        }
+        for name in request.plan?.inputs ?? [] where names.insert(name).inserted {
             if index.definition.number(of: name) != nil || name.string == "__key" {
                 try add(name, as: name, query)
             } else if !request.returnsDocument {
@@ -45,7 +49,6 @@ final class RowLoader {
     }
 
     private func add(_ text: [UInt8], as name: [UInt8], _ query: Query) throws {
-        guard !columns.contains(where: { $0.name == name }) else { return }
         let field: Field? = index.definition.number(of: text).map { index.definition.fields[$0] }
         if let vector = query.vector(named: text) {
             columns.append((name, .distance(vector)))
@@ -94,9 +97,7 @@ final class RowLoader {
     private func slice(_ body: () throws -> Row?) rethrows -> Row? {
         var steps: Int = max(64, meter.stepsLeft / 2)
         let before: Int = pathMeter.total
-        defer { meter.charge(2 * (pathMeter.total - before)) }
-        // A slice must not exceed the limit on work without a pause, whatever its length.
-        steps = min(steps, SearchLimits.unslicedSteps / 8)
+        defer { meter.charge(sliced: 2 * (pathMeter.total - before)) }
         return try pathMeter.slice(&steps, body)
     }
 
@@ -110,14 +111,17 @@ final class RowLoader {
             pathMeter.charge(4 + value.byteCount / 256)
             row.fields.append((name, value))
         }
+        // These cannot pause, so they all belong to the step that begins the document.
+        let distances: [Double?] = columns.map {
+            guard case .distance(let vector) = $0.source else { return nil }
+            return vector.distance(to: index.records[Int(hit.id)], meter)
+        }
         return try pathMeter.forEach(columns.indices) { [self] number in
             let (name, source): ([UInt8], Source) = columns[number]
             switch (source, content) {
             case (.key, _): try add(name, .text(hit.key))
             case (.score, _): try add(name, .number(hit.score))
-            case (.distance(let vector), _):
-                let distance: Double? = vector.distance(to: index.records[Int(hit.id)], meter)
-                try add(name, distance.map(Value.number) ?? .null)
+            case (.distance, _): try add(name, distances[number].map(Value.number) ?? .null)
             case (.field(let field, let isNumeric), .hash(let hash)):
                 guard let text = field.withSpan(hash.value).map([UInt8].init(span:)) else { break }
                 try add(

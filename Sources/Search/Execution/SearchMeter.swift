@@ -25,6 +25,9 @@ package final class SearchMeter {
     @inline(__always)
     func charge(_ steps: Int) { total &+= steps }
 
+    /// Charges for work that pauses by itself. The length of its slices differs between members, so it must not use up the current step.
+    func charge(sliced steps: Int) { (total, stepEnd) = (total &+ steps, stepEnd &+ steps) }
+
     func pass(uncharged steps: Int) { unchargedSteps += steps }
 
     /// Begins a piece of work that cannot pause.

@@ -71,7 +71,7 @@ package final class SearchRun {
                 left -= 1
             }
             guard let row = try nextRow(content) else { return false }
-            try meter.check()
+            _ = try meter.beginStep()
             guard try pipeline?.accept(row, output: &rows) == nil else { continue }
             rows.append(row)
         }

@@ -89,6 +89,9 @@ package struct Row {
         }
     }
 
+    /// The steps that finding a field may take.
+    func steps(toFind name: [UInt8]) -> Int { fields.count * (1 + name.count / 64) }
+
     /// About how much memory it owns.
     var byteCount: Int { fields.reduce(128 + hit.key.count) { $0 + 32 + $1.value.byteCount } }
 }

@@ -118,7 +118,7 @@ struct FieldReader {
         byteCount += bytes
     }
 
-    private func convert(_ texts: [[UInt8]], for field: Field) throws -> FieldValue {
+    private mutating func convert(_ texts: [[UInt8]], for field: Field) throws -> FieldValue {
         guard let first = texts.first else { return .missing }
         var words: [UInt32] = []
         switch field.kind {
@@ -141,7 +141,10 @@ struct FieldReader {
                 words.append(number: point.latitude)
                 words.append(number: point.longitude)
             }
-        case .vector(let format): words = first.isEmpty ? [] : try format.vector(fromBlob: first)
+        case .vector(let format):
+            words = first.isEmpty ? [] : try format.vector(fromBlob: first)
+            // Narrow types take more memory than their blobs.
+            try count(max(0, 4 * words.count - first.count))
         }
         return .words(words)
     }

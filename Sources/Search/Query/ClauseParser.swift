@@ -51,7 +51,7 @@ struct ClauseParser {
         let type: String = definition.fields[number].kind.name
         guard types.isEmpty || types.contains(type) else {
             throw scanner.error(
-                "expected a field of the type \(types.joined(separator: " or ")), but \(name.quoted) has the type \(type)"
+                "expected a field of the type \(types.joined(separator: " or ")), but \(name.quoted) has the type \(type); search it with \(definition.fields[number].kind.example)"
             )
         }
         return number

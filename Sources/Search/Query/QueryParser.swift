@@ -87,6 +87,7 @@ struct QueryParser {
             return condition
         }
         if scanner.take("@") { return try fieldClause() }
+        if isLegacy, scanner.has("ismissing(@") { throw scanner.error("ismissing needs DIALECT 2") }
         if !isLegacy, scanner.take("ismissing(") { return try clauses.readMissing() }
         var words: [Condition?] = [try words(scope)]
         while isLegacy {
@@ -100,12 +101,17 @@ struct QueryParser {
     }
 
     private mutating func fieldClause() throws -> Condition? {
+        guard scanner.current != "$" else {
+            throw scanner.error("a query cannot name a JSON path; give the field a name with AS")
+        }
         var names: [[UInt8]] = [try scanner.name(of: "a field")]
         while scanner.takeAdjacent("|") { names.append(try scanner.name(of: "a field")) }
         if !isLegacy, names.count == 1, let comparison = try clauses.readComparison(of: names[0]) {
             return comparison
         }
-        try scanner.expect(":")
+        guard scanner.take(":") else {
+            throw scanner.expected(isLegacy ? "':' (operators such as >= need DIALECT 2)" : "':'")
+        }
         if names.count == 1, scanner.take("{") { return try clauses.readTags(of: names[0]) }
         if names.count == 1, scanner.take("[") { return try clauses.readBrackets(of: names[0]) }
         let scope: [Int] = try names.map { try clauses.field(named: $0, "TEXT") }
@@ -115,7 +121,8 @@ struct QueryParser {
     /// Reads a word, a phrase or a pattern.
     private mutating func words(_ scope: [Int]) throws -> Condition? {
         if scanner.current == "\"" || scanner.current == "'" { return try phrase(scope) }
-        if !isLegacy, scanner.has("w'") { return try terms([try clauses.readGlob(true)], scope) }
+        if isLegacy, scanner.has("w'") { throw scanner.error("w'…' needs DIALECT 2") }
+        if scanner.has("w'") { return try terms([try clauses.readGlob(true)], scope) }
         var distance: Int = 0
         while distance < 3, scanner.takeAdjacent("%") { distance += 1 }
         let openStart: Bool = distance == 0 && scanner.takeAdjacent("*")

@@ -30,6 +30,7 @@ package struct SearchRequest {
     private(set) var stepLimit: Int = SearchLimits.steps
     private(set) var sort: (field: [UInt8], isDescending: Bool)?
     private(set) var page: Range<Int> = 0..<10
+    /// Of those with the same name, the first counts.
     private(set) var columns: [Column] = []
     /// Whether the whole document is returned, after the columns.
     private(set) var returnsDocument: Bool
@@ -66,7 +67,8 @@ package struct SearchRequest {
             } else if option.keyword == "NOCONTENT" {
                 hidesContent = true
             } else if try !takeForSearch(option.keyword, from: &arguments) {
-                throw SearchError.unsupported(option, in: name)
+                throw SearchError.unsupported(
+                    option, in: "\(name) as an option; a query must be one argument")
             }
         }
         if hidesContent { (columns, returnsDocument) = ([], false) }
@@ -183,7 +185,6 @@ package struct SearchRequest {
                         "\(option) takes at most \(SearchLimits.fields) names of \(SearchLimits.termBytes) bytes"
                 )
             }
-            guard !columns.contains(where: { $0.name == name }) else { continue }
             columns.append(Column(source: source, name: name))
         }
     }

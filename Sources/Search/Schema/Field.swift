@@ -17,6 +17,17 @@ struct Field {
             case .vector: "VECTOR"
             }
         }
+
+        /// How a query uses such a field.
+        var example: String {
+            switch self {
+            case .text: "@field:word"
+            case .tag: "@field:{tag}"
+            case .numeric: "@field:[min max]"
+            case .geo: "@field:[longitude latitude radius unit]"
+            case .vector: "=>[KNN count @field $vector]"
+            }
+        }
     }
 
     /// The field of a hash, or the path in a JSON document.

@@ -28,6 +28,7 @@ package struct IndexCatalog {
             throw SearchError(limit: "there can be at most \(SearchLimits.indexes) indexes")
         }
         try reserve(definition.words)
+        try checkOverlap(with: definition)
         definitions.append(definition)
     }
 
@@ -80,6 +81,19 @@ package struct IndexCatalog {
             } else {
                 let same: IndexDefinition? = known.definitions.first { $0.words == words }
                 definitions.append(try same ?? IndexDefinition(words))
+            }
+        }
+    }
+
+    private func checkOverlap(with new: IndexDefinition) throws {
+        let prefixes: [[UInt8]] = (definitions + [new]).flatMap(\.prefixes)
+        var nested: [[UInt8]] = []
+        for prefix in prefixes.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            while let last = nested.last, !prefix.starts(with: last) { nested.removeLast() }
+            nested.append(prefix)
+            guard nested.count <= SearchLimits.overlap else {
+                throw SearchError(
+                    limit: "at most \(SearchLimits.overlap) indexes can cover the same key")
             }
         }
     }

@@ -69,7 +69,7 @@ package final class IndexDefinition {
         // Neither changes any result.
         case "MAXTEXTFIELDS", "NOHL":
             if !options.contains(option.keyword) { options.append(option.keyword) }
-        default: throw SearchError.unsupported(option, in: "FT.CREATE")
+        default: throw SearchError.unsupported(option, in: "FT.CREATE before SCHEMA")
         }
     }
 

@@ -90,6 +90,78 @@ import Testing
         #expect(try kv.show("FT.SEARCH i * LIMIT 0 0") == "(600)")
     }
 
+    @Test func `is not built beyond the limit for a script, on any member`() throws {
+        let built = StoreBench()
+        for bench in [kv, built] {
+            try fill(2000, on: bench)
+            bench.store.limits.margin = 0
+            try bench.run("FT.CREATE i SCHEMA n NUMERIC")
+        }
+        try built.run("FT.INFO i")
+        for bench in [kv, built] {
+            try bench.run("KV.DATALIMIT 20000")
+            let reply = try bench.show("EVAL", "return redis.pcall('FT.INFO','i')", "0")
+            #expect(reply.hasPrefix("-OOM the index 'i' exceeds"))
+        }
+    }
+
+    @Test func `counts for the keys that eviction chooses`() throws {
+        try kv.run(
+            "FT.CREATE i SCHEMA " + (0..<30).map { "n AS g\($0) TAG" }.joined(separator: " "))
+        try fill(300, on: kv)
+        var random = SplitMix64(seed: 1)
+        let eviction = EvictionSample.command(
+            freeing: kv.store.datasetBytes / 10, from: kv.store, by: .allKeysLRU, using: &random)
+        _ = kv.apply(try #require(eviction?.command))
+        #expect((265...272).contains(kv.store.databases.visibleData.keys))
+    }
+
+    @Test func `shares its keys with at most 31 others`() throws {
+        for number in 0..<32 { try kv.run("FT.CREATE i\(number) PREFIX 1 a: SCHEMA n TAG") }
+        #expect(try kv.show("FT.CREATE j SCHEMA n TAG").hasPrefix("-TOOLARGE at most 32"))
+        #expect(try kv.show("FT.CREATE j PREFIX 1 a:b SCHEMA n TAG").hasPrefix("-TOOLARGE"))
+        #expect(try !kv.show("FT.CREATE j PREFIX 1 b: SCHEMA n TAG").hasPrefix("-"))
+    }
+
+    @Test func `charges a script once for a key, and lets it catch a query that is too deep`()
+        throws
+    {
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        _ = try kv.show("HSET", "d", "b", String(repeating: "x", count: 1 << 20))
+        let script = """
+            for i=1,100 do redis.call('HINCRBY','d','n',1) end
+            redis.pcall('FT.SEARCH','i',string.rep('(',70)..'a')
+            return redis.call('FT.SEARCH','i','@n:[100 100]','LIMIT',0,0)
+            """
+        #expect(try kv.show("EVAL", script, "0") == "(1)")
+    }
+
+    /// The filter nearly uses up the limit on work without a pause, and the last slice of loading the row must not count towards it.
+    @Test func `refuses the same rows as too much work, however its slices fall`() throws {
+        try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try kv.run("HSET d n 1 " + (0..<330).map { "f\($0) v" }.joined(separator: " "))
+        _ = try kv.show("HSET", "d", "b", String(repeating: "x", count: 65536))
+        func fits(_ length: Int, steps: Int) throws -> Bool {
+            let filter = String(repeating: "strlen(@b)+", count: 965) + "strlen($p)<0"
+            let words =
+                "FT.AGGREGATE i * LOAD 1 b LOAD * DIALECT 2 FILTER \(filter) PARAMS 2 p".words
+                + [[UInt8](repeating: 0x79, count: 8 * length)]
+            let context = ApplyContext(
+                index: LogIndex(9), term: Term(1), now: kv.store.clusterTime, version: kv.version,
+                steps: steps)
+            var reply = kv.store.begin(try KVCommand(words), context)
+            while reply == nil { reply = kv.store.proceed(steps) }
+            return reply.map(StoreBench.show)?.hasPrefix("-TOOLARGE") == false
+        }
+        var (low, high) = (131_072, 147_456)
+        try #require(try fits(low, steps: 1) && !fits(high, steps: 1))
+        while high - low > 1024 {
+            let middle = (low + high) / 2
+            if try fits(middle, steps: 1) { low = middle } else { high = middle }
+        }
+        #expect(try fits(low, steps: 100_000) && !fits(high, steps: 100_000))
+    }
+
     @Test func `leaves out a document whose value does not fit, and says so`() throws {
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")
         try kv.run("HSET d n many")
@@ -156,6 +228,7 @@ import Testing
 
     @Test(arguments: [
         ("~d:*", "FT.SEARCH i * LIMIT 0 0", "(0)"), ("~d:1*", "FT.SEARCH i *", "-NOPERM"),
+        ("~* -@all +ft.search|i", "FT.SEARCH i * LIMIT 0 0", "(0)"),
         ("%W~*", "FT.AGGREGATE i *", "-NOPERM"), ("~e:*", "FT.INFO i", "-NOPERM"),
         ("%R~d:*", "FT.DROPINDEX i DD", "-NOPERM"), ("~d:*", "FT.CREATE j SCHEMA n TAG", "-NOPERM"),
         ("~e:*", "EVAL return(redis.pcall('FT.SEARCH','i','*')) 0", "-NOPERM"),

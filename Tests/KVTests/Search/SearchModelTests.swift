@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Fuzzing
 import Raft
 import SwiftRaftLua
 import Testing
@@ -127,7 +128,7 @@ private final class Members {
         case 2: return "PEXPIRE \(key) \(number(1...40))"
         case 3, 4: return "HPEXPIRE \(key) \(number(1...40)) FIELDS 1 \(field)"
         case 5: return "RENAME \(key) \(other)"
-        case 6: return "COPY \(other) \(key) REPLACE"
+        case 6 where key != other: return "COPY \(other) \(key) REPLACE"
         case 7: return pick(["SET \(key) string", "MOVE \(key) 1", "HSET \(key) n x"])
         case 8: return "EVAL redis.call('HINCRBY',KEYS[1],'n',1) 1 \(key)"
         case 9:
@@ -141,7 +142,7 @@ private final class Members {
         }
     }
 
-    @Test(arguments: 1...UInt64(ScenarioBench.Size.factor > 1 ? 60 : 3))
+    @Test(arguments: 1...UInt64(testSize(quick: 3, full: 60)))
     func `equals a full scan, and has the same reply and cost on every member`(seed: UInt64) throws
     {
         var random = SplitMix64(seed: seed)

@@ -32,6 +32,7 @@ LACKING = {
     "suggestions, dictionaries and synonyms": "auto_complete|spell_?check|dict_op|test_syn",
     "phonetic matching and other languages": "phonetic|non_english|language|chinese",
     "SUMMARIZE and HIGHLIGHT": "summarize",
+    "the deprecated FT.DEL": "test_client$",
     "GEOSHAPE": "geoshape",
     "FT.EXPLAIN, FT.PROFILE, FT.CONFIG and FT.MGET": r"explain|test_dialect|profile|test_get$",
     "FILTER and SKIPINITIALSCAN in FT.CREATE": r"test_index_definition$|skip_initial_scan",

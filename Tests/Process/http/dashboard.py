@@ -225,6 +225,27 @@ def check_member_panels(ui, leader):
             ui.holds("PING", "PONG")
 
 
+def check_search(ui, leader):
+    panel = ui.page.locator("#indexes")
+    panel.get_by_role("button", name="List indexes").click()
+    see(panel).to_contain_text("There are no indexes")
+    with leader.connect(timeout=30) as redis:
+        redis.call("FT.CREATE", MARKUP, "ON", "JSON", "SCHEMA", "$.price", "AS", "price", "NUMERIC")
+        for price in range(60):
+            redis.call("JSON.SET", f"good:{price}", "$", f'{{"price":{price}}}')
+    panel.get_by_role("button", name="List indexes").click()
+    for query, outcome in {
+        "": "Found 60 keys. The first 50 are shown.",
+        "@price:[": "Cannot search.",
+        "@price:[7 8]": "Found 2 keys.",
+    }.items():
+        panel.get_by_label("Query").fill(query)
+        panel.get_by_role("button", name="Search").click()
+        see(panel).to_contain_text(outcome)
+    panel.get_by_role("button", name="good:7").click()
+    see(ui.page.locator("#editor").get_by_label("Value")).to_have_value(re.compile('"price": ?7'))
+
+
 def check_looks(ui, pictures):
     for key in ("hash", "stream"):
         ui.page.get_by_label("Prefix").fill(key)
@@ -304,6 +325,7 @@ def body(options):
             check_largest(ui)
             say("large data: pages show each element once; the scan stops and continues")
             check_member_panels(ui, leader)
+            check_search(ui, leader)
             check_looks(ui, options.pictures)
             check_refusals(ui)
             say("operators: slow commands and clients are shown; refusals are explained")

@@ -192,6 +192,25 @@ def check_types(call, member):
     expect(key["type"] == "ReJSON-RL" and key["value"] == '{"b":2}', f"the document: {key}")
 
 
+def check_search(call, member):
+    with member.connect() as connection:
+        connection.call("FT.CREATE", "goods", "PREFIX", 1, "good:", "SCHEMA", "price", "NUMERIC")
+        for price in range(5):
+            connection.call("HSET", f"good:{price}", "price", price, "name", b"\xff")
+    expect(call(member, "GET /v1/indexes", 200)[1]["indexes"] == ["goods"], "no index is listed")
+    search = "GET /v1/search?index=goods"
+    page = "query=@price:%5B1%203%5D&sort=price&descending&offset=1&limit=1&field=price"
+    _, found = call(member, f"{search}&{page}", 200)
+    second = {"key": "good:2", "fields": [{"field": "price", "value": "2"}]}
+    expect(found == {"total": 3, "keys": [second]}, f"the second match is {found}")
+    _, found = call(member, search, 200)
+    expect([len(key["fields"]) for key in found["keys"]] == [2] * 5, f"all fields are {found}")
+    _, found = call(member, f"{search}&keys-only&consistency=stale", 200)
+    expect([key["fields"] for key in found["keys"]] == [[]] * 5, f"only the keys are {found}")
+    call(member, f"{search}&query=@price:%5B", 400)
+    call(member, "GET /v1/search?index=absent", 400)
+
+
 def check_clients(call, member):
     with member.connect() as connection:
         connection.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
@@ -256,6 +275,7 @@ def body(_):
         cluster.start()
         check_keys(checker.call, cluster.followers()[0])
         check_types(checker.call, cluster.followers()[0])
+        check_search(checker.call, cluster.followers()[0])
         check_clients(checker.call, cluster.leader())
         check_cluster(checker.call, cluster)
     check_groups(checker.call)

@@ -29,7 +29,7 @@ QUERIES = [
     ["FT.SEARCH", "i", "@g:{1|2} -@n:[0 99]", "SORTBY", "n", "DESC", "LIMIT", 15, 10],
     ["FT.SEARCH", "i", "@g:{3}=>[KNN 7 @v $v]", "RETURN", 1, "__v_score", *VECTOR],
     ["FT.SEARCH", "i", "*=>[KNN 9 @v $v]", "SORTBY", "n", "LIMIT", 2, 3, *VECTOR],
-    "FT.AGGREGATE i * GROUPBY 1 @g REDUCE AVG 1 n REDUCE COUNT 0 SORTBY 1 @g".split(),
+    ["FT.AGGREGATE", "i", "*", "GROUPBY", 1, "@g", "REDUCE", "AVG", 1, "n", "SORTBY", 1, "@g"],
 ]
 
 

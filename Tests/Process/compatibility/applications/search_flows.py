@@ -70,7 +70,7 @@ def om():
         age: int = Field(index=True, sortable=True)
         bio: str = Field(index=True, full_text_search=True)
 
-    class Address(EmbeddedJsonModel):
+    class Address(EmbeddedJsonModel, index=True):
         city: str = Field(index=True)
 
     class Shop(JsonModel, index=True):
