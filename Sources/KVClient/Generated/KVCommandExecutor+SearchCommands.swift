@@ -23,7 +23,6 @@ extension KVCommandExecutor {
     ///
     /// Pass users' text and vectors as parameters, which the query names as `$name`. Without `fields`, whole documents are returned.
     /// - Throws: ``ClientError``.
-    @discardableResult
     public func search(
         _ index: String, query: String, parameters: [String: [UInt8]] = [:], fields: [String] = [],
         sortBy: String? = nil, descending: Bool = false, offset: Int = 0, count: Int = 10
