@@ -59,6 +59,7 @@ import Testing
 
     @Test func `hides keys that are due but not purged yet`() throws {
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")
+        try kv.run("FT.INFO i")
         try fill(KVStore.purgeBound + 200, on: kv, ttl: 50)
         try kv.run("HSET stays n 1")
         kv.pass(50)
@@ -112,7 +113,9 @@ import Testing
         var random = SplitMix64(seed: 1)
         let eviction = EvictionSample.command(
             freeing: kv.store.datasetBytes / 10, from: kv.store, by: .allKeysLRU, using: &random)
+        let before = kv.store.datasetBytes
         _ = kv.apply(try #require(eviction?.command))
+        #expect(abs(before - kv.store.datasetBytes - (eviction?.freedBytes ?? 0)) < before / 50)
         #expect((265...272).contains(kv.store.databases.visibleData.keys))
     }
 
@@ -141,10 +144,11 @@ import Testing
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")
         try kv.run("HSET d n 1 " + (0..<330).map { "f\($0) v" }.joined(separator: " "))
         _ = try kv.show("HSET", "d", "b", String(repeating: "x", count: 65536))
+        _ = try kv.show("HSET", "d", "c", String(repeating: "x", count: 2 << 20))
         func fits(_ length: Int, steps: Int) throws -> Bool {
             let filter = String(repeating: "strlen(@b)+", count: 965) + "strlen($p)<0"
             let words =
-                "FT.AGGREGATE i * LOAD 1 b LOAD * DIALECT 2 FILTER \(filter) PARAMS 2 p".words
+                "FT.AGGREGATE i * LOAD 2 c b LOAD * DIALECT 2 FILTER \(filter) PARAMS 2 p".words
                 + [[UInt8](repeating: 0x79, count: 8 * length)]
             let context = ApplyContext(
                 index: LogIndex(9), term: Term(1), now: kv.store.clusterTime, version: kv.version,
