@@ -120,16 +120,7 @@ struct SortedPairs {
 // For a sequence that is sorted by key and then by id.
 extension SortedPairs {
     func position(of key: UInt64, _ id: UInt32 = 0) -> Position {
-        let point: UInt128 = UInt128(key) << 32 | UInt128(id)
-        func isBefore(_ pair: Pair) -> Bool { UInt128(pair.key) << 32 | UInt128(pair.id) < point }
-        let chunk: Int = partition(summaries.count) { isBefore(summaries[$0].last) }
-        guard chunk < chunks.count else { return Position(chunk: chunk) }
-        // The chunk is rarely in the cache. Unlike those of a binary search, these loads do not wait for each other.
-        let pairs: [Pair] = chunks[chunk]
-        var start: Int = 0
-        for block in 0..<pairs.count / 16 { start &+= isBefore(pairs[16 &* block &+ 15]) ? 16 : 0 }
-        let rest: Int = partition(min(16, pairs.count - start)) { isBefore(pairs[start &+ $0]) }
-        return Position(chunk: chunk, offset: start + rest)
+        position { $0.key < key || $0.key == key && $0.id < id }
     }
 
     mutating func insert(_ key: UInt64, _ id: UInt32) {
