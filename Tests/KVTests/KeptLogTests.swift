@@ -16,7 +16,9 @@ import Testing
 
     @Test(arguments: StoreFeature.functions.version.rawValue...newest.rawValue)
     func `give the same replies and the same states`(number: UInt32) throws {
-        try Self.replay("version-\(number)", in: number) { try Self.record() }
+        try Self.replay("version-\(number)", in: number) {
+            try Self.record(Self.randomCommands())
+        }
     }
 
     @Test(arguments: StoreFeature.sharding.version.rawValue...newest.rawValue, ShardedLog.allCases)
@@ -31,6 +33,13 @@ import Testing
                 writer.write(Self.outcome(of: command, on: bench, in: Self.newest))
             }
             return writer.bytes
+        }
+    }
+
+    @Test(arguments: StoreFeature.search.version.rawValue...newest.rawValue)
+    func `give the same replies and states with documents and indexes`(number: UInt32) throws {
+        try Self.replay("version-\(number)-search", in: number) {
+            try Self.record(SearchLog.commands(seed: UInt64(number)))
         }
     }
 
@@ -74,20 +83,22 @@ import Testing
         return CRC32C.checksum(bytes.span.bytes)
     }
 
-    private static func record() throws -> [UInt8] {
-        let bench = StoreBench().withShortScripts()
+    private static func randomCommands() throws -> [KVCommand] {
         var fuzzer = CommandFuzzer(seed: UInt64(newest.rawValue))
+        let furnishing = try (["FLUSHALL".words] + CommandFuzzer.furnishing).map {
+            try KVCommand($0)
+        }
+        return (0..<5).flatMap { _ in furnishing + (0..<600).map { _ in fuzzer.command() } }
+    }
+
+    private static func record(_ commands: [KVCommand]) -> [UInt8] {
+        let bench = StoreBench().withShortScripts()
         var writer = ByteWriter()
-        for _ in 0..<5 {
-            let furnishing = try (["FLUSHALL".words] + CommandFuzzer.furnishing).map {
-                try KVCommand($0)
-            }
-            for command in furnishing + (0..<600).map({ _ in fuzzer.command() }) {
-                var its = ByteWriter()
-                command.write(to: &its)
-                writer.write(counted: its.bytes)
-                writer.write(outcome(of: command, on: bench, in: newest))
-            }
+        for command in commands {
+            var its = ByteWriter()
+            command.write(to: &its)
+            writer.write(counted: its.bytes)
+            writer.write(outcome(of: command, on: bench, in: newest))
         }
         return writer.bytes
     }

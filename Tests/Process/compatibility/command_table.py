@@ -88,7 +88,7 @@ def compare_tables(ours, theirs):
     names = [
         n
         for n in ours
-        if not n.startswith(("kv.", "json.")) and not {n, n.split("|")[0]} & NOT_IN_REDIS
+        if not n.startswith(("kv.", "json.", "ft.")) and not {n, n.split("|")[0]} & NOT_IN_REDIS
     ]
     wrong = [
         f"{name} {field}: {value}, but Redis has {theirs[name][field]}"

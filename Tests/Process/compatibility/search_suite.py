@@ -8,7 +8,7 @@ The tests run in RESP2 and RESP3. Each one that fails must need a feature that k
 # topic = "compatibility"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 60
+# seconds = 200
 # settings = ["io-threads", "cold"]
 
 import json
@@ -24,7 +24,8 @@ from cluster import Cluster, clean_environment, expect
 from redis_py_suite import PACKAGES, fetch_suite
 from script import run, say
 
-LEAST_PASSED = 70
+#: The fewest tests that pass, by protocol. Two expect the client's default, which `3` overrides.
+LEAST_PASSED = {"2": 70, "3": 68}
 #: Parts of the names of tests, by what they need.
 LACKING = {
     "FT.HYBRID": "hybrid",
@@ -37,6 +38,7 @@ LACKING = {
     "FT.EXPLAIN, FT.PROFILE, FT.CONFIG and FT.MGET": r"explain|test_dialect|profile|test_get$",
     "FILTER and SKIPINITIALSCAN in FT.CREATE": r"test_index_definition$|skip_initial_scan",
     "partial results after a TIMEOUT": "query_with_timeout",
+    "the client's default protocol, and pass with it": "default-resp3",
 }
 STEMS = """
 import bz2, json, re, snowballstemmer
@@ -46,19 +48,23 @@ print(json.dumps(dict(zip(words, snowballstemmer.stemmer("english").stemWords(wo
 """
 
 
-def run_suite(python, port, protocol):
+def run_tests(python, port, protocol, selection=""):
     url = f"redis://127.0.0.1:{port}/0"
     with tempfile.NamedTemporaryFile() as report:
         subprocess.run(
             [python, "-m", "pytest", "-p", "no:cacheprovider", f"--protocol={protocol}"]
             + [f"--redis-url={url}", f"--redis-mod-url={url}", f"--junit-xml={report.name}"]
-            + ["tests/test_search.py"],
+            + ["tests/test_search.py", "-k", selection],
             cwd=fetch_suite(python),
             env=clean_environment(),
             capture_output=True,
             check=False,
         )
-        cases = list(ElementTree.parse(report.name).iter("testcase"))
+        return list(ElementTree.parse(report.name).iter("testcase"))
+
+
+def run_suite(python, port, protocol):
+    cases = run_tests(python, port, protocol)
     problems = {c.get("name"): p for c in cases for p in c if p.tag in ("failure", "error")}
     skipped = sum(case.find("skipped") is not None for case in cases)
     passed = len(cases) - len(problems) - skipped
@@ -70,7 +76,7 @@ def run_suite(python, port, protocol):
     for reason, count in Counter(filter(None, reasons.values())).most_common():
         say(f"  {count:3} need {reason}")
     wrong = {name: problems[name].get("message")[:200] for name in problems if not reasons[name]}
-    expect(not wrong and passed >= LEAST_PASSED, f"RESP{protocol}: {wrong}")
+    expect(not wrong and passed >= LEAST_PASSED[protocol], f"RESP{protocol}: {wrong}")
 
 
 def compare_stems(python, connection):
@@ -97,7 +103,9 @@ def body(_):
     with Cluster(3) as cluster:
         cluster.start().wait_caught_up()
         follower = cluster.followers()[0]
-        for protocol in (2, 3):
+        cases = run_tests(python, follower.client_port, "", "default-resp3 and not spellcheck")
+        expect([len(case) for case in cases] == [0, 0], "a test of the default protocol fails")
+        for protocol in LEAST_PASSED:
             run_suite(python, follower.client_port, protocol)
         with cluster.leader().connect(60) as connection:
             compare_stems(python, connection)
