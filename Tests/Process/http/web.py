@@ -358,7 +358,11 @@ def check_page(cluster, pictures):
         check_stranger_at_address(cluster, page.context)
         check_looks(page, pictures, "healthy")
         # The one that has served the page dies.
+        earlier = len(complaints)
         times = [take_over(cluster, page, leader) for _ in range(5)]
+        # A restarted member refuses the page's status requests until it has learned the other members' addresses.
+        too_early = r"Access to fetch at '[^']*/v1/cluster' .* CORS policy|Failed to load resource: net::ERR_FAILED"
+        complaints[earlier:] = [text for text in complaints[earlier:] if not re.match(too_early, text)]
         expect(statistics.median(times) <= 1, f"the page tells of another leader after {spread(times)}")
         page.get_by_label("Value", exact=True).fill("by the page alone")
         page.get_by_role("button", name="Save").click()
