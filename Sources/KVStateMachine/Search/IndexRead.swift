@@ -130,11 +130,11 @@ final class IndexRead {
             if !due.isDone { due.proceed(&steps, in: store) }
             guard steps > 0, !store.isTiered else { return false }
         }
-        let isPatient: Bool =
-            !index.isBuilt && index.patience > 0 && !BackgroundIndexing.lacksMemory(store)
-        guard isReplicated || isPatient else { return true }
+        let mayBuild: Bool =
+            !index.isBuilt && index.buildBudget > 0 && !BackgroundIndexing.lacksMemory(store)
+        guard isReplicated || mayBuild else { return true }
         let before: Int = steps
-        defer { if isPatient { index.patience -= before - steps } }
+        defer { if mayBuild { index.buildBudget -= before - steps } }
         try checkSize(in: store)
         let isBuilt: Bool = store.search.update(building: index, &steps, in: store.databases.first)
         try checkSize(in: store)

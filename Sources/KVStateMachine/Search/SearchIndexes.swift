@@ -12,7 +12,7 @@ final class SearchIndexes: WriteObserver {
     final class Index {
         let contents: SearchIndex
         /// The steps that reads may still spend on building it, instead of failing.
-        var patience: Int = 500_000
+        var buildBudget: Int = 500_000
         fileprivate let changed: KeyQueue = KeyQueue()
         /// The keys that the first build has found, and not read yet.
         fileprivate let found: KeyQueue = KeyQueue()

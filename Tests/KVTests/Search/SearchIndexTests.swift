@@ -15,15 +15,15 @@ import Testing
             "EVAL", "for i=1,\(count) do redis.call('HSET','d:'..i,'n',i) \(expire) end", "0")
     }
 
-    private func exhaustPatience() throws {
+    private func exhaustBuildBudget() throws {
         let definition = try kv.store.search.catalog.definition(named: "i".bytes)
-        kv.store.search.index(of: definition)?.patience = 0
+        kv.store.search.index(of: definition)?.buildBudget = 0
     }
 
     @Test func `is built in slices, shows its progress, and never answers partially`() throws {
         try fill(600, on: kv)
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")
-        try exhaustPatience()
+        try exhaustBuildBudget()
         var refusals: Set<String> = []
         while kv.store.hasLeftovers {
             refusals.insert(try kv.show("FT.SEARCH i * LIMIT 0 0"))
@@ -39,7 +39,7 @@ import Testing
     @Test func `is completed for a script, whose reply is the same on all members`() throws {
         try fill(300, on: kv)
         try kv.run("FT.CREATE i SCHEMA n NUMERIC")
-        try exhaustPatience()
+        try exhaustBuildBudget()
         #expect(
             try kv.show("EVAL", "return redis.call('FT.SEARCH','i','*','LIMIT',0,0)", "0")
                 == "(300)")
