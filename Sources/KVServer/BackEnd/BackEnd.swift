@@ -25,6 +25,7 @@ package final class BackEnd {
     private let exports: Exports
     private let runner: RequestRunner
     let admission: WriteAdmission
+    let locks: LockQueue
     /// Set if the back end can serve slots of a sharded cluster.
     weak var service: GroupService?
     /// Set in the directory's back end.
@@ -55,7 +56,8 @@ package final class BackEnd {
         admission = WriteAdmission(member, memory, inFlight, dataLimit, evictor, writes)
         watchers = Watchers(member, reads)
         exports = Exports(member, reads)
-        blocked = BlockedClients(member, reads, admission, writes)
+        locks = LockQueue(member)
+        blocked = BlockedClients(member, reads, admission, writes, locks)
         tracking = KeyTracking(member, memory, clients, writes)
         operations = OperatorRequests(member, memory, reads, writes, dataLimit)
         let info = InfoReport(
@@ -63,7 +65,7 @@ package final class BackEnd {
         admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info, operations)
         runner = RequestRunner(
             member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking,
-            exports)
+            exports, locks)
     }
 
     deinit {
@@ -322,6 +324,10 @@ package final class BackEnd {
         case .audit(let line): audit?(line)
         case .monitored(let line): operations.monitors.send(line)
         case .stoppedMonitoring: operations.monitors.remove(client)
+        case .chain: locks.beginChain(of: client)
+        case .operationEnded:
+            blocked.cancel(client)
+            locks.release(client)
         }
     }
 
@@ -355,6 +361,7 @@ package final class BackEnd {
         }
         tracking.resume()
         admin.control.endPauseIfDue()
+        locks.resume()
         repeat {
             blocked.wakeClients()
             while let client = clients.nextScheduled() {
@@ -391,7 +398,7 @@ package final class BackEnd {
     var nextDeadline: MonotonicTime? {
         let next = min(
             memory.nextCheck, blocked.nextTimeout, tracking.nextCheck, admin.control.pauseEnd,
-            operations.waits.nextCheck)
+            min(operations.waits.nextCheck, locks.nextCheck))
         // Later times would overflow, and never come.
         guard next < .max / 1_000_000 else { return writes.deadline }
         let time = MonotonicTime(nanoseconds: next * 1_000_000)

@@ -20,13 +20,15 @@ final class RequestRunner {
     private let admin: AdminRequests
     private let tracking: KeyTracking
     private let exports: Exports
+    private let locks: LockQueue
 
     init(
         _ member: MemberState, _ inFlight: InFlightLimit, _ reads: ReadBatcher,
         _ writes: WriteBatcher, _ admission: WriteAdmission, _ pubSub: PubSub, _ watchers: Watchers,
         _ blocked: BlockedClients, _ admin: AdminRequests, _ tracking: KeyTracking,
-        _ exports: Exports
+        _ exports: Exports, _ locks: LockQueue
     ) {
+        self.locks = locks
         self.member = member
         self.inFlight = inFlight
         self.reads = reads
@@ -79,6 +81,9 @@ final class RequestRunner {
             ticket.redirect()
             return .done
         }
+        if request.route.isRouted, let step = unsafe locks.admit(request, details, bytes, ticket) {
+            return step
+        }
         switch request.body {
         case .read(let command, let consistency):
             return unsafe read(command, bytes, consistency, ticket)
@@ -126,11 +131,16 @@ final class RequestRunner {
         case .blocking(let command, let details, let request, let isStale):
             guard inFlight.admits(client) else { return .wait }
             blocked.begin(command, details, unsafe Array(bytes), request, isStale: isStale, ticket)
+        case .turn(let command, let request, let turn):
+            blocked.queue(command, request, turn, ticket)
         case .revisions(let database, let keys, let consistency):
             guard mayRead(client) else { return .wait }
             let byteCount = keys.reduce(0) { $0 + $1.count }
             reads.add(for: ticket, consistency, byteCount: byteCount) { store in
                 guard store.serves(ticket.route) else { return ticket.redirect() }
+                if let reason = ticket.obstacle(in: store, { CommandKeys(names: keys) }) {
+                    return ticket.turnAway(reason)
+                }
                 let revisions = keys.map { key in
                     unsafe key.withUnsafeBytes { unsafe store.revision(of: $0, in: database) }
                 }

@@ -69,6 +69,14 @@ enum Reply {
     /// The group does not serve the request's route, and has not executed it. A blocking read comes back as it has waited.
     case redirected([UInt8])
 
+    /// True if the request was redirected or has met a lock, and can be sent again.
+    @inline(__always)
+    var isTurnedAway: Bool {
+        if case .output(let output) = self { return output.isLocked }
+        if case .redirected = self { return true }
+        return false
+    }
+
     /// The output of a log command that has succeeded; nil for all other replies.
     var success: KVReply? {
         switch self {

@@ -27,6 +27,15 @@ struct Request {
         case log(LogCommand)
         /// See ``RequestDetails/other(_:)``.
         case other
+
+        @inline(__always)
+        var commandID: CommandID? {
+            switch self {
+            case .read(let id, _): id
+            case .log(let command): command.id
+            case .other: nil
+            }
+        }
     }
 }
 
@@ -115,6 +124,8 @@ enum OtherRequest {
     case session(SessionOperation)
     /// The bytes are the whole command.
     case blocking(LogCommand, LogDetails?, BlockingRequest, isStale: Bool)
+    /// The same for a command with keys in other groups too, which is not run.
+    case turn(LogCommand, BlockingRequest, TurnRequest)
     /// Replies with ``Reply/revisions(_:)``.
     case revisions(database: UInt8, keys: [[UInt8]], ReadConsistency)
     case subscribe(Topic, [[UInt8]])

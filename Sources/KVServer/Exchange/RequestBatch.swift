@@ -81,6 +81,10 @@ enum Notice {
     /// A line for the clients that run `MONITOR`, without its time.
     case monitored([UInt8])
     case stoppedMonitoring
+    /// The following requests begin a new ``RequestChain``.
+    case chain
+    /// Ends what a ``GroupOperation`` has left: its position among the blocked clients, or its hold on transactions.
+    case operationEnded
 }
 
 /// What a front end still holds for a connection after it has written to the socket. Usually that is nothing.

@@ -22,6 +22,8 @@ struct ConnectionTransaction {
     var database: UInt8?
     /// In a sharded cluster, the slot of the watched keys and of the commands so far.
     var slot: UInt16?
+    /// True if there are keys in other slots too.
+    var spansSlots: Bool = false
     /// True while a command runs whose reply belongs into the reply to `EXEC`.
     var isCapturingReply = false
 

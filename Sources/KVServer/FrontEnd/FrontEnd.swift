@@ -76,7 +76,8 @@ package final class FrontEnd {
         if let links {
             connection.info.view.isClusterClient = kind == .client || kind == .sentinel
             connection.router = ConnectionRouter(
-                connection, links, forwards: !connection.info.view.isClusterClient)
+                connection, links, forwards: !connection.info.view.isClusterClient,
+                keepsOrder: kind == .proxy)
         }
         return connection.id
     }

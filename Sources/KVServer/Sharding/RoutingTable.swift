@@ -77,6 +77,9 @@ package final class RoutingTable: Sendable {
         (self.groups, self.indexes) = (groups, indexes)
     }
 
+    /// True once the directory has ``StoreFeature/crossGroupTransactions``, which has the same version as self-healing.
+    package var supportsTransactions: Bool { supportsHealing }
+
     package subscript(group: GroupNumber) -> Group? {
         guard group < indexes.count, let index = indexes[Int(group)] else { return nil }
         return groups[index]

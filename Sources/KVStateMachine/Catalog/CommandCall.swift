@@ -5,7 +5,7 @@
 /// The arguments lie in somebody else's memory: a call, and what it gives, must not be kept.
 package struct CommandCall {
     /// What is called.
-    let command: CommandID
+    private(set) var command: CommandID
     /// The cluster time in milliseconds: that of the entry, or what a member takes it to be, which may be later.
     let now: Int64
     let arguments: ByteView
@@ -57,6 +57,13 @@ package struct CommandCall {
         self.command = command
         self.arguments = arguments
         self.now = now
+    }
+
+    /// The same call for the keyspace at another position.
+    func moved(to position: UInt8) -> CommandCall {
+        var call: CommandCall = self
+        call.command.database = position
+        return call
     }
 
     /// Whether all arguments were taken.

@@ -144,6 +144,7 @@ package import Raft
         // These arguments are commands, which the size of a log entry bounds. Release 0.2.0 could commit one that is a little
         // longer than `maximumCommandBytes`.
         if kind == .transaction || spec.number == SlotEnvelope.number { return .max }
+        if spec.number == TransactionStep.number { return KVStore.maximumCommandBytes }
         return spec.keys.contains(index) ? KVStore.maximumKeyBytes : KVStore.maximumValueBytes
     }
 }

@@ -71,6 +71,17 @@ package struct CommandSpec: Sendable {
         case transaction
         /// The gateway of the client's member answers it.
         case gateway(GatewayCommand)
+
+        /// nil for a command whose arguments the store does not parse.
+        @inline(__always)
+        var check: Check? {
+            switch self {
+            case .read(let check, _), .storeRead(let check, _), .write(let check, _),
+                .longWrite(let check, _), .storeWrite(let check, _), .longStoreWrite(let check, _):
+                check
+            case .transaction, .gateway: nil
+            }
+        }
     }
 
     /// Refuses invalid arguments before the command enters the log. Their number has been checked.
@@ -153,6 +164,7 @@ package struct CommandSpec: Sendable {
             ScriptCommands.all, FunctionCommands.all, UserCommands.all, DataLimitCommands.all,
             EvictionCommands.all, TransactionCommands.all, gateway, connections, administration,
             operations, ShardCommands.all, KeyLimitCommands.all, SearchCommands.all,
+            CrossGroupCommands.all,
         ]).flatMap(\.self)
 }
 

@@ -167,13 +167,8 @@ public struct KVCommand: Sendable {
             }
             return at
         }
-        let check: CommandSpec.Check
-        switch command.spec.action {
-        case .read(let its, _), .storeRead(let its, _), .write(let its, _), .longWrite(let its, _),
-            .storeWrite(let its, _),
-            .longStoreWrite(let its, _):
-            check = its
-        case .transaction, .gateway: preconditionFailure("'\(command.name)' holds no words")
+        guard let check = command.spec.action.check else {
+            preconditionFailure("'\(command.name)' holds no words")
         }
         let result = unsafe writer.bytes.withUnsafeBytes { bytes in
             Result { () throws(KVError) in

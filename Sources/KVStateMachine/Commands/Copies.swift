@@ -66,7 +66,9 @@ private struct CopyOptions {
             if call.take("REPLACE") {
                 replaces = true
             } else if call.take("DB"), !call.isEmpty {
-                database = try call.target()
+                let target: UInt8 = try call.target()
+                // A sharded cluster has only database 0, for which the workspace stands.
+                if database != Databases.workspace { database = target }
             } else {
                 throw .syntax
             }

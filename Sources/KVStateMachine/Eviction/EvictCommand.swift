@@ -58,6 +58,7 @@ extension EvictionCommands {
             {
                 continue
             }
+            if databases.first.isLocked(key.bytes) { continue }
             databases.change(database) { keyspace in
                 // A later command of the same entry can remove the TTL without changing the revision.
                 guard let position = keyspace.find(key),

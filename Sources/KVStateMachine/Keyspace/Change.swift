@@ -13,6 +13,11 @@ package struct Change {
         case replaced
         /// Slots have arrived from another group, and their keys follow as `set`. See ``Change/arrival``.
         case arrived
+        /// They enclose this group's changes in a transaction across groups. See ``Change/transaction``.
+        case transactionBegan, transactionEnded
+
+        /// False if the record is about more than one key.
+        package var isOfKey: Bool { self == .set || self == .deleted || self == .expired }
     }
 
     /// What a command with a `FIELDS` clause has done to the fields, apart from setting their values.
@@ -45,6 +50,20 @@ package struct Change {
 
         fileprivate init(from reader: inout ByteReader) throws(DecodingFailure) {
             rawValue = try reader.read()
+        }
+
+        /// The cause with its command's number in the log, which is the same in every release.
+        var logged: UInt16 { command.map { rawValue ^ $0.place ^ $0.spec.number } ?? rawValue }
+
+        init?(logged: UInt16) {
+            let number: UInt16 = logged & (1 << Self.effectShift - 1)
+            if logged >= Self.fieldExpiry.rawValue {
+                rawValue = logged
+            } else if let command = CommandID(logged: number) {
+                rawValue = logged ^ number ^ command.place
+            } else {
+                return nil
+            }
         }
 
         /// The command; nil if none has.
@@ -93,7 +112,7 @@ package struct Change {
         )
         guard database == nil || its == database else { return nil }
         let key = unsafe reader.withBytes(in: keyRange) { unsafe Array($0) }
-        guard kind == .replaced || kind == .arrived || key.starts(with: prefix) else { return nil }
+        guard !kind.isOfKey || key.starts(with: prefix) else { return nil }
         self.database = its
         self.key = key
         value = hasValue ? unsafe reader.withBytes(in: valueRange) { unsafe Array($0) } : nil
@@ -124,12 +143,14 @@ package struct Change {
         var reader = ByteReader(changes)
         do throws(DecodingFailure) {
             while reader.remaining > 0 {
-                let isReplaced = try reader.read(UInt8.self) == Kind.replaced.rawValue
+                let kind: Kind? = Kind(rawValue: try reader.read())
+                let isReplaced: Bool = kind == .replaced
                 let database: UInt8 = try reader.read()
                 let isString = try reader.read(UInt8.self) == 1
                 (_, _) = (try reader.read(Int64.self), try reader.read(UInt16.self))
                 let (key, _) = (try reader.readCountedRange(), try reader.readCountedRange())
                 if isString, !withStrings { continue }
+                guard isReplaced || kind?.isOfKey == true else { continue }
                 body(
                     database,
                     isReplaced ? nil : unsafe reader.withBytes(in: key) { unsafe Array($0) })
@@ -146,6 +167,11 @@ package struct Change {
             let index = try? reader.read(UInt64.self)
         else { return nil }
         return (source, LogIndex(index))
+    }
+
+    /// The transaction across groups that begins or ends here.
+    package var transaction: TransactionMarker? {
+        kind == .transactionBegan || kind == .transactionEnded ? try? key.fromWire() : nil
     }
 
     /// A change that another node has reported.

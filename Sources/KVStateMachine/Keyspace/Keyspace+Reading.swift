@@ -88,10 +88,19 @@ extension Keyspace {
         return max(index &- UInt64(revision &- entry.revision), swappedAt.rawValue)
     }
 
+    /// True while a transaction across groups holds the key.
+    @inline(__always)
+    func isLocked(_ key: ByteView) -> Bool { sharding?.transactions.locks.contains(key) ?? false }
+
     /// When the next key or field expires; now, if one is due.
     var nextDeadline: ClusterTime? {
         var next: Int64? = shards.nextExpiry?.deadline
-        if let field = shards.expiringHashes.nextDeadline { next = min(next ?? field, field) }
+        // The fields of a locked hash are purged after its transaction.
+        if let hash = shards.expiringHashes.heap.first,
+            hash.deadline > now || !isLocked(hash.entry.key)
+        {
+            next = min(next ?? hash.deadline, hash.deadline)
+        }
         return next.map { ClusterTime(milliseconds: max($0, now)) }
     }
 

@@ -59,7 +59,7 @@ package struct Keyspace: ~Copyable {
     /// Empty shards that can take the place of these.
     func makeShards() -> Shards {
         var shards: Shards = Shards(secret, in: allocator)
-        if sharding != nil { shards.startSlotIndex() }
+        if sharding != nil { shards.startSlotIndex(clock) }
         return shards
     }
 
@@ -109,7 +109,12 @@ package struct Keyspace: ~Copyable {
             guard let position = shards[due.shard].find(key) else {
                 preconditionFailure("an entry of shard \(due.shard)'s heap is not in its table")
             }
-            purge(key, at: position)
+            if isLocked(key.bytes) {
+                sharding?.transactions.locks.suspendExpiry(of: key.bytes.bytes, at: due.deadline)
+                restoreDeadline(of: key, to: nil)
+            } else {
+                purge(key, at: position)
+            }
             left -= 1
         }
     }
@@ -150,6 +155,16 @@ package struct Keyspace: ~Copyable {
                 at: position, key.hash, canExpire: deadline != nil)
             shard.setDeadline(of: entry, key.hash, to: deadline, revision: revision)
         }
+    }
+
+    /// Sets or removes the deadline of a key that no client can use, due or not. That does not count as a write.
+    /// - Parameter revision: nil to keep the key's revision.
+    mutating func restoreDeadline(of key: Key, to deadline: Int64?, revision: UInt32? = nil) {
+        guard let position = shards[key.hash].find(key) else { return }
+        let entry: Entry = shards[key.hash].changeableEntry(
+            at: position, key.hash, canExpire: deadline != nil)
+        shards[key.hash].setDeadline(
+            of: entry, key.hash, to: deadline, revision: revision ?? entry.revision)
     }
 
     // MARK: Strings
@@ -292,7 +307,7 @@ package struct Keyspace: ~Copyable {
     @discardableResult
     mutating func startSharding(_ state: ShardState) -> SlotIndex {
         sharding = state
-        return shards.startSlotIndex()
+        return shards.startSlotIndex(clock)
     }
 
     /// Adds a key whose slot has arrived. It keeps its revision.

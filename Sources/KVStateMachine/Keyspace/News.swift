@@ -85,6 +85,13 @@ package final class News {
         return UInt32(messages.count - 1)
     }
 
+    func messageCount(of index: LogIndex) -> Int { index == self.index ? messages.count : 0 }
+
+    /// Withdraws the messages of a transaction that has been refused after its commands ran.
+    func dropMessages(after count: Int, of index: LogIndex) {
+        messages.removeLast(messageCount(of: index) - count)
+    }
+
     /// Takes the messages of the entry that was applied last.
     package func takeMessages() -> [Message] {
         guard !messages.isEmpty else { return [] }

@@ -13,7 +13,7 @@ public struct KVError: Error, Hashable, Sendable {
     /// - Parameter message: A code in capitals and a sentence.
     public init(_ message: String) { text = Array(message.utf8) }
 
-    init(text: [UInt8]) { self.text = text }
+    package init(text: [UInt8]) { self.text = text }
 
     /// The line that a client gets: a code in capitals and a sentence.
     public var message: String { String(decoding: text, as: UTF8.self) }

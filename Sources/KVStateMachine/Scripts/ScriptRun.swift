@@ -96,6 +96,8 @@ struct ScriptRun: StoreWork {
     private var isReading = false
     /// The command that the script has called, while it waits for its values.
     private var waiting: KVCommand?
+    /// Set in a transaction across groups.
+    private var workspace: Workspace?
 
     // In steps of Lua, of which the machine makes about 200 in a microsecond. What commands cost has to be counted, and the
     // same on all members: else scripts could take any time.
@@ -193,6 +195,7 @@ struct ScriptRun: StoreWork {
                     answer(.error(error), store.semantics)
                 }
                 steps -= store.lookups.takeHandledSteps()
+                if workspace?.failure != nil { return .null }
                 if waiting != nil { return nil }
             case .mayCall(let words): machine.lua.answer(permission(for: words, in: store))
             case .log, .paused: continue
@@ -207,6 +210,7 @@ struct ScriptRun: StoreWork {
     }
 
     private func answer(_ reply: KVReply, _ semantics: Semantics) {
+        let reply: KVReply = workspace?.finish(with: reply) ?? reply
         let count = reply.itemCount
         machine.lua.charge(count * Self.stepsOfItem + reply.valueBytes / 4)
         let tooLarge = KVReply.error(isReading ? .replyTooLarge : .replyGone)
@@ -291,7 +295,10 @@ struct ScriptRun: StoreWork {
         if command.spec.usesIndexes, store.isSharded {
             throw KVError("ERR scripts cannot use the indexes of a sharded cluster")
         }
-        try store.sharding?.checkSlot(ofScriptCall: encoded)
+        if let sharding = store.sharding {
+            try sharding.checkSlot(ofScriptCall: encoded)
+            workspace = sharding.workspace
+        }
         return execute(encoded, isRead: command.kind == .read, on: &store)
     }
 
@@ -304,6 +311,9 @@ struct ScriptRun: StoreWork {
         let reply = command.withCall(at: store.now) { call -> KVReply in
             call.turn = turn
             call.follow(store.version)
+            guard workspace?.admit(&call, isStarting: true, in: &store) ?? true else {
+                return .null
+            }
             guard store.isReady(for: call) else {
                 waiting = command
                 return .null

@@ -59,6 +59,9 @@ package final class Definitions: Sendable {
         -> [String]
     {
         func names(in call: CommandCall) -> [String] {
+            if case .decide(let step) = TransactionStep(call) {
+                return step.part.commands.withCall(at: 0) { names(in: $0) }
+            }
             var call: CommandCall = call
             guard call.command.kind == .transaction else {
                 return call.command.name.hasPrefix("evalsha") ? [call.next().text.lowercased()] : []

@@ -23,6 +23,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
             time < 1 << 53
         else { throw .syntax }
         state.slots = new
+        state.transactions.keep(only: new, in: &store.databases.first)
         store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
         let (floor, current): (UInt64, UInt64) = (

@@ -39,6 +39,22 @@ extension KVStore {
         return sharding?.serves(route) ?? false
     }
 
+    /// The locks and decisions; nil unless the store is sharded.
+    package var transactions: TransactionTable? { sharding?.transactions }
+
+    /// Checks the keys of a read whose route the store serves.
+    /// - Returns: ``KVReply/redirect``, ``KVReply/locked``, or nil if the read may be answered.
+    @inline(__always)
+    package func obstacle(
+        to route: SlotRoute, ignoresLocks: @autoclosure () -> Bool = false,
+        _ keys: () -> CommandKeys
+    ) -> KVReply? {
+        guard route.isRouted, let sharding,
+            route.spansSlots || !sharding.transactions.locks.isEmpty
+        else { return nil }
+        return sharding.obstacle(to: keys(), route, ignoresLocks: ignoresLocks())
+    }
+
     /// True if a read names keys, or is about all of them.
     package static func usesKeys(_ command: CommandID, _ arguments: UnsafeRawBufferPointer) -> Bool
     {
@@ -64,18 +80,58 @@ extension ShardState {
     func admit(_ command: inout KVCommand, in term: Term, at now: Int64) -> KVReply? {
         self.term = term
         if let envelope = command.envelope {
-            guard serves(envelope.route) else { return .redirect }
+            guard serves(envelope.route) else {
+                return turnAway(envelope.chain, with: .redirect, at: now)
+            }
             command = KVCommand(checked: envelope.contents)
+            if envelope.route.spansSlots || !transactions.locks.isEmpty
+                || !transactions.chains.isEmpty,
+                let reply = obstacle(to: command, envelope.route, chain: envelope.chain, at: now)
+            {
+                return turnAway(envelope.chain, with: reply, at: now)
+            }
             var digest: UInt64 = 0
             if case .token = envelope.identity { digest = command.digest }
             if let reply = retries.check(envelope.identity, at: now, command: digest) {
                 return reply
             }
             running = (envelope.route, envelope.identity, digest)
+            if envelope.route.spansSlots { allowScripts(of: command) }
         } else if command.withCall(at: now, { SlotUse(of: $0) }) != .none {
             return .error(.notRouted)
         }
         return nil
+    }
+
+    @inline(never)
+    private func obstacle(to command: KVCommand, _ route: SlotRoute, chain: UInt64, at now: Int64)
+        -> KVReply?
+    {
+        if transactions.chains.contains(chain, at: now) { return .redirect }
+        guard route.spansSlots || !transactions.locks.isEmpty else { return nil }
+        return obstacle(to: CommandKeys(of: command), route, ignoresLocks: false)
+    }
+
+    @inline(never)
+    fileprivate func obstacle(to keys: CommandKeys, _ route: SlotRoute, ignoresLocks: Bool)
+        -> KVReply?
+    {
+        if route.spansSlots, !keys.slots.allSatisfy(slots.serves) { return .redirect }
+        return ignoresLocks || transactions.locks.conflict(with: keys) == nil ? nil : .locked
+    }
+
+    @inline(never)
+    private func turnAway(_ chain: UInt64, with reply: KVReply, at now: Int64) -> KVReply {
+        guard chain != 0 else { return reply }
+        transactions.chains.add(chain, at: now)
+        transactions.record(chain)
+        return reply
+    }
+
+    @inline(never)
+    private func allowScripts(of command: KVCommand) {
+        guard command.isScripting || command.isTransaction else { return }
+        scriptSlots = Set(CommandKeys(of: command).slots)
     }
 
     /// Keeps the reply of an admitted command for its retries.
@@ -84,6 +140,7 @@ extension ShardState {
         // After every command, because a restored store assumes that the version is current.
         noteDefinitions(of: store)
         guard let (route, identity, digest) = running.take() else { return }
+        if route.spansSlots { scriptSlots = nil }
         if case .none = identity { return }
         retries.keep(
             reply, of: identity, command: digest, slot: route.slot, index: store.index.rawValue,
@@ -92,6 +149,7 @@ extension ShardState {
 
     /// Refuses a command of a script that would leave the slot of the script's keys.
     func checkSlot(ofScriptCall command: KVCommand) throws(KVError) {
+        if let scriptSlots { return try check(command, within: scriptSlots) }
         switch command.withCall(at: 0, { SlotUse(of: $0) }) {
         case .none: break
         case .slot(let slot): if slot != running?.route.slot { throw .foreignKeyInScript }
@@ -101,13 +159,29 @@ extension ShardState {
         }
     }
 
+    private func check(_ command: KVCommand, within declared: Set<UInt16>) throws(KVError) {
+        guard command.id.database == 0 else { throw .onlyDatabase0 }
+        let keys: CommandKeys = CommandKeys(of: command)
+        if let error = keys.refusal { throw error }
+        guard !keys.usesAllKeys, keys.slots.allSatisfy(declared.contains) else {
+            throw .undeclaredKey
+        }
+        guard workspace != nil else { return }
+        if keys.hasPatterns { throw .patternAcrossGroups }
+        // The subscribers of a shard channel listen in its own group.
+        if case .firstArgument = command.id.spec.routing, !keys.slots.allSatisfy(slots.serves) {
+            throw .crossSlot
+        }
+    }
+
     /// Makes a restored store sharded, and indexes its keys.
     func resume(in store: inout KVStore) {
         store.databases.first.startSharding(self)
+        let clock: LogClock = store.clock
         for position in store.databases.positions where store.databases.exists(position) {
             store.databases.change(position) { keyspace in
                 keyspace.withStorage { shards in
-                    let index: SlotIndex = shards.startSlotIndex()
+                    let index: SlotIndex = shards.startSlotIndex(clock)
                     for shard in shards.indices {
                         shards[shard].table.forEach { index.insert($1.key, at: $0) }
                     }

@@ -98,6 +98,11 @@ private struct MoveSource {
         guard let move = state.slots.outgoing, move.id == id, move.stage == .copying else {
             throw .outdatedStep
         }
+        guard state.transactions.oldestTime(in: move.slots) == nil else {
+            state.transactions.drainingMove = id
+            state.transactions.record(UInt64(id))
+            throw .slotsHaveTransactions
+        }
         state.slots.outgoing?.stage = .frozen
     }
 

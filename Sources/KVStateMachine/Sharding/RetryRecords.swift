@@ -7,6 +7,8 @@ package enum RetryIdentity: Sendable {
     case none
     case session(SessionStamp)
     case token(CommandToken)
+
+    package var isSome: Bool { if case .none = self { false } else { true } }
 }
 
 /// The replies that a sharded store keeps for retries of `KV.ONCE` and `KV.IDEM`.
@@ -101,8 +103,9 @@ struct RetryRecords {
         _ reply: KVReply, of identity: RetryIdentity, command: UInt64, slot: UInt16, index: UInt64,
         at now: Int64
     ) {
+        guard identity.isSome else { return }
         var writer: ByteWriter = ByteWriter()
-        if reply.valueBytes <= 8 * Self.longestReply { reply.write(to: &writer) }
+        if Self.mayKeep(reply) { reply.write(to: &writer) }
         let isKept: Bool = 1...Self.longestReply ~= writer.bytes.count
         let record: Record = Record(slot: slot, index: index, reply: isKept ? writer.bytes : nil)
         switch identity {
@@ -114,6 +117,9 @@ struct RetryRecords {
         case .session(let stamp): add(record, stamp.sequence, to: stamp.session.rawValue)
         }
     }
+
+    /// False if a reply is certainly too long for a record.
+    static func mayKeep(_ reply: KVReply) -> Bool { reply.valueBytes <= 8 * longestReply }
 
     private static func reply(of record: Record) -> KVReply {
         var reader: ByteReader = ByteReader(record.reply ?? [])

@@ -84,6 +84,8 @@ extension ByteView {
 extension KVError {
     /// A step or a change that does not follow from the current state, usually because it is late or repeated.
     package static let outdatedStep: KVError = KVError("ERR the step no longer applies")
+    package static let slotsHaveTransactions: KVError = KVError(
+        "ERR the slots have open transactions")
     package static let otherDatabasesInUse: KVError = KVError(
         "ERR databases 1 to 15 hold keys, and a sharded cluster has only database 0: move or delete those keys first"
     )

@@ -43,6 +43,8 @@ package struct GroupSlots: Codable, Equatable, Sendable {
     package var barrier: BackupBarrier?
     /// The epoch of the latest ``GroupAdoption``; nil if there was none.
     package var adoptedAt: UInt32?
+    /// Set only in a snapshot that has a ``TransactionTable``.
+    var hasTransactions: Bool?
 
     var frozen: SlotRange? { outgoing?.stage == .frozen ? outgoing?.slots : nil }
 
@@ -91,6 +93,7 @@ final class ShardState {
     /// Only the directory has one.
     var map: ClusterMap?
     var retries: RetryRecords = RetryRecords()
+    let transactions: TransactionTable = TransactionTable()
     /// The version of the users and functions; see ``Definitions``.
     var definitionsVersion: UInt64 = 0
     /// The number of `SCRIPT FLUSH` commands in the directory.
@@ -106,6 +109,10 @@ final class ShardState {
 
     /// The client's command that is running.
     var running: (route: SlotRoute, identity: RetryIdentity, digest: UInt64)?
+    /// The slots that its scripts may use, if it has keys in several.
+    var scriptSlots: Set<UInt16>?
+    /// Set while the commands of a transaction across groups run on copies.
+    var workspace: Workspace?
     /// The term of the newest entry with a command.
     var term: Term = .zero
     var slotChanges: Int = 0
@@ -132,10 +139,14 @@ final class ShardState {
         let counts: UInt64 =
             definitionsVersion &* 0x9E37_79B9_7F4A_7C15 &+ scriptFlushes &* 0xBF58_476D_1CE4_E5B9
         return history &+ retries.digest &+ counts &+ UInt64(partialRecord.count)
+            &+ transactions.history
     }
 
     /// Writes `slots` and `map` as CBOR, each after its length in 4 bytes, and then the other properties in order.
+    /// The transactions come last, if there have been any.
     func write(to writer: inout ByteWriter) {
+        var slots: GroupSlots = slots
+        if transactions.history != 0 { slots.hasTransactions = true }
         writer.write(counted: [UInt8].encoding(slots))
         writer.write(counted: map.map { [UInt8].encoding($0) } ?? [])
         retries.write(to: &writer)
@@ -144,6 +155,7 @@ final class ShardState {
         writer.write(counted: partialRecord)
         writer.write(counted: incomingRetries)
         writer.write(history)
+        if slots.hasTransactions == true { transactions.write(to: &writer) }
     }
 
     init(restoring reader: inout ByteReader) throws(DecodingFailure) {
@@ -154,6 +166,7 @@ final class ShardState {
         partialRecord = try reader.readCounted()
         incomingRetries = try reader.readCounted()
         history = try reader.read()
+        if slots.hasTransactions.take() == true { try transactions.restore(from: &reader) }
     }
 
     /// Reads the start of what ``write(to:)`` has written.

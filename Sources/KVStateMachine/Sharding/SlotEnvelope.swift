@@ -7,9 +7,12 @@ package import Raft
 /// The header is the slot in 2 bytes, the epoch in 4, and a byte that says what follows: 0 for nothing, 1 for a
 /// `SessionStamp`, 2 for a `CommandToken`. From ``StoreFeature/selfHealing`` on, a ``DefinitionsStamp`` may follow
 /// in 2 bytes.
+/// After that, the command's chain may follow in 8: see ``BrokenChains``. The slot is a ``SlotRoute/code``.
 package struct SlotEnvelope {
     private(set) var route: SlotRoute
     let identity: RetryIdentity
+    /// 0 for none.
+    private(set) var chain: UInt64 = 0
     /// Positioned at the command.
     let contents: ByteReader
 
@@ -17,16 +20,17 @@ package struct SlotEnvelope {
 
     /// Writes everything that precedes a command of so many bytes.
     package static func writeHead(
-        _ route: SlotRoute, _ identity: RetryIdentity, commandBytes: Int,
+        _ route: SlotRoute, _ identity: RetryIdentity, chain: UInt64 = 0, commandBytes: Int,
         to writer: inout ByteWriter
     ) {
         writer.write(number)
         let start: Int = writer.bytes.count
         writer.write(UInt32(0))
-        writer.write(route.slot)
+        writer.write(route.code)
         writer.write(route.epoch)
         identity.write(to: &writer)
-        if route.definitions != .none { writer.write(route.definitions.rawValue) }
+        if route.definitions != .none || chain != 0 { writer.write(route.definitions.rawValue) }
+        if chain != 0 { writer.write(chain) }
         writer.overwrite(UInt32(writer.bytes.count - start - CommandCall.lengthBytes), at: start)
         writer.write(UInt32(commandBytes))
     }
@@ -39,6 +43,7 @@ package struct SlotEnvelope {
         if reader.position < end {
             route.definitions = DefinitionsStamp(rawValue: try reader.read())
         }
+        if reader.position < end { chain = try reader.read() }
         guard reader.position == end, try reader.read(UInt32.self) == reader.remaining else {
             throw DecodingFailure("a slot header and one command", at: end)
         }
@@ -72,10 +77,13 @@ extension RetryIdentity: WireCodable {
 
 extension KVCommand {
     /// Puts a command into a ``SlotEnvelope``.
-    package func routed(_ route: SlotRoute, as identity: RetryIdentity = .none) -> KVCommand {
+    package func routed(_ route: SlotRoute, as identity: RetryIdentity = .none, chain: UInt64 = 0)
+        -> KVCommand
+    {
         var (contents, writer): (ByteWriter, ByteWriter) = (ByteWriter(), ByteWriter())
         write(to: &contents)
-        SlotEnvelope.writeHead(route, identity, commandBytes: contents.bytes.count, to: &writer)
+        SlotEnvelope.writeHead(
+            route, identity, chain: chain, commandBytes: contents.bytes.count, to: &writer)
         writer.write(raw: contents.bytes)
         return KVCommand(checked: ByteReader(writer.bytes))
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import SwiftRaftSlots
+internal import Raft
+import SwiftRaftSlots
 
 /// Lists the keys of each hash slot of one database, in an order that is the same on all members.
 ///
@@ -10,7 +11,19 @@ final class SlotIndex {
     /// For each slot, its positions in order, in chunks that are never empty. Keys may share a position.
     private var slots: [[[UInt64]]] = Array(repeating: [], count: KeySlot.count)
 
+    /// For each of some classes of places, a revision after which no key was removed. It is not part of the state.
+    private var removals: [UInt64]
+    private let clock: LogClock
+
     private static var chunkCapacity: Int { 128 }
+
+    init(_ clock: LogClock = LogClock()) {
+        self.clock = clock
+        removals = Array(repeating: clock.index.rawValue, count: 1024)
+    }
+
+    /// A number that changes when a key at this place is created and removed again.
+    func lastRemoval(near place: KeyPlace) -> UInt64 { removals[place.removalClass] }
 
     func insert(_ key: ByteView, at place: KeyPlace) {
         Self.insert(place.position, into: &slots[Int(key.slot)])
@@ -18,6 +31,7 @@ final class SlotIndex {
 
     func remove(_ key: ByteView, at place: KeyPlace) {
         Self.remove(place.position, from: &slots[Int(key.slot)])
+        removals[place.removalClass] = clock.index.rawValue
     }
 
     func count(in slot: UInt16) -> Int { slots[Int(slot)].reduce(0) { $0 + $1.count } }
@@ -81,6 +95,8 @@ final class SlotIndex {
 
 extension KeyPlace {
     fileprivate var position: UInt64 { rawValue.byteSwapped }
+
+    fileprivate var removalClass: Int { Int(rawValue >> 54) }
 }
 
 extension ByteView {
@@ -94,8 +110,8 @@ extension Shards {
 
     /// Starts a new index, to which the caller adds the existing keys.
     @discardableResult
-    mutating func startSlotIndex() -> SlotIndex {
-        let index: SlotIndex = SlotIndex()
+    mutating func startSlotIndex(_ clock: LogClock) -> SlotIndex {
+        let index: SlotIndex = SlotIndex(clock)
         for shard in indices { self[shard].slotIndex = index }
         return index
     }

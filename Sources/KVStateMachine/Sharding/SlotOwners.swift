@@ -20,12 +20,13 @@ package typealias SlotRange = ClosedRange<UInt16>
 /// A group refuses a request from any other epoch. So once it has refused one request, it refuses all later ones that
 /// were routed by the same map, and a front end can send them again in their order.
 package struct SlotRoute: Equatable, Sendable {
-    package let slot: UInt16
+    /// The slot, plus 16,384 if the request has keys in other slots of the group too.
+    package private(set) var code: UInt16
     package var definitions: DefinitionsStamp
     package let epoch: UInt32
 
     package init(slot: UInt16, epoch: UInt32, definitions: DefinitionsStamp = .none) {
-        self.slot = slot
+        code = slot
         self.epoch = epoch
         self.definitions = definitions
     }
@@ -36,7 +37,17 @@ package struct SlotRoute: Equatable, Sendable {
     /// The slot of a request for all keys of a group. Its epoch is ``SlotOwners/digest(of:)``.
     package static var wholeGroup: UInt16 { .max - 1 }
 
-    package var isRouted: Bool { slot != .max }
+    package var isRouted: Bool { code != .max }
+
+    package var slot: UInt16 { spansSlots ? code & 0x3FFF : code }
+
+    /// True if the group has to check the slot of every key.
+    package var spansSlots: Bool { code >> 14 == 1 }
+
+    /// The same route for a request with keys in several slots.
+    package var spanning: SlotRoute {
+        SlotRoute(slot: code | 1 << 14, epoch: epoch, definitions: definitions)
+    }
 }
 
 /// The owner and epoch of every slot.

@@ -50,7 +50,7 @@ struct DataLimits {
         let command: CommandID = call.command
         let isUnmeasured: Bool =
             command.expands ? !command.isScript : call.turn > 0 && command.makesDataGrow
-        return isUnmeasured && databases.sum { $0.shards.datasetBytes } - margin > data
+        return isUnmeasured && databases.datasetBytes - margin > data
     }
 }
 

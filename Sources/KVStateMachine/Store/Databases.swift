@@ -19,11 +19,15 @@ struct Databases: ~Copyable {
     private var vacant: Box
     /// The keys of flushed databases, until they are freed. They are not part of the state.
     var flushed: [RemovedShards] = []
+    /// The size of the keys of database 0 that a ``Workspace`` has copied.
+    var duplicateBytes: Int = 0
 
     /// The position of the staged keys, which follows those of the databases. Nothing expires there.
     static var staging: UInt8 { UInt8(KVStore.databaseCount) }
     /// The number of the staged keys in snapshots and in the state hash. A sharded store has no database 1.
     static var stagingNumber: UInt8 { 1 }
+    /// The position of the copies of a ``Workspace``. It is empty between commands.
+    static var workspace: UInt8 { staging + 1 }
 
     /// How much a database may hold for the command that flushes it to free it.
     private static var bytesFreedAtOnce: Int { 256 << 10 }
@@ -72,8 +76,9 @@ struct Databases: ~Copyable {
         let isStaging: Bool = position == Self.staging
         let box: Box = Box(
             Keyspace(
-                isStaging ? Self.stagingNumber : position, beside: first, isVisible: !isStaging)
-        )
+                isStaging ? Self.stagingNumber : position, beside: first,
+                isVisible: position < Self.staging))
+        if position == Self.workspace { unsafe box.keyspace.news.isWatched = true }
         while others.count <= position { others.append(nil) }
         others[Int(position)] = box
         return box
@@ -86,6 +91,9 @@ struct Databases: ~Copyable {
         for case let other? in others { sum &+= figure(other.keyspace) }
         return sum
     }
+
+    /// What the keys count against the limit on data.
+    var datasetBytes: Int { sum { $0.shards.datasetBytes } - duplicateBytes }
 
     /// The number and the size of the keys that clients can see.
     var visibleData: KVStore.Statistics {

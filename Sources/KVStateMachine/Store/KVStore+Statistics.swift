@@ -46,7 +46,7 @@ extension KVStore {
     public var count: Int { databases.first.count }
 
     /// ``Statistics/datasetBytes`` without the other figures.
-    package var datasetBytes: Int { databases.sum { $0.shards.datasetBytes } + search.byteCount }
+    package var datasetBytes: Int { max(0, databases.datasetBytes) + search.byteCount }
 
     /// An estimate of the memory that the keys and the indexes take when all values are on disk.
     package var keyBytes: Int { databases.sum { $0.shards.keyBytes } + search.byteCount }

@@ -48,6 +48,7 @@ extension CommandID {
     private static func mayAddKeys(_ call: CommandCall, to store: borrowing KVStore) -> Bool {
         var rest: CommandCall = call
         let command: CommandID = call.command
+        if let step = TransactionStep(call) { return step.mayAddKeys(to: store) }
         guard command.kind != .transaction else {
             while !rest.isEmpty {
                 if case .command(let item) = rest.item(), mayAddKeys(item, to: store) {

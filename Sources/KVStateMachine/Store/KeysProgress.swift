@@ -46,18 +46,20 @@ struct KeysProgress {
             guard isReady else { return nil }
         }
         if position == 0 { beginRecording(call, on: &store) }
-        if watchedKey != nil { unsafe store.news.isWatched = false }
+        let news: News = store.databases.read(call.command.database) { $0.news }
+        if watchedKey != nil { unsafe news.isWatched = false }
         let reply = call.withPart(from: &position, steps: steps, store.semantics) {
             store.execute(&$0, isInTransaction: isInTransaction, steps: steps)
         }
-        if watchedKey != nil { unsafe store.news.isWatched = true }
+        if watchedKey != nil { unsafe news.isWatched = true }
         copying = store.unfinished.take()
         return copying == nil ? reply : nil
     }
 
     private mutating func beginRecording(_ call: CommandCall, on store: inout KVStore) {
         let command = call.command
-        guard unsafe store.news.isWatched, store.semantics.has(.exactChanges),
+        guard store.databases.read(command.database, { unsafe $0.news.isWatched }),
+            store.semantics.has(.exactChanges),
             command.kind == .write,
             command.spec.keys.argumentsPerElement > 0
         else { return }
@@ -65,7 +67,7 @@ struct KeysProgress {
         let key = call.key()
         // Purges the key if it has expired, which watchers are told about separately.
         _ = store.databases.change(command.database) { $0.find(key) }
-        watchedKey = store.databases.first.hook.beginCommand(call)
+        watchedKey = store.databases.read(command.database) { $0.hook.beginCommand(call) }
     }
 
     /// - Returns: What all parts so far answer together.

@@ -11,7 +11,8 @@ extension KVStore {
         let name: String = (inner ?? outer).withCall(at: 0) { $0.command.name }
         let isFromClient: Bool =
             !name.hasPrefix("kv.")
-            || ["kv.setuser", "kv.deluser", "kv.durable", "kv.slotkeys"].contains(name)
+            || ["kv.setuser", "kv.deluser", "kv.durable", "kv.slotkeys", "kv.transaction"].contains(
+                name)
         return CommandLabel(name.uppercased(), isSkippable: isFromClient)
     }
 
@@ -21,6 +22,9 @@ extension KVStore {
         let reply: KVReply = .error(.skipped)
         guard let sharding else { return reply }
         if let known = sharding.admit(&command, in: context.term, at: now) { return known }
+        if let step = command.withCall(at: now, { TransactionStep($0) }) {
+            StepApplier(sharding).skip(step, in: &self)
+        }
         sharding.finish(with: reply, in: self)
         return reply
     }

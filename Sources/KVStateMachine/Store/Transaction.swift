@@ -185,6 +185,11 @@ struct TransactionProgress {
                 left -= 1
             case .command(var its):
                 its.isInTransaction = true
+                let workspace: Workspace? = store.sharding?.workspace
+                guard
+                    workspace?.admit(&its, isStarting: work == nil && keys == nil, in: &store)
+                        ?? true
+                else { return .null }
                 left -= 1 + its.arguments.count / Self.argumentBytesPerStep
                 if readBytes > KVStore.maximumReplyBytes, its.command.kind == .read {
                     replies.append(store.semantics.worded(.error(.replyTooLarge)))
@@ -192,7 +197,7 @@ struct TransactionProgress {
                     guard let reply = execute(&its, steps, on: &store) else { return nil }
                     left -= store.lookups.takeHandledSteps()
                     left -= reply.valueBytes / CommandCall.bytesPerStep
-                    add(reply, to: its.command, store.semantics)
+                    add(workspace?.finish(with: reply) ?? reply, to: its.command, store.semantics)
                 }
             }
             position = call.position

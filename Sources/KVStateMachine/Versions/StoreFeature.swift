@@ -61,6 +61,8 @@ package enum StoreFeature: Sendable {
     case json
     /// Indexes and the `FT.*` commands.
     case search
+    /// Transactions across groups, routes for several slots, and the chains that keep a connection's order.
+    case crossGroupTransactions
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release3Commands.version }
@@ -86,7 +88,8 @@ package enum StoreFeature: Sendable {
         case .sharding: 12
         case .keyLimit: 13
         case .boundaryFixes, .boundedCompilation: 14
-        case .selfHealing, .valueRepair, .release3Commands, .json, .search: 15
+        case .selfHealing, .valueRepair, .release3Commands, .json, .search, .crossGroupTransactions:
+            15
         }
     }
 }

@@ -14,6 +14,7 @@ final class Client {
     var reads = ClientReads()
     var writes = ClientWrites()
     var reserved = ReservedMemory()
+    var chain: RequestChain = RequestChain()
     /// The bytes of lent values that the front end has not returned.
     var lentBytes = 0
     private(set) var deferred = DeferredRequests()
@@ -244,12 +245,32 @@ struct Ticket {
         if case .integer(let value) = output {
             return client.send(.integer(value), number: reply, byteCount: 0)
         }
-        if output.isRedirect { return redirect() }
+        if output.isRedirect || output.isLocked { return turnAway(output) }
         send(.output(output), byteCount: byteCount)
     }
 
     /// See ``Reply/redirected(_:)``.
-    func redirect(_ bytes: [UInt8] = []) { send(.redirected(bytes)) }
+    func redirect(_ bytes: [UInt8] = []) {
+        client.chain.isBroken = client.chain.number != 0
+        send(.redirected(bytes))
+    }
+
+    /// - Parameter reason: `KVReply.redirect` or `KVReply.locked`.
+    func turnAway(_ reason: KVReply) {
+        // A front end without chains knows nothing of locks either.
+        guard reason.isLocked, client.chain.number != 0 else { return redirect() }
+        client.chain.isBroken = true
+        send(.output(reason))
+    }
+
+    /// Why a read with this ticket must not be answered from a state; nil if it may be.
+    @inline(__always)
+    func obstacle(in store: borrowing KVStore, _ keys: () -> CommandKeys) -> KVReply? {
+        guard route.isRouted else { return nil }
+        guard !client.chain.isBroken else { return .redirect }
+        return store.obstacle(
+            to: route, ignoresLocks: client.reads.consistency != .linearizable, keys)
+    }
 
     func refuse(_ text: [UInt8]) { send(.refused(text)) }
 

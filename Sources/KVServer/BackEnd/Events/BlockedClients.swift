@@ -12,6 +12,9 @@ final class BlockedClients {
     private let member: MemberState
     private let reads: ReadBatcher
     private let admission: WriteAdmission
+    private let locks: LockQueue
+    /// The commands that another group counts as blocked, because it has their first key.
+    private var uncounted: Int = 0
     /// By client id.
     private var commands: [UInt64: BlockedCommand] = [:]
     private var queues = KeyQueues()
@@ -25,15 +28,16 @@ final class BlockedClients {
 
     init(
         _ member: MemberState, _ reads: ReadBatcher, _ admission: WriteAdmission,
-        _ writes: WriteBatcher
+        _ writes: WriteBatcher, _ locks: LockQueue
     ) {
+        self.locks = locks
         self.member = member
         self.reads = reads
         self.admission = admission
         writes.popOutcome = { [weak self] in self?.keepsWaiting($0, after: $1) ?? false }
     }
 
-    var count: Int { commands.count }
+    var count: Int { commands.count - uncounted }
 
     func contains(clientID: UInt64) -> Bool { commands[clientID] != nil }
 
@@ -74,6 +78,26 @@ final class BlockedClients {
         resume(ticket.client)
     }
 
+    /// Queues a command for those of its keys that this group has. A client that has had its turn in vain keeps its position.
+    func queue(
+        _ command: LogCommand, _ request: BlockingRequest, _ turn: TurnRequest, _ ticket: Ticket
+    ) {
+        guard ticket.client.wantsEvents else { return ticket.confirm() }
+        let earlier: BlockedCommand? = commands[ticket.client.id]
+        earlier.map(end)
+        let blocked: BlockedCommand = BlockedCommand(
+            command, nil, [], request, ticket, number: earlier?.number ?? nextNumber,
+            now: member.now)
+        nextNumber += 1
+        blocked.turn = turn
+        blocked.keys = turn.keyIndexes.compactMap { blocked.keys.dropFirst(Int($0)).first }
+        blocked.deadline = turn.milliseconds == 0 ? .max : member.now + UInt64(turn.milliseconds)
+        if turn.keyIndexes.first != 0 { uncounted += 1 }
+        commands[ticket.client.id] = blocked
+        queues.add(blocked)
+        check(blocked, .linearizable)
+    }
+
     /// Runs the client's command if it has been woken.
     func resume(_ client: Client) {
         guard !commands.isEmpty, let blocked = commands[client.id] else { return }
@@ -81,15 +105,21 @@ final class BlockedClients {
             return check(blocked, consistency)
         }
         guard blocked.stage == .woken else { return }
+        guard blocked.turn == nil else {
+            blocked.stage = .notified
+            return blocked.ticket.send(output: .ok, byteCount: 0)
+        }
         if blocked.isRead {
             blocked.stage = .running
             // The local state has an entry, so it is newer than the command.
             return check(blocked, .stale)
         }
-        let step = unsafe blocked.bytes.withUnsafeBytes {
-            unsafe admission.propose(
-                blocked.command, blocked.details, $0, blocked.ticket, isBlockingPop: true)
-        }
+        let step =
+            unsafe locks.admit(blocked)
+            ?? blocked.bytes.withUnsafeBytes {
+                unsafe admission.propose(
+                    blocked.command, blocked.details, $0, blocked.ticket, isBlockingPop: true)
+            }
         guard case .done = step else { return }
         let isRefused = client.writes.count == 0
         if isRefused { end(blocked) } else { blocked.stage = .running }
@@ -99,7 +129,10 @@ final class BlockedClients {
     func cancel(_ client: Client) {
         guard let blocked = commands[client.id] else { return }
         end(blocked)
-        if client.writes.count == 0 { blocked.ticket.confirm() }
+        let isOwed: Bool =
+            blocked.turn == nil ? client.writes.count == 0 : blocked.stage != .notified
+        if isOwed { blocked.ticket.confirm() }
+        if blocked.turn == nil { locks.release(client) }
     }
 
     /// Makes a client's command time out as soon as it is known that there is nothing for it.
@@ -166,7 +199,9 @@ final class BlockedClients {
                 // A redirection starts the timeout again. The users are checked when the command wakes.
                 var route: SlotRoute = blocked.ticket.route
                 route.definitions = .none
-                if isLeaving || !store.serves(route) { redirect(blocked) }
+                let hasMoved: Bool =
+                    store.obstacle(to: route, ignoresLocks: true) { blocked.commandKeys } != nil
+                if isLeaving || hasMoved || !store.serves(route) { redirect(blocked) }
             }
         }
     }
@@ -194,6 +229,14 @@ final class BlockedClients {
         reads.add(for: blocked.ticket, consistency) { [self] store in
             guard commands[client.id] === blocked else { return }
             guard store.serves(blocked.ticket.route) else { return redirect(blocked) }
+            if let reason = blocked.ticket.obstacle(in: store, { blocked.commandKeys }) {
+                guard reason.isLocked else { return redirect(blocked) }
+                // The lock's transaction may have added an element. A coordinator checks that at the timeout.
+                guard blocked.turn != nil else {
+                    end(blocked)
+                    return blocked.ticket.turnAway(reason)
+                }
+            }
             guard !store.hasFailed, blocked.lease?.hasFailed != true else {
                 end(blocked)
                 return blocked.ticket.refuse(store.unreadableError.text)
@@ -255,6 +298,13 @@ final class BlockedClients {
         _ client: Client, after result: Result<Applied<KVReply>, ProposalError>
     ) -> Bool {
         guard let blocked = commands[client.id] else { return false }
+        if case .success(let applied) = result, applied.output.isLocked {
+            // The client has no other request, so the command can wait here and keep its position.
+            if client.chain.number != 0 { locks.beginChain(of: client) }
+            blocked.stage = .woken
+            client.schedule()
+            return true
+        }
         if case .success(let applied) = result, !blocked.isStamped,
             applied.output == .noArray || applied.output == .null
         {
@@ -274,6 +324,7 @@ final class BlockedClients {
     private func end(_ blocked: BlockedCommand) {
         if blocked.stage == .waiting { timeouts.remove(at: timeoutIndex(of: blocked)) }
         commands[blocked.ticket.client.id] = nil
+        if let turn = blocked.turn, turn.keyIndexes.first != 0 { uncounted -= 1 }
         queues.remove(blocked)
     }
 

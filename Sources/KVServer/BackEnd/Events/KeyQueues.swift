@@ -27,6 +27,8 @@ final class BlockedCommand {
         case woken
         /// The command is being proposed or answered.
         case running
+        /// The client has been told that it is its turn, and keeps its position while it runs the command across groups.
+        case notified
     }
 
     let ticket: Ticket
@@ -49,6 +51,8 @@ final class BlockedCommand {
     var lease: ValueLease?
     /// True if `CLIENT UNBLOCK … ERROR` has ended it.
     var endsWithError = false
+    /// Set if the command has keys in other groups too, and only queues here.
+    var turn: TurnRequest?
 
     init(
         _ command: LogCommand, _ details: LogDetails?, _ bytes: [UInt8], _ request: BlockingRequest,
@@ -67,7 +71,15 @@ final class BlockedCommand {
     }
 
     /// True for `XREAD`, which takes nothing.
-    var isRead: Bool { command.id.kind == .read }
+    var isRead: Bool { command.id.kind == .read && turn == nil }
+
+    /// The keys that it uses in this group.
+    var commandKeys: CommandKeys {
+        guard turn == nil else { return CommandKeys(names: keys.map(\.key.bytes)) }
+        return unsafe bytes[LogCommand.headerBytes...].withUnsafeBytes {
+            unsafe CommandKeys(of: command.id, $0)
+        }
+    }
 
     /// True if it has a session stamp, and so can be proposed only once.
     var isStamped: Bool { details != nil }

@@ -158,7 +158,7 @@ final class Watchers {
                 position, change in
                 if change.kind == .replaced {
                     beginSync(watcher)
-                } else if let sync = watcher.sync, change.kind != .arrived {
+                } else if let sync = watcher.sync, change.kind.isOfKey {
                     // The sync will send the other keys as they are then.
                     if sync.hasPassed(change.key) { send(change.eventName, change, to: watcher) }
                 } else {
@@ -233,6 +233,7 @@ extension Change {
         case .expired: "expired"
         case .replaced: "begin"
         case .arrived: "arrived"
+        case .transactionBegan, .transactionEnded: "progress"
         }
     }
 }

@@ -139,6 +139,11 @@ final class ReadAnswerer {
             finish(ticket)
             return true
         }
+        if let reason = ticket.obstacle(in: store, { unsafe CommandKeys(of: command, arguments) }) {
+            ticket.turnAway(reason)
+            finish(ticket)
+            return true
+        }
         let output = ticket.client.outputBytes
         guard output < maximumOutputBytes else { return false }
         if lease?.hasFailed == true {

@@ -45,6 +45,9 @@ struct ReplyEstimate {
         _ command: CommandID, _ arguments: UnsafeRawBufferPointer, _ elements: Int,
         in store: borrowing KVStore
     ) {
+        guard command.spec.number != TransactionStep.number else {
+            return measuredBytes += unsafe TransactionStep(arguments)?.replyBytes(in: store) ?? 0
+        }
         let before = measuredBytes
         let keys = unsafe Self.keyPositions(of: command, in: arguments)
         unsafe EncodedArguments.forEach(in: arguments) { index, key in

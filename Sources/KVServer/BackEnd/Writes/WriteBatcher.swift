@@ -100,7 +100,9 @@ final class WriteBatcher {
         // The log adds a header, and a session stamp or a token.
         let overhead = details == nil ? 24 : 96
         if ticket.route.isRouted {
-            unsafe encode(bytes, header: header, as: details?.identity, for: ticket.route)
+            unsafe encode(
+                bytes, header: header, as: details?.identity, for: ticket.route,
+                chain: ticket.client.chain.number)
         } else if let details {
             unsafe encode(bytes, header: header, as: details.identity)
         } else {
@@ -142,13 +144,16 @@ final class WriteBatcher {
     @inline(never)
     private func encode(
         _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity?,
-        for route: SlotRoute
+        for route: SlotRoute, chain: UInt64
     ) {
-        var route: SlotRoute = route
-        if !member.view.supports(StoreFeature.selfHealing.version) { route.definitions = .none }
+        var (route, chain): (SlotRoute, UInt64) = (route, chain)
+        if !member.view.supports(StoreFeature.selfHealing.version) {
+            (route.definitions, chain) = (.none, 0)
+        }
         batch.append { writer in
             SlotEnvelope.writeHead(
-                route, identity?.retryIdentity ?? .none, commandBytes: bytes.count, to: &writer)
+                route, identity?.retryIdentity ?? .none, chain: chain, commandBytes: bytes.count,
+                to: &writer)
             unsafe Self.write(bytes, header: header, to: &writer)
         }
     }

@@ -18,6 +18,11 @@ struct GroupCallID: Hashable, Sendable {
     /// The group whose thread gets the result.
     let caller: GroupNumber
     let number: UInt64
+
+    /// For a command whose result nobody waits for. No group has this number.
+    static func unanswered(from node: MemberID) -> GroupCallID {
+        GroupCallID(node: node, caller: .max, number: 0)
+    }
 }
 
 /// A message between the parts of a sharded cluster. Messages from one thread to another arrive in order, unless the

@@ -69,6 +69,8 @@ extension Notice {
         case .stoppedWatching: writer.write(tag: 6, slot)
         case .permissionsChanged: writer.write(tag: 7, slot)
         case .tracking(let notice): writer.write(tag: 9, slot, notice)
+        case .chain: writer.write(tag: 10, slot)
+        case .operationEnded: writer.write(tag: 11, slot)
         case .wantsMemory, .loanReturned, .forwards, .denied, .audit, .monitored,
             .stoppedMonitoring,
             .subscribed:
@@ -89,6 +91,8 @@ extension Notice {
         // The user stays on its node, so all of its waiting requests are refused.
         case 7: self = .permissionsChanged(nil)
         case 9: self = .tracking(try reader.next())
+        case 10: self = .chain
+        case 11: self = .operationEnded
         case _: throw reader.invalid("notice")
         }
     }
@@ -103,7 +107,7 @@ extension Request {
         writer.write(slot)
         writer.write(reply)
         (version == .resp3).write(to: &writer)
-        writer.write(route.slot)
+        writer.write(route.code)
         writer.write(route.epoch)
         if route.definitions != .none { writer.write(route.definitions.rawValue) }
         writer.write(range: bytes)
@@ -133,6 +137,9 @@ extension Request {
             }
         case (.other, .other(.admin(.operations(.wait(let wait))))):
             writer.write(tag: 7, wait.needsOwnDisk, wait.otherMembers, wait.milliseconds)
+        case (.other, .other(.turn(let command, _, let turn))):
+            writer.write(tag: 8, turn.keyIndexes, turn.milliseconds)
+            command.write(nil, to: &writer)
         case (.other, _): preconditionFailure("a request for the local node on a link to another")
         }
     }
@@ -166,12 +173,7 @@ extension Request {
             let isStale: Bool = try reader.next()
             let (command, extra) = try LogCommand.read(
                 from: &reader, ByteReader(payload, in: range))
-            let arguments: [UInt8] = Array(payload[range].dropFirst(LogCommand.headerBytes))
-            guard command.id.spec.flags.contains(.blocking),
-                let wait = try? BlockingRequest(command.id, arguments)
-            else {
-                throw reader.invalid("blocking command")
-            }
+            let wait: BlockingRequest = try command.blockingRequest(payload[range], reader)
             details = .other(.blocking(command, extra, wait, isStale: isStale))
         case 4:
             details = .other(
@@ -188,6 +190,12 @@ extension Request {
                 needsOwnDisk: try reader.next(), otherMembers: try reader.read(),
                 milliseconds: (try reader.next() as UInt64?).map { min($0, .max / 2) })
             details = .other(.admin(.operations(.wait(wait))))
+        case 8:
+            let turn: TurnRequest = TurnRequest(
+                keyIndexes: try reader.next(), milliseconds: max(0, try reader.read(Int64.self)))
+            let (command, _) = try LogCommand.read(from: &reader, ByteReader(payload, in: range))
+            details = .other(
+                .turn(command, try command.blockingRequest(payload[range], reader), turn))
         case _: throw reader.invalid("request")
         }
         let request: Request = Request(
@@ -198,6 +206,15 @@ extension Request {
 }
 
 extension LogCommand {
+    fileprivate func blockingRequest(_ bytes: ArraySlice<UInt8>, _ reader: ByteReader)
+        throws(DecodingFailure) -> BlockingRequest
+    {
+        guard id.spec.flags.contains(.blocking),
+            let wait = try? BlockingRequest(id, Array(bytes.dropFirst(Self.headerBytes)))
+        else { throw reader.invalid("blocking command") }
+        return wait
+    }
+
     fileprivate func write(_ details: LogDetails?, to writer: inout ByteWriter) {
         (readConsistency != nil).write(to: &writer)
         if let readConsistency { writer.write(readConsistency) }

@@ -20,6 +20,7 @@ package struct GroupReport: Sendable {
     package var requests: GatewayStatistics = GatewayStatistics()
     /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.
     package var moves: MoveStatistics = MoveStatistics()
+    package var transactions: TransactionStatistics = TransactionStatistics()
     /// The keys that clients can read. ``statistics`` also counts those that a move has staged.
     package var keyCount: Int = 0
     /// The size in bytes to which `--max-memory` lets the group grow now; nil if there is no limit.

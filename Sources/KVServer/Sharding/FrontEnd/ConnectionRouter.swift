@@ -8,6 +8,8 @@ internal import Raft
 ///
 /// The commands for one slot take effect in order. All requests in flight were routed in the same way, so a group that
 /// redirects one of them redirects the later ones too. They are sent again together, before any new request.
+///
+/// A request for several groups becomes a ``GroupOperation``, which runs alone.
 final class ConnectionRouter {
     /// Where a request goes.
     enum Target: Equatable {
@@ -16,6 +18,8 @@ final class ConnectionRouter {
         /// The same, for a change of users, functions or scripts. Its reply waits until the change has spread.
         case definitions(DefinitionScope)
         case slot(UInt16)
+        /// To the groups of its keys, which are in several slots.
+        case keys
         /// To all groups, or for a cluster client to those that this node leads.
         case allGroups
         /// To the groups that the connection has written to.
@@ -40,13 +44,17 @@ final class ConnectionRouter {
     var subscriptions: ShardSubscriptions = ShardSubscriptions()
     var layout: KnownLayout
     var lastWatchRequest: UInt32 = 0
-    /// The approximate memory of the kept requests.
-    private(set) var byteCount: Int = 0
     unowned let connection: Connection
     let links: GroupLinks
-    /// The links whose back ends know the connection, and the backlog that each was last told.
-    private var attachments: [(link: GroupLink, backlog: Int)] = []
-    private var writtenGroups: [GroupNumber] = []
+    /// True if a request waits for those in flight to other groups, as it does on the proxy port.
+    private let keepsOrder: Bool
+    private var attachments: LinkAttachments
+    private var backlog: RequestBacklog = RequestBacklog()
+    private var operation: GroupOperation?
+    /// Where the latest request for one group has gone.
+    private var destination: (group: GroupNumber, isLeader: Bool) = (.directory, false)
+    private var isAdvancing: Bool = false
+    private var inFlightBytes: Int = 0
     /// By request number, from `firstNumber` on; nil once answered.
     private var inFlight: Queue<RoutedRequest?> = Queue()
     private var firstNumber: UInt32 = 0
@@ -59,19 +67,28 @@ final class ConnectionRouter {
     static var numberMask: UInt32 { .max >> 1 }
     private static var maximumBytes: Int { 1 << 20 }
     /// For how long a request is sent again.
-    private static var retryTimeout: UInt64 { 3000 }
+    static var retryTimeout: UInt64 { 3000 }
 
-    init(_ connection: Connection, _ links: GroupLinks, forwards: Bool) {
+    init(_ connection: Connection, _ links: GroupLinks, forwards: Bool, keepsOrder: Bool) {
         self.connection = connection
+        self.keepsOrder = keepsOrder
+        attachments = LinkAttachments(connection.id, clientID: connection.info.id)
         self.links = links
         self.forwards = forwards
         layout = KnownLayout(connection.context.view.ledSlots)
     }
 
-    var isIdle: Bool { inFlight.isEmpty && redirected.isEmpty }
+    var isIdle: Bool {
+        inFlight.isEmpty && redirected.isEmpty && backlog.isEmpty && operation == nil
+    }
+
+    /// The approximate memory of the kept requests and events.
+    var byteCount: Int { inFlightBytes + backlog.byteCount + (watch?.bufferedBytes ?? 0) }
 
     var acceptsRequest: Bool {
-        isIdle || redirected.isEmpty && !isOutdated && byteCount < Self.maximumBytes
+        isIdle
+            || redirected.isEmpty && !isOutdated
+                && inFlightBytes + backlog.byteCount < Self.maximumBytes
     }
 
     // MARK: Sending
@@ -82,8 +99,84 @@ final class ConnectionRouter {
             reply: request.reply, version: request.version, body: request.body, details: details,
             bytes: bytes, target: next.target, isForwarded: next.isForwarded)
         next = (.directory, false)
-        place(routed)
+        let isSimple: Bool = if case .slot = routed.target { true } else { isPlaceable(routed) }
+        guard !isSimple || !backlog.isEmpty || operation != nil || !mayFollowThoseInFlight(routed)
+        else { return place(routed) }
+        // It must not be answered before its handler has returned.
+        if backlog.isEmpty, inFlight.isEmpty { links.scheduleAdvance(of: connection.id) }
+        backlog.append(routed)
     }
+
+    /// True if a new request goes to groups that are reachable, without an operation.
+    @inline(never)
+    private func isPlaceable(_ request: RoutedRequest) -> Bool {
+        guard let table = connection.context.view.routing else { return false }
+        if request.target == .keys { request.findSlots() }
+        return !request.needsOperation(in: table)
+            && request.slots.first.flatMap { table.refusal(of: $0, isForwarded: true) } == nil
+    }
+
+    @inline(__always)
+    private func mayFollowThoseInFlight(_ request: RoutedRequest) -> Bool {
+        guard !inFlight.isEmpty else { return true }
+        guard !isOutdated, request.goesToLeader == destination.isLeader else { return false }
+        guard keepsOrder || request.target == .keys,
+            let owners = connection.context.view.routing?.map.owners
+        else { return true }
+        return request.group(by: owners).map { !keepsOrder || $0 == destination.group } ?? false
+    }
+
+    /// Sends the requests of the backlog that need wait no longer.
+    func advance() {
+        guard !isAdvancing, let table = connection.context.view.routing else { return }
+        isAdvancing = true
+        defer { isAdvancing = false }
+        while operation == nil, redirected.isEmpty, let request = backlog.first,
+            mayFollowThoseInFlight(request)
+        {
+            var count: Int = request.needsOperation(in: table) ? 1 : 0
+            if count == 0, keepsOrder, table.supportsTransactions, inFlight.isEmpty {
+                count = backlog.pipelineLength(by: table.map.owners)
+            }
+            guard count > 0 else {
+                resend(backlog.removeFirst()[0])
+                continue
+            }
+            // A transaction must not take locks and then wait for its client to read.
+            guard inFlight.isEmpty,
+                connection.replies.outputBytes < connection.context.options.maximumOutputBytes
+            else { return scheduleRetry() }
+            beginOperation(for: backlog.removeFirst(count))
+        }
+    }
+
+    // MARK: Operations
+
+    func beginOperation(for requests: [RoutedRequest]) {
+        let new: GroupOperation = GroupOperation(self, for: requests)
+        (operation, isOutdated) = (new, false)
+        CrossGroupDispatcher.start(new)
+    }
+
+    /// - Parameter unanswered: Those of its requests that now have to run one by one.
+    func endOperation(resuming unanswered: [RoutedRequest]) {
+        // Only a blocking command has requests left, whose replies are ignored.
+        firstNumber &+= UInt32(inFlight.count)
+        if !inFlight.isEmpty { attachments.breakAllChains() }
+        (operation, inFlight, inFlightBytes) = (nil, Queue(), 0)
+        for request in unanswered { request.runsAlone = true }
+        backlog.prepend(unanswered)
+        connection.scheduleFlush()
+        advance()
+    }
+
+    /// Sends a client's request for the operation.
+    func place(_ request: RoutedRequest, completion: @escaping (Reply) -> Void) {
+        request.completion = completion
+        place(request)
+    }
+
+    // MARK: Placing
 
     /// Sends a request by the current table, or answers it with an error.
     private func place(_ request: RoutedRequest) {
@@ -92,24 +185,31 @@ final class ConnectionRouter {
         switch request.target {
         case .directory, .definitions: preconditionFailure("a request for the directory was routed")
         case .replica(let group): send(request, .none, on: links.link(to: group, on: table.node))
-        case .slot(let slot):
-            let run: SlotOwners.Run = table.map.owners[slot]
-            if let error = table.refusal(of: slot, isForwarded: request.isForwarded) {
-                return fail(request, error)
-            }
-            guard let link = table[run.group].flatMap(links.link) else { return }
-            if case .other(.subscribe) = request.details {
-                subscriptions.add(slot, run.group, link)
-            }
-            send(request, SlotRoute(slot: slot, epoch: run.epoch), on: link)
+        case .slot(let slot): place(request, in: slot, table)
+        case .keys: place(request, in: request.slots.first ?? 0, table)
         case .allGroups: placeInAllGroups(request, table)
         case .writtenGroups: spread(request, over: groupsToWaitFor(table), table)
         }
     }
 
+    @inline(__always)
+    private func place(_ request: RoutedRequest, in slot: UInt16, _ table: RoutingTable) {
+        let run: SlotOwners.Run = table.map.owners[slot]
+        if let error = table.refusal(of: slot, isForwarded: request.isForwarded) {
+            return fail(request, error)
+        }
+        guard let group = table[run.group],
+            let link = request.goesToLeader ? links.leaderLink(to: group) : links.link(to: group)
+        else { return }
+        if case .other(.subscribe) = request.details { subscriptions.add(slot, run.group, link) }
+        destination = (run.group, request.goesToLeader)
+        let route: SlotRoute = SlotRoute(slot: slot, epoch: run.epoch)
+        send(request, request.slots.isEmpty ? route : route.spanning, on: link)
+    }
+
     /// The groups that `WAIT` asks: those that the connection has written to, or else any one.
     func groupsToWaitFor(_ table: RoutingTable) -> [RoutingTable.Group] {
-        let written: [RoutingTable.Group] = writtenGroups.compactMap { table[$0] }
+        let written: [RoutingTable.Group] = attachments.writtenGroups.compactMap { table[$0] }
         return written.isEmpty
             ? [table.groups.last(where: table.isServing) ?? table.groups[0]] : written
     }
@@ -138,25 +238,31 @@ final class ConnectionRouter {
         let fanOut: FanOut = FanOut(request, partCount: groups.count, table.map.owners)
         if groups.isEmpty { finish(fanOut) }
         for group in groups {
-            guard let link = links.link(to: group) else { continue }
+            // Only the replica that took a write knows its index.
+            let written: GroupLink? =
+                request.target == .writtenGroups ? attachments.lastWrittenLink(to: group) : nil
+            guard
+                let link = written
+                    ?? (request.goesToLeader ? links.leaderLink(to: group) : links.link(to: group))
+            else { continue }
             send(
                 fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: group.digest ?? 0),
                 on: link)
         }
     }
 
-    private func send(_ request: RoutedRequest, _ route: SlotRoute, on link: GroupLink) {
+    func send(_ request: RoutedRequest, _ route: SlotRoute, on link: GroupLink) {
         let number: UInt32 = (firstNumber &+ UInt32(inFlight.count)) & Self.numberMask
         var route: SlotRoute = route
         route.definitions = links.stamp
-        if request.isWrite, !writtenGroups.contains(link.group) { writtenGroups.append(link.group) }
+        attachments.prepare(link, isWrite: request.isWrite, usesChains: links.stamp != .none)
         tracking?.prepare(request, number: number, on: link)
         request.link = link
         inFlight.append(request)
-        byteCount += request.byteCount
+        inFlightBytes += request.byteCount
         let start: Int = link.outbox.payload.bytes.count
         link.outbox.payload.bytes += request.bytes
-        send(
+        transmit(
             Request(
                 reply: number, version: request.version, route: route,
                 bytes: start..<start + request.bytes.count, body: request.body), request.details,
@@ -165,37 +271,33 @@ final class ConnectionRouter {
 
     /// Tells a group what the request that has just been sent reads.
     func track(_ tracked: TrackedRequest, isTraced: Bool) {
-        guard !inFlight.isEmpty, let request = inFlight[inFlight.count - 1],
-            request.reply == tracked.reply,
-            let link = request.link
+        let unsent: RoutedRequest? = backlog.last ?? operation?.requests.last
+        guard let request = unsent ?? (inFlight.isEmpty ? nil : inFlight[inFlight.count - 1]),
+            request.reply == tracked.reply
         else { return }
         request.tracked = tracked
         if isTraced {
             request.tracked?.fingerprint = Fingerprint(
                 Array(request.bytes.dropFirst(LogCommand.headerBytes)))
         }
+        guard unsent == nil, let link = request.link else { return }
         tracking?.prepare(
             request, number: (firstNumber &+ UInt32(inFlight.count - 1)) & Self.numberMask, on: link
         )
     }
 
-    func notify(_ notice: Notice, on link: GroupLink) {
-        attach(link)
-        link.outbox.send(.notice(slot: connection.id.index, notice))
-    }
+    func notify(_ notice: Notice, on link: GroupLink) { attachments.notify(notice, on: link) }
 
-    private func attach(_ link: GroupLink) {
-        guard !attachments.contains(where: { $0.link === link }) else { return }
-        attachments.append((link, 0))
-        link.connections.insert(connection.id.index)
-        notify(
-            .connected(generation: connection.id.generation, clientID: connection.info.id), on: link
-        )
-    }
+    func isAttached(to link: GroupLink) -> Bool { attachments.contains(link) }
 
     func send(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
+        attachments.attach(link)
+        transmit(request, details, on: link)
+    }
+
+    @inline(__always)
+    private func transmit(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
         let id: ConnectionID = connection.id
-        attach(link)
         if let details {
             link.outbox.send(.request(slot: id.index, request, details))
         } else {
@@ -208,7 +310,8 @@ final class ConnectionRouter {
         switch notice {
         case .closing: break
         case .permissionsChanged(let user):
-            for request in redirected + (0..<inFlight.count).compactMap({ inFlight[$0] }) {
+            let unsent: [RoutedRequest] = redirected + backlog.all + (operation?.requests ?? [])
+            for request in unsent + (0..<inFlight.count).compactMap({ inFlight[$0] }) {
                 (request.fanOut?.request ?? request).recheck(as: user)
             }
         case .tracking(.stopped): tracking = nil
@@ -218,16 +321,15 @@ final class ConnectionRouter {
                 subscriptions = ShardSubscriptions()
             }
         case .disconnected:
-            for (link, _) in attachments { link.connections.remove(connection.id.index) }
+            operation?.onDisconnect?()
+            operation?.discard()
         case .connected, .forwards, .backlog, .wantsMemory, .loanReturned, .subscribed,
             .unsubscribed,
             .tracking,
-            .denied, .audit, .monitored, .stoppedMonitoring:
+            .denied, .audit, .monitored, .stoppedMonitoring, .chain, .operationEnded:
             return
         }
-        for (link, _) in attachments {
-            link.outbox.send(.notice(slot: connection.id.index, notice))
-        }
+        attachments.notifyAll(notice)
     }
 
     /// Tells each group how much output waits, so that it holds further replies back.
@@ -235,16 +337,10 @@ final class ConnectionRouter {
         let unsent: Int = connection.replies.output.ownCount
         // Replies that wait for an earlier one count too, except in the group that owes that one.
         var early: Int = connection.replies.earlyBytes
-        if early < Self.maximumBytes || !redirected.isEmpty { early = 0 }
-        for (index, (link, known)) in attachments.enumerated() {
+        if early < Self.maximumBytes || !redirected.isEmpty || operation != nil { early = 0 }
+        attachments.reportBacklog { link in
             let isAwaited: Bool = early > 0 && inFlight.first??.link === link
-            let count: Int = unsent + (isAwaited ? 0 : early) + (watch?.heldBytes(from: link) ?? 0)
-            guard count != known else { continue }
-            attachments[index].backlog = count
-            link.outbox.send(
-                .notice(
-                    slot: connection.id.index,
-                    .backlog(Backlog(unsentBytes: count, replyBytes: count))))
+            return unsent + (isAwaited ? 0 : early) + (watch?.heldBytes(from: link) ?? 0)
         }
     }
 
@@ -255,23 +351,48 @@ final class ConnectionRouter {
         let index: Int = Int((number &- firstNumber) & Self.numberMask)
         guard index < inFlight.count, let request = inFlight[index] else { return }
         inFlight[index] = nil
-        byteCount -= request.byteCount
+        inFlightBytes -= request.byteCount
         while case .some(nil) = inFlight.first {
             inFlight.removeFirst(1)
             firstNumber &+= 1
         }
-        if let fanOut = request.fanOut {
-            if unsafe fanOut.add(reply, payload, from: request.link?.group ?? .directory) {
-                finish(fanOut)
-            }
-        } else if case .redirected(let bytes) = reply {
-            if !bytes.isEmpty { request.continueWaiting(as: bytes) }
-            redirect(request)
+        if reply.isTurnedAway || request.fanOut != nil || request.completion != nil {
+            unsafe receive(reply, payload, for: request)
         } else {
             unsafe links.complete(request.reply, with: reply, payload, on: connection.id)
         }
-        guard inFlight.isEmpty, !redirected.isEmpty else { return }
-        if isOutdated { retry() } else { scheduleRetry() }
+        guard inFlight.isEmpty else { return }
+        guard !redirected.isEmpty else { return backlog.isEmpty ? () : advance() }
+        // A request that has met a lock waits at the leader, so it needs no pause.
+        if isOutdated || redirected.contains(where: \.goesToLeader) {
+            retry()
+        } else {
+            scheduleRetry()
+        }
+    }
+
+    @inline(never)
+    private func receive(
+        _ reply: Reply, _ payload: UnsafeRawBufferPointer, for request: RoutedRequest
+    ) {
+        if reply.isTurnedAway {
+            request.link.map { attachments.breakChain(on: $0) }
+            (request.fanOut?.request ?? request).goesToLeader = reply.success?.isLocked == true
+        }
+        if let fanOut = request.fanOut {
+            let part: Reply = reply.isTurnedAway ? .redirected([]) : reply
+            if unsafe fanOut.add(part, payload, from: request.link?.group ?? .directory) {
+                finish(fanOut)
+            }
+        } else if let completion = request.completion.take() {
+            guard case .short(.encoded(let range)) = reply else { return completion(reply) }
+            completion(.buffer(unsafe Array(payload[range])))
+        } else {
+            if case .redirected(let bytes) = reply, !bytes.isEmpty {
+                request.continueWaiting(as: bytes)
+            }
+            redirect(request)
+        }
     }
 
     private func finish(_ fanOut: FanOut) {
@@ -279,7 +400,7 @@ final class ConnectionRouter {
             return fanOut.isRedirected || !fanOut.request.isPermitted
                 ? redirect(fanOut.request) : place(fanOut.request)
         }
-        complete(fanOut.request.reply, with: reply)
+        answer(fanOut.request, with: reply)
     }
 
     private func redirect(_ request: RoutedRequest) {
@@ -302,22 +423,41 @@ final class ConnectionRouter {
         isRetryScheduled = false
         watch?.connect()
         tracking?.connect()
+        operation?.resume()
+        defer { advance() }
         guard inFlight.isEmpty, !redirected.isEmpty else { return }
         let last: UInt32 = connection.replies.lastNumber
         let requests: [RoutedRequest] = redirected.sorted { last &- $0.reply > last &- $1.reply }
         redirected = []
-        for request in requests {
-            if connection.isClosing, case .other(.blocking) = request.details {
-                complete(request.reply, with: .short(.encoded(0..<0)))
-            } else if !request.isPermitted {
-                fail(request, ErrorText.permissionsChanged)
-            } else if connection.context.now >= request.deadline {
-                fail(request, ErrorText.notServed(request.target))
-            } else {
-                request.sentAt = connection.context.now
-                place(request)
-            }
+        // The request of a ``GroupFence`` must not wait for its own operation.
+        if operation == nil {
+            backlog.prepend(requests)
+        } else {
+            for request in requests { resend(request) }
         }
+    }
+
+    private func resend(_ request: RoutedRequest) {
+        if connection.isClosing, request.isWaiting {
+            answer(request, with: .short(.encoded(0..<0)))
+        } else if !request.isPermitted {
+            fail(request, ErrorText.permissionsChanged)
+        } else if connection.context.now >= request.deadline {
+            fail(
+                request,
+                request.goesToLeader
+                    ? ErrorText.locked(home: nil) : ErrorText.notServed(request.target))
+        } else {
+            request.sentAt = connection.context.now
+            place(request)
+        }
+    }
+
+    private func answer(_ request: RoutedRequest, with reply: Reply) {
+        guard let completion = request.completion.take() else {
+            return complete(request.reply, with: reply)
+        }
+        completion(reply)
     }
 
     func complete(_ number: UInt32, with reply: Reply) {
@@ -327,9 +467,9 @@ final class ConnectionRouter {
 
     private func fail(_ request: RoutedRequest, _ text: String) {
         if request.flush?.hasBegun == true {
-            return complete(request.reply, with: .failed(.outcomeUnknown))
+            return answer(request, with: .failed(.outcomeUnknown))
         }
-        complete(request.reply, with: .refused(Array(text.utf8)))
+        answer(request, with: .refused(Array(text.utf8)))
     }
 
     // MARK: Changes
@@ -349,7 +489,7 @@ final class ConnectionRouter {
 
     /// - Parameter wasRefused: True if none of the link's requests was executed.
     func closed(_ link: GroupLink, wasRefused: Bool) {
-        attachments.removeAll { $0.link === link }
+        attachments.remove(link)
         if !wasRefused { messagesLost(on: link) }
         watch?.closed(link)
         tracking?.closed(link, wasRefused: wasRefused)

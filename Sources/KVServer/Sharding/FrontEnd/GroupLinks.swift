@@ -30,14 +30,20 @@ final class GroupLinks {
     private(set) var stamp: DefinitionsStamp = .none
     private let frontEnd: UInt16
     private var lastNumber: UInt64
+    /// A lower bound for the times in the ids of transactions.
+    private var transactionTime: UInt64 = 1
     private var links: [GroupLink] = []
     /// By group number: the link that was used last.
     private var recent: [GroupLink?] = []
     /// How often a replica of each group has refused a link since the table changed. So many are passed over.
     private var refusals: [GroupNumber: Int] = [:]
+    /// The groups whose leaders have refused a link since then. Only looked up.
+    private var refusingLeaders: Set<GroupNumber> = []
     /// The connections that have requests to send again, and when to look at them, in milliseconds.
     private var waiting: [ConnectionID] = []
     private(set) var nextRetry: UInt64 = .max
+    /// The connections whose backlogs can advance now.
+    private var advancing: [ConnectionID] = []
 
     /// The time after which a redirected request is sent again, if the table has not changed before.
     static var retryMilliseconds: UInt64 { 20 }
@@ -53,7 +59,7 @@ final class GroupLinks {
         lastNumber = seed
     }
 
-    var hasWork: Bool { links.contains { $0.outbox.isUrgent } }
+    var hasWork: Bool { !advancing.isEmpty || links.contains { $0.outbox.isUrgent } }
 
     /// The link for a group's requests; nil if no replica is reachable.
     @inline(__always)
@@ -63,6 +69,25 @@ final class GroupLinks {
             return link
         }
         return link(to: group.id, on: node)
+    }
+
+    /// The link to a group's leader, or the usual one while the leader cannot be used.
+    func leaderLink(to group: RoutingTable.Group) -> GroupLink? {
+        guard let leader = group.leader, group.replicas.contains(leader),
+            !refusingLeaders.contains(group.id)
+        else { return link(to: group) }
+        return link(to: group.id, on: leader)
+    }
+
+    func newTransactionID() -> TransactionID {
+        lastNumber &+= 1
+        return TransactionID(
+            time: max(transactionTime, UInt64(clamping: context.clusterTime)), nonce: lastNumber)
+    }
+
+    /// Follows a group that has forgotten ids from a node whose clock is ahead.
+    func raiseTransactionTime(above floor: UInt64) {
+        transactionTime = max(transactionTime, min(floor, 1 << 52) + 100)
     }
 
     /// The node of the replica that gets a group's requests.
@@ -94,6 +119,9 @@ final class GroupLinks {
         nextRetry = min(nextRetry, context.now + Self.retryMilliseconds)
     }
 
+    /// Has ``ConnectionRouter/advance()`` called in this iteration or the next.
+    func scheduleAdvance(of id: ConnectionID) { advancing.append(id) }
+
     /// Answers a request of a connection.
     func complete(
         _ number: UInt32, with reply: Reply, _ payload: UnsafeRawBufferPointer, on id: ConnectionID
@@ -115,7 +143,7 @@ final class GroupLinks {
         guard exchange(&stamp, with: new) != new || old.routing?.routesLike(table) != true else {
             return
         }
-        refusals = [:]
+        (refusals, refusingLeaders) = ([:], [])
         for connection in connections.all { connection.router?.routesChanged() }
         if !waiting.isEmpty { nextRetry = 0 }
     }
@@ -123,7 +151,7 @@ final class GroupLinks {
     /// Processes what has arrived, and sends the requests again whose time has come.
     func receive() {
         let inbox: Inbox<FrontEndMessage> = switchboard.frontEnds[Int(frontEnd)]
-        guard !inbox.isEmpty || context.now >= nextRetry else { return }
+        guard !inbox.isEmpty || !advancing.isEmpty || context.now >= nextRetry else { return }
         context.meter.beginReplies(at: context.options.process.services.currentTime?())
         defer { context.meter.endRun() }
         for message in inbox.take() {
@@ -138,6 +166,7 @@ final class GroupLinks {
                 for link in links where link.node == node { close(link, wasRefused: false) }
             }
         }
+        for id in exchange(&advancing, with: []) { connections[id]?.router?.advance() }
         guard context.now >= nextRetry else { return }
         let due: [ConnectionID] = waiting
         (waiting, nextRetry) = ([], .max)
@@ -200,6 +229,9 @@ final class GroupLinks {
     private func close(_ link: GroupLink, wasRefused: Bool) {
         links.removeAll { $0 === link }
         if recent[Int(link.group)] === link { recent[Int(link.group)] = nil }
+        if wasRefused, context.view.routing?[link.group]?.leader == link.node {
+            refusingLeaders.insert(link.group)
+        }
         // If another link is in use, a change of replica would let new requests overtake those in flight on it.
         if wasRefused, let group = context.view.routing?[link.group], node(of: group) == link.node {
             refusals[link.group, default: 0] += 1

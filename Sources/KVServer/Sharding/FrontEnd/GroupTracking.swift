@@ -29,6 +29,12 @@ final class GroupTracking {
         router.notify(.tracking(.request(tracked)), on: link)
     }
 
+    /// Tracks the keys of one group in a read across groups.
+    func track(_ keys: [[UInt8]], on link: GroupLink) {
+        _ = cover(link)
+        router.notify(.tracking(.request(TrackedRequest(reply: 0, keys: keys))), on: link)
+    }
+
     /// Follows a change of the routes.
     func connect() {
         guard let table = router.connection.context.view.routing else { return }

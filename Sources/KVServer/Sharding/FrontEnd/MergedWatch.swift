@@ -46,6 +46,15 @@ final class MergedWatch {
     private var hasJustBegun: Bool = false
     /// The number of the reply to `KV.WATCH`, until every group has confirmed.
     private var reply: UInt32?
+    /// nil until `ready`.
+    private var buffer: WatchBuffer?
+    /// The time in milliseconds before which no further ``GroupFence`` starts.
+    private var nextFence: UInt64 = 0
+
+    /// Transactions may overlap without a gap. After this time, the watch has the leaders make one.
+    private static var fenceMilliseconds: UInt64 { 200 }
+    /// The age and the size of waiting events at which the watch starts again.
+    private static var bufferLimits: (milliseconds: UInt64, bytes: Int) { (10_000, 32 << 20) }
 
     /// Starts a watch, and answers the command later.
     /// - Parameter revision: The argument of `SINCE`, or nil.
@@ -62,7 +71,7 @@ final class MergedWatch {
         watch.startsNow = revision?.uppercased() == "NOW"
         if let positions = revision.flatMap({ watch.positions(in: $0, table.map) }) {
             watch.streams = positions.map { Stream($0.group, at: $0.position) }
-            watch.isReady = true
+            watch.becomeReady()
         } else {
             watch.streams = table.groups.filter { $0.id != .directory || $0.digest != nil }.map {
                 Stream($0.id, at: nil)
@@ -108,6 +117,8 @@ final class MergedWatch {
         guard found.allSatisfy({ $0.group <= map.lastGroup }) else { return nil }
         return zip(found, found.dropFirst()).allSatisfy { $0.group < $1.group } ? found : nil
     }
+
+    var bufferedBytes: Int { buffer?.byteCount ?? 0 }
 
     func heldBytes(from link: GroupLink) -> Int {
         streams.first { $0.link === link }?.byteCount ?? 0
@@ -185,7 +196,7 @@ final class MergedWatch {
 
     /// Starts again with an initial sync of all groups.
     private func restart() {
-        (isReady, startsNow, ended, syncOwners) = (false, false, [:], nil)
+        (isReady, startsNow, ended, syncOwners, buffer) = (false, false, [:], nil, nil)
         if !hasJustBegun { send(ChangeEvent(name: "begin")) }
         for stream in streams {
             stream.position = nil
@@ -230,14 +241,43 @@ final class MergedWatch {
             router.complete(number, with: .short(.ok))
             if !isReady, !startsNow { send(ChangeEvent(name: "begin")) }
         }
-        while let stream = streams.first(where: mayAdvance), let event = stream.events.popFirst() {
+        while let stream = nextStream, let event = stream.events.popFirst() {
             stream.byteCount -= event.byteCount
             take(event, from: stream)
+            for event in buffer?.takeComplete() ?? [] { send(event) }
         }
+        limitBuffer()
         guard !isReady, streams.allSatisfy({ $0.position != nil }) else { return }
-        (isReady, startsNow) = (true, false)
+        becomeReady()
         send(ChangeEvent(name: "ready", revision: revision))
         advance()
+    }
+
+    private func becomeReady() {
+        (isReady, startsNow) = (true, false)
+        buffer = WatchBuffer(
+            starts: streams.reduce(into: [:]) { $0[$1.group] = $1.position?.index.rawValue })
+    }
+
+    /// While events wait, only the streams that they wait for advance, unless one of those waits for another stream.
+    private var nextStream: Stream? {
+        guard buffer?.since != nil else { return streams.first(where: mayAdvance) }
+        let awaited: [Stream] = streams.filter {
+            !$0.events.isEmpty && buffer?.awaits($0.group) == true
+        }
+        return awaited.isEmpty
+            ? nil : awaited.first(where: mayAdvance) ?? streams.first(where: mayAdvance)
+    }
+
+    private func limitBuffer() {
+        guard let since = buffer?.since else { return }
+        let now: UInt64 = router.connection.context.now
+        guard now - since < Self.bufferLimits.milliseconds, bufferedBytes < Self.bufferLimits.bytes
+        else { return restart() }
+        router.scheduleRetry()
+        guard now >= max(since + Self.fenceMilliseconds, nextFence), router.isIdle else { return }
+        nextFence = now + Self.fenceMilliseconds
+        router.beginOperation(for: [])
     }
 
     private func mayAdvance(_ stream: Stream) -> Bool {
@@ -286,9 +326,16 @@ final class MergedWatch {
         {
             stream.position = position
         }
+        if let marker = event.change?.transaction {
+            guard event.change?.kind == .transactionBegan else {
+                return buffer?.end(in: stream.group) ?? ()
+            }
+            return buffer?.begin(marker, in: stream.group) ?? ()
+        }
         guard name != "ready", name != "progress", name != "arrived" else { return }
-        send(
-            ChangeEvent(name: event.name, revision: isReady ? revision : nil, change: event.change))
+        let merged: ChangeEvent = ChangeEvent(
+            name: event.name, revision: isReady ? revision : nil, change: event.change)
+        buffer?.add(merged, from: stream.group, at: router.connection.context.now) ?? send(merged)
     }
 
     private var revision: String {

@@ -30,6 +30,14 @@ final class RoutedRequest {
     var deadline: UInt64 = .max
     /// When it was last sent again.
     var sentAt: UInt64 = 0
+    /// True once it has met a lock. It then waits in the ``LockQueue`` of the group's leader.
+    var goesToLeader: Bool = false
+    /// True once it has failed as a part of a pipeline's transaction.
+    var runsAlone: Bool = false
+    /// Set if a ``GroupOperation`` takes the reply instead of the client.
+    var completion: ((Reply) -> Void)?
+    /// For ``ConnectionRouter/Target/keys``: the slot of each key.
+    private(set) var slots: [UInt16] = []
 
     init(
         reply: UInt32, version: ProtocolVersion, body: Request.Body, details: RequestDetails?,
@@ -45,6 +53,74 @@ final class RoutedRequest {
     }
 
     var byteCount: Int { bytes.count + 128 }
+
+    /// nil if it is no command of the store, or a read with invalid arguments.
+    var command: KVCommand? {
+        var writer: ByteWriter = ByteWriter()
+        if case .read(let id, _) = body { writer.write(id.logged) }
+        return try? (writer.bytes + bytes).fromWire()
+    }
+
+    private var keys: CommandKeys {
+        if case .other(.revisions(_, let keys, _)) = details { return CommandKeys(names: keys) }
+        if case .read(let id, _) = body {
+            return unsafe bytes.withUnsafeBytes { unsafe CommandKeys(of: id, $0) }
+        }
+        return command.map { CommandKeys(of: $0) } ?? CommandKeys(names: [])
+    }
+
+    /// Without slots, a request becomes an operation, which reports why it is refused.
+    func findSlots() {
+        let keys: CommandKeys = keys
+        if keys.refusal == nil { slots = keys.slots }
+    }
+
+    var identity: RetryIdentity {
+        if case .log(let extra) = details { return extra.identity.retryIdentity }
+        if case .other(.blocking(_, let extra?, _, _)) = details {
+            return extra.identity.retryIdentity
+        }
+        return .none
+    }
+
+    var consistency: ReadConsistency {
+        switch body {
+        case .read(_, let consistency): consistency
+        case .log(let command): command.readConsistency ?? .linearizable
+        case .other:
+            if case .other(.blocking(_, _, _, isStale: true)) = details {
+                .stale
+            } else {
+                .linearizable
+            }
+        }
+    }
+
+    /// True if it does the same inside `MULTI` as alone.
+    var mayJoinPipeline: Bool {
+        guard !runsAlone, details == nil, tracked == nil, deadline == .max, let id = body.commandID
+        else { return false }
+        return id.isOfOneKey && !id.isScripting && !id.spec.isInternal
+    }
+
+    var mayHaveLongReply: Bool {
+        if case .log(let command) = body { command.answerElements != nil } else { true }
+    }
+
+    /// True if it takes a ``GroupOperation``.
+    func needsOperation(in table: RoutingTable) -> Bool {
+        if target == .keys { return group(by: table.map.owners) == nil }
+        return target == .allGroups && isForwarded && table.supportsTransactions
+            && consistency == .linearizable
+            && table.groupsWithKeys(isForwarded: true).count > 1
+    }
+
+    /// The group that has all of its keys; nil if there are several, or it is not routed by keys.
+    func group(by owners: SlotOwners) -> GroupNumber? {
+        if case .slot(let slot) = target { return owners[slot].group }
+        let first: GroupNumber? = slots.first.map { owners[$0].group }
+        return slots.allSatisfy { owners[$0].group == first } ? first : nil
+    }
 
     /// - Parameter user: nil if the user has been deleted.
     func recheck(as user: User?) {

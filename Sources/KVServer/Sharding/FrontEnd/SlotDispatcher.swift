@@ -29,6 +29,7 @@ enum SlotDispatcher {
             guard connection.transaction.isQueuing, !connection.transaction.isAborted else {
                 return nil
             }
+            guard !connection.transaction.spansSlots else { return command.routeByKeys() }
             return connection.transaction.slot.map { command.route(to: $0) }
                 ?? command.routeToDirectory()
         case .gateway:
@@ -71,6 +72,8 @@ private struct Command {
         case .none:
             if let scope = definitionScope(arguments) { router.next.target = .definitions(scope) }
             return routeToDirectory()
+        case .refused(.crossSlot) where allowsSeveralSlots:
+            return connection.transaction.isQueuing ? joinSeveralSlots() : routeByKeys()
         case .refused(let error): return TransactionCommands.reject(id, error.text, on: connection)
         case .readsAll, .flushes:
             if connection.transaction.isQueuing {
@@ -85,7 +88,8 @@ private struct Command {
         switch own {
         case .watch where !isQueuing:
             guard case .slot(let slot) = slots(of: arguments) else {
-                return reject(KVError.crossSlot.message)
+                guard allowsSeveralSlots else { return reject(KVError.crossSlot.message) }
+                return connection.awaited != nil ? .wait : routeByKeys() ?? joinSeveralSlots()
             }
             return connection.awaited != nil ? .wait : route(to: slot) ?? join(slot)
         case .revision:
@@ -159,6 +163,19 @@ private struct Command {
         return nil
     }
 
+    func routeByKeys() -> Step? {
+        guard mayRoute else { return .wait }
+        router.next.target = .keys
+        return nil
+    }
+
+    private var allowsSeveralSlots: Bool { router.forwards && table.supportsTransactions }
+
+    private func joinSeveralSlots() -> Step? {
+        connection.transaction.spansSlots = true
+        return nil
+    }
+
     /// Commands for the directory, such as `PUBLISH` and `SCRIPT LOAD`, stay in order with those for keys.
     func routeToDirectory() -> Step? {
         guard router.isIdle else { return .wait }
@@ -188,7 +205,7 @@ private struct Command {
     /// Makes a slot that of the connection's transaction.
     private func join(_ slot: UInt16) -> Step? {
         guard connection.transaction.slot ?? slot == slot else {
-            return reject(KVError.crossSlot.message)
+            return allowsSeveralSlots ? joinSeveralSlots() : reject(KVError.crossSlot.message)
         }
         if let error = table.refusal(of: slot, isForwarded: router.forwards) {
             return reject(error)
@@ -326,7 +343,7 @@ extension ErrorText {
         "CLUSTERDOWN no replica of group \(group) is reachable: retry, and check its nodes with kvcli group list; not executed"
     }
 
-    fileprivate static func noMajority(_ group: GroupNumber) -> String {
+    static func noMajority(_ group: GroupNumber) -> String {
         "CLUSTERDOWN group \(group) has no majority: retry, and check its nodes with kvcli group list; not executed"
     }
 
@@ -334,6 +351,8 @@ extension ErrorText {
         switch target {
         case .slot(let slot):
             "TRYAGAIN slot \(slot) is moving, or its group is starting: retry; not executed"
+        case .keys:
+            "TRYAGAIN a slot of these keys is moving, or its group is starting: retry; not executed"
         case .replica(let group):
             "ERR this node has no running replica of group \(group): choose a node from KV.GROUP LIST"
         case .allGroups, .writtenGroups, .directory, .definitions:

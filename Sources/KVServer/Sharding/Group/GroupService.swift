@@ -15,6 +15,7 @@ final class GroupService {
     private let switchboard: Switchboard
     private let inbox: Inbox<GroupMessage>
     private let mover: SlotMover
+    let resolver: TransactionResolver
     private var steward: GroupSteward
     private var gate: ReplyGate
     private var presence: MemberPresence = MemberPresence()
@@ -45,6 +46,8 @@ final class GroupService {
         inbox = Inbox(wake: wake)
         calls = GroupCalls(from: group, backEnd.member, switchboard, seed: seed)
         mover = SlotMover(group, backEnd, calls)
+        resolver = TransactionResolver(backEnd, calls)
+        backEnd.locks.lastChain = seed
         steward = GroupSteward(group, backEnd, calls, switchboard)
         report = GroupReport(group: group)
         responder = GroupResponder(group, backEnd, calls, switchboard)
@@ -55,7 +58,7 @@ final class GroupService {
 
     var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
-            nextCheck, calls.nextTimeout, mover.nextCheck, gate.nextCheck,
+            nextCheck, calls.nextTimeout, min(mover.nextCheck, resolver.nextCheck), gate.nextCheck,
             backEnd.admission.definitions?.nextCheck ?? .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
@@ -77,6 +80,11 @@ final class GroupService {
         let now: UInt64 = backEnd.member.now
         if now >= calls.nextTimeout { calls.expire() }
         if now >= mover.nextCheck { mover.advance() }
+        // A backup must not have a step without the earlier step in another group that has caused it.
+        if now >= resolver.nextCheck {
+            resolver.advance(
+                mayAct: backEnd.view.isLeader && backEnd.hasCaughtUp && isListed && !gate.isClosed)
+        }
         backEnd.admission.definitions?.resume()
         guard now >= nextCheck else { return }
         nextCheck = .max
@@ -128,6 +136,7 @@ final class GroupService {
             calls.fail(to: node)
         case .table(let table):
             calls.table = table
+            backEnd.locks.owners = table.map.owners
             backEnd.dataLimit.slotOwners = table.isCurrent ? table.map.owners : nil
             let state = table.map.group(group)?.replica(on: table.node)?.state
             backEnd.blocked.isLeaving = isRetiring || state == .leaving
@@ -189,18 +198,31 @@ final class GroupService {
         }
         guard backEnd.hasCaughtUp, isListed else { return finish(nil) }
         guard let command else { return finish(.number(backEnd.member.node.inspect { $0.count })) }
-        backEnd.writes.append(own: command, completion: finish)
+        guard command.id.spec.number == TransactionStep.number else {
+            return backEnd.writes.append(own: command, completion: finish)
+        }
+        guard backEnd.view.supports(StoreFeature.crossGroupTransactions.version) else {
+            return finish(nil)
+        }
+        backEnd.writes.append(own: command) { [weak self] reply in
+            guard let self, id != .unanswered(from: id.node) else { return }
+            if gate.isClosed { gate.postpone { finish(reply) } } else { finish(reply) }
+        }
     }
 
     // MARK: Observing the replica
 
     /// Drops what refers to the previous state. The new one may not be sharded yet.
-    func stateWasReplaced() { mover.discard() }
+    func stateWasReplaced() {
+        mover.discard()
+        backEnd.locks.table = nil
+    }
 
     /// Observes a sharded store after every entry, and after a snapshot is installed.
     func applied(_ store: borrowing KVStore, isNext: Bool, _ messages: [News.Message]) {
-        if !isNext || store.shardChanges.slots != slotChanges {
+        if backEnd.locks.table == nil || store.shardChanges.slots != slotChanges {
             slotChanges = store.shardChanges.slots
+            backEnd.locks.table = store.transactions
             backEnd.blocked.haveSlotsChanged = true
             gate.observe(store.slots?.barrier)
             let release: UInt64 = store.slots?.lastRelease ?? 0
@@ -208,6 +230,7 @@ final class GroupService {
             if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }
             backEnd.watchers.lastRelease = release
         }
+        resolver.applied()
         // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
         guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
         for message in messages where !message.isSharded {
@@ -244,6 +267,7 @@ final class GroupService {
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
         report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.count : 0 }
         report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion) }
+        report.transactions = resolver.statistics
         report.datasetLimit = backEnd.dataLimit.effective
         report.writeTimes = backEnd.member.node.writeTimes
         report.readTimes = backEnd.member.node.readTimes

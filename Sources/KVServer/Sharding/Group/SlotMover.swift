@@ -30,6 +30,8 @@ final class SlotMover {
     private var reportedMove: UInt32 = 0
 
     private static var retryMilliseconds: UInt64 { 100 }
+    /// The age of a transaction from which a move lets other transactions use its slots again.
+    private static var drainMilliseconds: Int64 { 1500 }
 
     init(_ group: GroupNumber, _ backEnd: BackEnd, _ calls: GroupCalls) {
         self.group = group
@@ -74,7 +76,7 @@ final class SlotMover {
             defer { statistics.sentBytes += copy.sentBytes - sent }
             switch copy.advance(in: store, isFrozen: outgoing.stage == .frozen, at: member.now) {
             case .wait(let time): nextCheck = time
-            case .freeze: propose(.freeze(id: move.id))
+            case .freeze: freeze(outgoing, store)
             case .release: propose(.release(id: move.id))
             case .abort: propose(.abort(id: move.id))
             }
@@ -111,11 +113,26 @@ final class SlotMover {
         }
     }
 
+    /// A first attempt that meets transactions keeps new ones from the slots. The second follows when they have ended.
+    private func freeze(_ move: GroupSlots.Outgoing, _ store: borrowing KVStore) {
+        guard let table = store.transactions, let oldest = table.oldestTime(in: move.slots) else {
+            return propose(.freeze(id: move.id))
+        }
+        let isStalled: Bool = member.clusterTime - oldest > Self.drainMilliseconds
+        switch (table.drainingMove == move.id, isStalled) {
+        case (false, false): propose(.freeze(id: move.id))
+        case (false, true): nextCheck = member.now + Self.retryMilliseconds
+        case (true, false): nextCheck = member.now + 2
+        case (true, true): propose(.abort(id: move.id))
+        }
+    }
+
     private func propose(_ step: MoveStep) {
         isBusy = true
         writes.append(own: KVCommand(step)) { [weak self] reply in
-            if reply != .ok { self?.copy = nil }
-            self?.finishStep(hasSucceeded: reply == .ok)
+            let hasSucceeded: Bool = reply == .ok || reply == .error(.slotsHaveTransactions)
+            if !hasSucceeded { self?.copy = nil }
+            self?.finishStep(hasSucceeded: hasSucceeded)
         }
     }
 

@@ -11,7 +11,8 @@ enum FieldPurge {
         var budget: Int = KVStore.purgeBound
         // A hash that could not be read has no due field, but stays first in the heap.
         while budget > 0, let next = keyspace.shards.expiringHashes.heap.first,
-            next.deadline <= keyspace.now, keyspace.allocator.cache?.files.hasFailed != true
+            next.deadline <= keyspace.now, !keyspace.isLocked(next.entry.key),
+            keyspace.allocator.cache?.files.hasFailed != true
         {
             let name: [UInt8] = next.entry.key.bytes
             budget -= name.count / Semantics.bytesPerStep

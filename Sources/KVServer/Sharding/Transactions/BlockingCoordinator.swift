@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+import SwiftRaftSlots
+
+/// Runs a blocking command whose keys are in several groups.
+///
+/// It queues in each group like any blocked client, without locks. When it is its turn in one of them, it runs the command
+/// without blocking. It keeps its positions meanwhile, and waits again if another client was faster.
+final class BlockingCoordinator {
+    private let operation: GroupOperation
+    private let request: RoutedRequest
+    private let logged: LogCommand
+    private var command: KVCommand
+    /// In milliseconds; the maximum for never.
+    private let deadline: UInt64
+    /// The groups that it waits in, and the map that they were chosen by.
+    private var waitingGroups: Set<GroupNumber> = []
+    private var owners: SlotOwners?
+    /// Counts the times that it has left all queues.
+    private var generation: Int = 0
+    /// True while the command runs, or during a pause.
+    private var isBusy: Bool = false
+
+    init(_ command: KVCommand, _ logged: LogCommand, timeout: Int64, in operation: GroupOperation) {
+        (self.command, self.logged, self.operation) = (command, logged, operation)
+        request = operation.requests[0]
+        deadline = timeout == 0 ? .max : operation.now + UInt64(timeout)
+    }
+
+    func start() {
+        guard let choice = KeyChoice(command), choice.needsLastIDs,
+            let owners = operation.table?.map.owners
+        else { return wait() }
+        guard let plan = try? TransactionPlan(choice.survey(), owners) else {
+            return run(isLast: true)
+        }
+        var survey: StampedRead = StampedRead(
+            plan: plan, owners: owners, consistency: request.consistency, operation: operation)
+        (survey.toLeaders, survey.needsValidation) = (true, { _ in false })
+        survey.start { [self] result in
+            switch result {
+            case .value(let reply) where !reply.elements.contains(where: \.isError):
+                command = choice.resolvingLastIDs(by: reply.elements)
+                wait()
+            case .value, .conflict: retry(plan.parts[0].group, start)
+            case .failed(let group, _): retry(group, start)
+            }
+        }
+    }
+
+    private func wait() {
+        isBusy = false
+        let bytes: [UInt8] = command.encoded
+        guard !operation.router.connection.isClosing, let current = operation.table?.map.owners,
+            let all = try? BlockingRequest(
+                logged.id, Array(bytes.dropFirst(LogCommand.headerBytes)))
+        else { return operation.end(with: [.short(.encoded(0..<0))]) }
+        guard operation.now < deadline else { return run(isLast: true) }
+        let slots: [UInt16] = all.keys.map { KeySlot.of($0.name) }
+        if let old = exchange(&owners, with: current),
+            slots.contains(where: { old[$0].group != current[$0].group })
+        {
+            operation.releaseHolders()
+            (waitingGroups, generation) = ([], generation + 1)
+        }
+        for slot in slots where !isBusy && waitingGroups.insert(current[slot].group).inserted {
+            let group: GroupNumber = current[slot].group
+            let turn: TurnRequest = TurnRequest(
+                keyIndexes: slots.indices.filter { current[slots[$0]].group == group }.map(
+                    UInt16.init),
+                milliseconds: deadline == .max ? 0 : Int64(clamping: deadline - operation.now))
+            let link: GroupLink? = operation.link(to: group, toLeader: false)
+            let (sent, time): (Int, UInt64) = (generation, operation.now)
+            operation.noteHolder(link)
+            operation.send(
+                .other, .other(.turn(logged, all, turn)), bytes, current.route(to: slot).spanning,
+                on: link
+            ) { [self] answer in
+                guard sent == generation else { return }
+                waitingGroups.remove(group)
+                guard !isBusy else { return }
+                // After a long wait, a redirection belongs to another move.
+                if operation.now - time > ConnectionRouter.retryTimeout / 4,
+                    operation.isServing(group)
+                {
+                    operation.restartDeadline()
+                }
+                receive(answer, from: group)
+            }
+        }
+    }
+
+    private func receive(_ answer: GroupOperation.Answer, from group: GroupNumber) {
+        isBusy = true
+        switch answer {
+        case .value where operation.router.connection.isClosing: wait()
+        case .value(.ok): run(isLast: false)
+        case .value where deadline == .max: retry(group, wait)
+        // All keys have to be empty and unlocked at one time.
+        case .value: run(isLast: true)
+        case .refused(let text): operation.end(with: [.refused(text)])
+        case .locked, .unavailable, .unknown: retry(group, wait)
+        }
+    }
+
+    private func retry(_ group: GroupNumber, _ body: @escaping () -> Void) {
+        operation.isOverdue
+            ? operation.end(with: [operation.refusal(by: group)]) : operation.pause(body)
+    }
+
+    private func run(isLast: Bool) {
+        isBusy = true
+
+        operation.restartDeadline()
+        let coordinator: TransactionCoordinator = TransactionCoordinator(command, in: operation) {
+            [self] result in
+            guard result.reply.success?.isNull == true else { return end(with: result.reply) }
+            // A session stamp is used up once the log has a result for it.
+            let isRecorded: Bool = if case .done = result { request.identity.isSome } else { false }
+            isLast || isRecorded ? end(with: .output(.noArray)) : wait()
+        }
+        (coordinator.identity, coordinator.consistency) = (request.identity, request.consistency)
+        coordinator.recordsEmptyPop = false
+        coordinator.start()
+    }
+
+    private func end(with reply: Reply) { CrossGroupDispatcher.end(operation, with: reply) }
+}
+
+/// Asks a group to say when it is a blocked client's turn at one of the command's keys.
+///
+/// The reply is `OK` then, or a null array at the timeout.
+struct TurnRequest {
+    let keyIndexes: [UInt16]
+    /// 0 for no timeout.
+    let milliseconds: Int64
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+import SwiftRaftSlots
+
+/// Chooses the coordinator for requests whose keys are in several groups. It owns nothing.
+enum CrossGroupDispatcher {
+    static func start(_ operation: GroupOperation) {
+        guard let request = operation.requests.first, request.target != .allGroups else {
+            return GroupFence(operation).start()
+        }
+        guard operation.requests.count == 1 else { return runPipeline(operation) }
+        if case .other(.revisions(_, let keys, _)) = request.details {
+            return watch(keys, operation)
+        }
+        guard let command = request.command else {
+            return operation.end(with: [.output(.error(.tooLarge(limit: KVStore.maximumKeyBytes)))])
+        }
+        if case .other(.blocking(let logged, _, let wait, _)) = request.details {
+            return BlockingCoordinator(command, logged, timeout: wait.timeout, in: operation)
+                .start()
+        }
+        let coordinator: TransactionCoordinator = TransactionCoordinator(command, in: operation) {
+            end(operation, with: $0.reply)
+        }
+        (coordinator.identity, coordinator.consistency) = (request.identity, request.consistency)
+        coordinator.start()
+    }
+
+    /// Answers a request. If no group tracks the keys that it has read, the client must not cache them.
+    static func end(_ operation: GroupOperation, with reply: Reply) {
+        if let tracked = operation.requests[0].tracked,
+            tracked.tracksScriptReads || !tracked.keys.isEmpty
+        {
+            operation.router.connection.receive(
+                .invalidate(tracked.tracksScriptReads ? .all : .keys(tracked.keys)))
+        }
+        operation.end(with: [reply])
+    }
+
+    /// Runs pipelined commands as one transaction, which keeps their order in fewer rounds than running each after the other.
+    private static func runPipeline(_ operation: GroupOperation) {
+        let commands: [KVCommand] = operation.requests.compactMap(\.command)
+        guard commands.count == operation.requests.count else { return operation.end(with: []) }
+        let onlyReads: Bool = !operation.requests.contains(where: \.isWrite)
+        let coordinator: TransactionCoordinator = TransactionCoordinator(
+            KVCommand(atomically: commands), in: operation
+        ) { result in
+            guard case .done(let reply) = result else { return operation.end(with: []) }
+            guard case .output(.array(let replies)) = reply else {
+                return operation.end(with: onlyReads ? [] : commands.map { _ in reply })
+            }
+            // The limit on the replies of a transaction does not apply to a pipeline.
+            let isCut: Bool = onlyReads && replies.contains(.error(.replyTooLarge))
+            operation.end(with: isCut ? [] : replies.map(Reply.output))
+        }
+        (coordinator.isOptional, coordinator.consistency) = (
+            true, operation.requests[0].consistency
+        )
+        coordinator.start()
+    }
+
+    /// `WATCH`. The revisions need not be from one point in time, because `EXEC` compares all of them under locks.
+    private static func watch(_ keys: [[UInt8]], _ operation: GroupOperation) {
+        guard let owners = operation.table?.map.owners else { return }
+        let parts: [(key: GroupNumber, value: [Int])] = Dictionary(grouping: keys.indices) {
+            owners[KeySlot.of(keys[$0])].group
+        }.sorted { $0.key < $1.key }
+        operation.gather(parts) { part, done in
+            let own: [[UInt8]] = part.value.map { keys[$0] }
+            operation.send(
+                .other, .other(.revisions(database: 0, keys: own, .linearizable)), [],
+                owners.route(to: KeySlot.of(own[0])).spanning,
+                on: operation.link(to: part.key, toLeader: true), completion: done)
+        } completion: { answers in
+            var revisions: [UInt64] = keys.map { _ in 0 }
+            for ((group, indexes), answer) in zip(parts, answers) {
+                if let text = answer.refusal { return operation.end(with: [.refused(text)]) }
+                guard let found = answer.value?.elements else {
+                    guard !operation.isOverdue else {
+                        return operation.end(with: [operation.refusal(by: group)])
+                    }
+                    return operation.pause { watch(keys, operation) }
+                }
+                for case (let index, .integer(let revision)) in zip(indexes, found) {
+                    revisions[index] = UInt64(bitPattern: revision)
+                }
+            }
+            operation.end(with: [.revisions(revisions)])
+        }
+    }
+}

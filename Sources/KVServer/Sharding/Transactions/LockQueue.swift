@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// Owns the requests that wait at one replica for the locks of transactions across groups, and starts them in order.
+///
+/// It only saves log entries and prevents starvation. Correctness rests on the store, which turns away whatever meets a lock.
+final class LockQueue {
+    private enum Kind {
+        case read, write
+        /// A `prepare` or a `decide`.
+        case step(takesLocks: Bool, waits: Bool)
+        /// `KV.FENCE HOLD`
+        case hold
+    }
+
+    /// A request that waits, or that has started and that later ones must not overtake.
+    private final class Entry {
+        let ticket: Ticket
+        let kind: Kind
+        let keys: CommandKeys
+        /// Its position in the order of arrival.
+        var number: UInt64 = .max
+        var isWaiting: Bool = true
+        var hasWaited: Bool = false
+        /// When it began to wait or was started, in milliseconds.
+        var since: UInt64
+        /// The lock that it waits for.
+        var blocker: (id: TransactionID, time: Int64)?
+
+        init(_ ticket: Ticket, _ kind: Kind, _ keys: CommandKeys, at now: UInt64) {
+            (self.ticket, self.kind, self.keys, since) = (ticket, kind, keys, now)
+        }
+    }
+
+    /// nil until the store is sharded.
+    var table: TransactionTable?
+    var owners: SlotOwners?
+    /// The numbers of chains start at random in each process.
+    var lastChain: UInt64 = 0
+    /// When ``resume()`` has to be called, in milliseconds.
+    private(set) var nextCheck: UInt64 = .max
+    private(set) var waitCount: UInt64 = 0
+    private(set) var timeoutCount: UInt64 = 0
+    private let member: MemberState
+    /// All lists are in the order of arrival. The dictionaries are only looked up.
+    private var entries: [Entry] = []
+    private var byKey: [[UInt8]: [Entry]] = [:]
+    private var ofAllKeys: [Entry] = []
+    private var waiting: [UInt64: Entry] = [:]
+    private var seenHistory: UInt64 = 0
+
+    /// How long a request waits, in milliseconds.
+    static var timeout: UInt64 { 2500 }
+    /// A request that waits for an older lock does not keep transactions from its other keys.
+    private static var stalledAge: Int64 { 500 }
+    /// Requests do not wait for an older lock at all.
+    private static var hopelessAge: Int64 { 5000 }
+    private static var pollMilliseconds: UInt64 { 50 }
+
+    init(_ member: MemberState) { self.member = member }
+
+    var waitingCount: Int { waiting.count }
+
+    /// Lets a client's requests run again after one was turned away.
+    func beginChain(of client: Client) {
+        lastChain &+= 2
+        client.chain = RequestChain(number: lastChain | 1)
+    }
+
+    /// Checks a routed request.
+    /// - Returns: nil if it may start.
+    @inline(__always)
+    func admit(
+        _ request: Request, _ details: RequestDetails?, _ bytes: UnsafeRawBufferPointer,
+        _ ticket: Ticket
+    ) -> Step? {
+        let isPlain: Bool =
+            request.body.commandID?.spec.isInternal != true && !request.route.spansSlots
+        guard !isPlain || !isQuiet || ticket.client.chain.isBroken else { return nil }
+        return unsafe examine(request, details, bytes, ticket)
+    }
+
+    /// The same for a blocking pop that has been woken.
+    func admit(_ blocked: BlockedCommand) -> Step? {
+        guard !isQuiet else { return nil }
+        return admit(
+            waiting[blocked.ticket.client.id]
+                ?? Entry(blocked.ticket, .write, blocked.commandKeys, at: member.now))
+    }
+
+    /// Ends a client's hold on new transactions, or the wait of its blocking pop.
+    func release(_ client: Client) {
+        for entry in entries where entry.ticket.client === client { remove(entry) }
+    }
+
+    /// Resumes the waiting clients if a lock may have been released.
+    @inline(__always)
+    func resume() {
+        if nextCheck != .max { review() }
+    }
+
+    private var isQuiet: Bool { entries.isEmpty && table?.locks.isEmpty != false }
+
+    @inline(never)
+    private func examine(
+        _ request: Request, _ details: RequestDetails?, _ bytes: UnsafeRawBufferPointer,
+        _ ticket: Ticket
+    ) -> Step? {
+        let number: UInt16? = request.body.commandID?.spec.number
+        let isNew: Bool = number == TransactionStep.number || request.route.spansSlots
+        guard !ticket.client.chain.isBroken,
+            !isNew || member.view.supports(StoreFeature.crossGroupTransactions.version)
+        else {
+            waiting[ticket.client.id].map(remove)
+            ticket.redirect()
+            return .done
+        }
+        if let entry = waiting[ticket.client.id] {
+            if entry.ticket.reply == ticket.reply { return admit(entry) }
+            remove(entry)
+        }
+        guard !isQuiet || request.body.commandID?.spec.isInternal == true,
+            let (kind, keys) = unsafe classify(request, details, bytes)
+        else { return nil }
+        return admit(Entry(ticket, kind, keys, at: member.now))
+    }
+
+    /// nil for a request that never waits.
+    private func classify(
+        _ request: Request, _ details: RequestDetails?, _ bytes: UnsafeRawBufferPointer
+    ) -> (Kind, CommandKeys)? {
+        let arguments: UnsafeRawBufferPointer = unsafe UnsafeRawBufferPointer(
+            rebasing: bytes.dropFirst(LogCommand.headerBytes))
+        switch (request.body, details) {
+        case (.read(let id, .linearizable), _):
+            let holds: Bool = id.spec.number == CrossGroupCommands.fenceNumber && bytes.count > 0
+            return (holds ? .hold : .read, unsafe CommandKeys(of: id, bytes))
+        case (.log(let command), _) where command.id.spec.number == TransactionStep.number:
+            return unsafe TransactionStep(arguments).flatMap(classify)
+        case (.log(let command), _) where command.readConsistency ?? .linearizable == .linearizable:
+            return (
+                command.readConsistency == nil ? .write : .read,
+                unsafe CommandKeys(of: command.id, arguments)
+            )
+        case (.other, .other(.blocking(let command, _, _, isStale: false))):
+            return (.read, unsafe CommandKeys(of: command.id, arguments))
+        case (.other, .other(.revisions(_, let keys, .linearizable))):
+            return (.read, CommandKeys(names: keys))
+        case (.read, _), (.log, _), (.other, _): return nil
+        }
+    }
+
+    private func classify(_ step: TransactionStep) -> (Kind, CommandKeys)? {
+        switch step {
+        case .prepare(let step):
+            (.step(takesLocks: true, waits: step.waits), CommandKeys(names: step.part.keys))
+        case .decide(let step) where table?.locks[step.id] == nil:
+            (
+                .step(takesLocks: step.identity.isSome, waits: step.waits),
+                CommandKeys(names: step.part.keys)
+            )
+        case .decide, .commit, .abort, .finish: nil
+        }
+    }
+
+    private func admit(_ entry: Entry) -> Step? {
+        let lock: TransactionLock? = table?.locks.conflict(with: entry.keys)
+        // A follower may never see the key unlocked. The store turns the request away, and it goes to the leader.
+        let givesUp: Bool =
+            !member.view.isLeader && entry.hasWaited && entry.blocker?.id != lock?.id
+        guard lock != nil || isBehindOthers(entry), !givesUp else {
+            start(entry)
+            return nil
+        }
+        if case .step(_, waits: false) = entry.kind {
+            entry.ticket.turnAway(.locked)
+            return .done
+        }
+        entry.blocker = lock.map { ($0.id, $0.time) }
+        guard member.now < entry.since + Self.timeout, age(ofLockOf: entry) < Self.hopelessAge
+        else {
+            if entry.hasWaited { remove(entry) }
+            timeoutCount += 1
+            entry.ticket.refuse(ErrorText.locked(home: lock.flatMap { owners?[$0.homeSlot].group }))
+            return .done
+        }
+        if !exchange(&entry.hasWaited, with: true) {
+            waitCount += 1
+            waiting[entry.ticket.client.id] = entry
+            add(entry)
+        }
+        return .wait
+    }
+
+    private func age(ofLockOf entry: Entry) -> Int64 {
+        entry.blocker.map { member.clusterTime - $0.time } ?? 0
+    }
+
+    private func isBehindOthers(_ entry: Entry) -> Bool {
+        func isBlocked(by others: [Entry]) -> Bool {
+            others.contains {
+                $0.ticket.client !== entry.ticket.client
+                    && ($0.number < entry.number || !$0.isWaiting) && mustYield(entry, to: $0)
+            }
+        }
+        guard !entry.keys.usesAllKeys else { return isBlocked(by: entries) }
+        return isBlocked(by: ofAllKeys)
+            || entry.keys.names.contains { isBlocked(by: byKey[$0] ?? []) }
+    }
+
+    private func mustYield(_ entry: Entry, to other: Entry) -> Bool {
+        if !other.isWaiting, case .step(let takesLocks, _) = other.kind {
+            return takesLocks || entry.keys.usesAllKeys
+        }
+        guard case .step = entry.kind else { return false }
+        return !other.isWaiting || age(ofLockOf: other) < Self.stalledAge
+    }
+
+    private func start(_ entry: Entry) {
+        if entry.hasWaited { waiting[entry.ticket.client.id] = nil }
+        (entry.isWaiting, entry.since) = (false, member.now)
+        switch entry.kind {
+        case .write: if entry.hasWaited { remove(entry) }
+        case .read: break
+        case .step, .hold: if !entry.hasWaited { add(entry) }
+        }
+    }
+
+    private func hasEnded(_ entry: Entry) -> Bool {
+        let (client, age): (Client, UInt64) = (entry.ticket.client, member.now - entry.since)
+        guard client.isOpen, age < 2 * Self.timeout else { return true }
+        guard !entry.isWaiting else { return false }
+        return switch entry.kind {
+        case .read, .write: client.reads.count == 0 || age > Self.pollMilliseconds
+        case .step: client.writes.count == 0
+        case .hold: false
+        }
+    }
+
+    @inline(never)
+    private func review() {
+        for entry in entries where hasEnded(entry) { remove(entry) }
+        let history: UInt64 = table?.history ?? 0
+        guard exchange(&seenHistory, with: history) != history || member.now >= nextCheck else {
+            return
+        }
+        nextCheck = entries.isEmpty ? .max : member.now + Self.pollMilliseconds
+        for entry in entries where entry.isWaiting { entry.ticket.client.schedule() }
+    }
+
+    private func add(_ entry: Entry) {
+        entry.number = (entries.last?.number ?? 0) + 1
+        entries.append(entry)
+        if entry.keys.usesAllKeys { ofAllKeys.append(entry) }
+        for key in entry.keys.names where byKey[key]?.last !== entry {
+            byKey[key, default: []].append(entry)
+        }
+        nextCheck = min(nextCheck, member.now + Self.pollMilliseconds)
+    }
+
+    private func remove(_ entry: Entry) {
+        entries.removeAll { $0 === entry }
+        ofAllKeys.removeAll { $0 === entry }
+        if waiting[entry.ticket.client.id] === entry { waiting[entry.ticket.client.id] = nil }
+        for key in entry.keys.names {
+            byKey[key]?.removeAll { $0 === entry }
+            if byKey[key]?.isEmpty == true { byKey[key] = nil }
+        }
+        nextCheck = 0
+    }
+}
+
+/// The requests that a connection has sent on a link since the last was turned away. See `BrokenChains` in the store.
+struct RequestChain {
+    /// 0 if the front end does not use chains.
+    var number: UInt64 = 0
+    var isBroken: Bool = false
+}
+
+extension ErrorText {
+    static func locked(home: GroupNumber?) -> String {
+        let holder: String =
+            home.map { "a transaction that group \($0) has yet to finish" } ?? "other transactions"
+        return
+            "TRYAGAIN a key is locked by \(holder): retry, and check kvcli group status; not executed"
+    }
+}

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+import SwiftRaftSlots
+
+/// Coordinates one attempt of two-phase commit. It routes all steps up to the decision by one map.
+final class TransactionAttempt {
+    enum Result {
+        /// The reply for the client. The transaction may have happened.
+        case done(Reply)
+        /// Nothing has happened, because this group has given this answer.
+        case failed(GroupNumber, GroupOperation.Answer)
+    }
+
+    private let operation: GroupOperation
+    private let plan: TransactionPlan
+    private let owners: SlotOwners
+    private let id: TransactionID
+    private let identity: RetryIdentity
+    private let completion: (Result) -> Void
+    /// By the index of their parts.
+    private var participants: [TransactionStep.Participant?]
+    /// The parts that may hold locks.
+    private var prepared: [Int] = []
+
+    init(
+        _ plan: TransactionPlan, by owners: SlotOwners, as identity: RetryIdentity,
+        in operation: GroupOperation, completion: @escaping (Result) -> Void
+    ) {
+        (self.plan, self.owners, self.identity) = (plan, owners, identity)
+        (self.operation, self.completion) = (operation, completion)
+        id = operation.router.links.newTransactionID()
+        participants = plan.parts.map { _ in nil }
+    }
+
+    /// - Parameter inOrder: True to lock one group after the other, and to wait for locks.
+    func start(inOrder: Bool) {
+        operation.onDisconnect = { [self] in abort() }
+        var order: [Int] = plan.parts.indices.sorted { plan.parts[$0].group < plan.parts[$1].group }
+        let isHomeLast: Bool = order.last == 0
+        if isHomeLast { order.removeLast() }
+        if inOrder || isHomeLast && order.count <= 1 {
+            prepare(order.map { [$0] }[...], waits: true)
+        } else {
+            prepare([Array(plan.parts.indices.dropFirst())], waits: false)
+        }
+    }
+
+    /// Gets the reply of an earlier attempt with the same identity, or else returns a participant's refusal.
+    func confirm(_ refusal: KVReply) {
+        decide(plan.confirm(refusal, id, as: identity), isEmpty: true)
+    }
+
+    // MARK: Before the decision
+
+    private func prepare(_ rounds: ArraySlice<[Int]>, waits: Bool) {
+        guard let round = rounds.first else {
+            do throws(KVError) {
+                return decide(
+                    try plan.decide(
+                        id, waits: waits, participants.dropFirst().compactMap(\.self), as: identity)
+                )
+            } catch {
+                return fail(0, .value(StepOutcome.ended(.error(error)).reply))
+            }
+        }
+        prepared += round
+        operation.gather(round) { index, done in
+            send(plan.prepare(index, id, waits: waits), for: plan.parts[index], completion: done)
+        } completion: { [self] answers in
+            var failure: (index: Int, answer: GroupOperation.Answer)?
+            for (index, answer) in zip(round, answers) {
+                if case .prepared(let participant) = answer.value.flatMap(StepOutcome.init) {
+                    participants[index] = participant
+                    continue
+                }
+                failure = failure ?? (index, answer)
+                if case .unknown = answer {} else { prepared.removeAll { $0 == index } }
+            }
+            guard let failure else { return prepare(rounds.dropFirst(), waits: waits) }
+            fail(failure.index, failure.answer)
+        }
+    }
+
+    /// The step is sent once. A link and a member each deliver it at most once, so a refusal is final.
+    private func decide(_ step: TransactionStep, isEmpty: Bool = false) {
+        operation.onDisconnect = nil
+        send(step, for: plan.parts[0], isEmpty: isEmpty, hasScripts: plan.hasScripts && !isEmpty) {
+            [self] answer in
+            if case .unknown = answer {
+                return completion(.done(inDoubt(ErrorText.undecided(plan.parts[0].group))))
+            }
+            switch answer.value.flatMap(StepOutcome.init) {
+            case .decided(let commits, let reply):
+                operation.restartDeadline()
+                commit(
+                    commits, replies: commits.map { _ in nil }, missing: Array(commits.indices),
+                    own: reply, toLeaders: true)
+            case .ended(let reply):
+                abort()
+                completion(.done(.output(reply)))
+            case nil, .prepared, .committed, .aborted, .alreadyDecided, .outdated, .conditionFailed,
+                .needsKey, .needsValue:
+                fail(0, answer)
+            }
+        }
+    }
+
+    private func fail(_ index: Int, _ answer: GroupOperation.Answer) {
+        abort()
+        completion(.failed(plan.parts[index].group, answer))
+    }
+
+    private func abort() {
+        operation.onDisconnect = nil
+        for index in exchange(&prepared, with: []) {
+            post(.abort(id, slot: plan.parts[index].slot), to: plan.parts[index].group)
+        }
+    }
+
+    // MARK: After the decision
+
+    private func commit(
+        _ commits: [TransactionStep.Commit], replies: [KVReply?], missing: [Int], own: KVReply,
+        toLeaders: Bool
+    ) {
+        let owners: SlotOwners = operation.table?.map.owners ?? owners
+        operation.gather(missing) { index, done in
+            let command: KVCommand = KVCommand(TransactionStep.commit(commits[index]))
+            let logged: LogCommand = LogCommand(
+                id: command.id, makesDataGrow: false, expands: false, hasScripts: false,
+                answerElements: 1)
+            let link: GroupLink? = operation.link(
+                to: owners[commits[index].slot].group, toLeader: toLeaders)
+            operation.send(.log(logged), nil, command.encoded, .none, on: link, completion: done)
+        } completion: { [self] answers in
+            var (replies, left): ([KVReply?], [Int]) = (replies, [])
+            for (index, answer) in zip(missing, answers) {
+                guard case .committed(let reply) = answer.value.flatMap(StepOutcome.init) else {
+                    left.append(index)
+                    continue
+                }
+                replies[index] = reply
+            }
+            guard let late = left.first else { return finish(replies, own: own) }
+            guard !operation.isOverdue else {
+                return completion(
+                    .done(inDoubt(ErrorText.uncommitted(owners[commits[late].slot].group))))
+            }
+            operation.pause { [self] in
+                commit(commits, replies: replies, missing: left, own: own, toLeaders: false)
+            }
+        }
+    }
+
+    private func finish(_ replies: [KVReply?], own: KVReply) {
+        post(
+            identity.isSome ? .finishing(id, replies) : .finish(id, replies: nil),
+            to: plan.parts[0].group)
+        completion(
+            .done(
+                .output(
+                    plan.layout.merge([own] + replies.map { $0 ?? .error(.transactionReplyLost) })))
+        )
+    }
+
+    // MARK: Sending
+
+    /// - Parameter isEmpty: True if the step has none of the part's commands.
+    private func send(
+        _ step: TransactionStep, for part: TransactionPlan.Part, isEmpty: Bool = false,
+        hasScripts: Bool = false,
+        completion: @escaping (GroupOperation.Answer) -> Void
+    ) {
+        let command: KVCommand = KVCommand(step)
+        let logged: LogCommand = LogCommand(
+            id: command.id, makesDataGrow: part.makesDataGrow && !isEmpty,
+            expands: part.expands && !isEmpty,
+            hasScripts: hasScripts, answerElements: 1)
+        operation.send(
+            .log(logged), nil, command.encoded, owners.route(to: part.slot),
+            on: operation.link(to: part.group, toLeader: true), completion: completion)
+    }
+
+    /// Sends a step without waiting for it. If it is lost, a ``TransactionResolver`` repeats it.
+    private func post(_ step: TransactionStep, to group: GroupNumber) {
+        guard let node = operation.link(to: group, toLeader: true)?.node else { return }
+        let switchboard: Switchboard = operation.router.links.switchboard
+        switchboard.send(
+            .call(.unanswered(from: switchboard.node), group, KVCommand(step)), to: node)
+    }
+
+    private func inDoubt(_ text: String) -> Reply {
+        guard operation.requests.contains(where: \.isWrite) else { return .failed(.outcomeUnknown) }
+        operation.router.connection.context.outbox.count { $0.writesInDoubt += 1 }
+        return .refused(Array(text.utf8))
+    }
+}
+
+extension ErrorText {
+    fileprivate static func undecided(_ group: GroupNumber) -> String {
+        "INDOUBT group \(group), which decides this transaction, has not answered: it may still take effect, in all groups or in none"
+    }
+
+    fileprivate static func uncommitted(_ group: GroupNumber) -> String {
+        "INDOUBT group \(group) has not answered: the transaction is committed, and takes effect there once the group has a majority; do not repeat it"
+    }
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// Runs one command across groups. It chooses the protocol, and repeats attempts that have changed nothing.
+final class TransactionCoordinator {
+    enum Result {
+        case done(Reply)
+        /// Nothing has happened.
+        case refused(Reply)
+
+        var reply: Reply {
+            switch self {
+            case .done(let reply), .refused(let reply): reply
+            }
+        }
+    }
+
+    var identity: RetryIdentity = .none
+    var consistency: ReadConsistency = .linearizable
+    /// False if a pop that finds nothing is no result for the retry record, because its client goes on waiting.
+    var recordsEmptyPop: Bool = true
+    /// True if the caller has another way to run the commands, so that a read takes no locks and no group is waited for.
+    var isOptional: Bool = false
+    private let command: KVCommand
+    private let operation: GroupOperation
+    private let completion: (Result) -> Void
+    private var hints: TransactionPlan.Hints = TransactionPlan.Hints()
+    private var readConflicts: Int = 0
+    private var locksInOrder: Bool = false
+
+    /// After so many conflicts, a read takes locks.
+    private static var optimisticReads: Int { 2 }
+
+    init(_ command: KVCommand, in operation: GroupOperation, completion: @escaping (Result) -> Void)
+    {
+        (self.command, self.operation, self.completion) = (command, operation, completion)
+    }
+
+    func start() {
+        guard let table = operation.table, operation.requests.allSatisfy(\.isPermitted) else {
+            return refuse(Array(ErrorText.permissionsChanged.utf8))
+        }
+        let owners: SlotOwners = table.map.owners
+        do throws(KVError) {
+            if hints.survey == nil, let choice = KeyChoice(command), !choice.isRead {
+                return survey(choice, try TransactionPlan(try choice.survey(), owners), by: owners)
+            }
+            let plan: TransactionPlan = try TransactionPlan(command, owners, hints)
+            if plan.isPlainRead, !identity.isSome, readConflicts < Self.optimisticReads {
+                return read(
+                    StampedRead(
+                        plan: plan, owners: owners, consistency: consistency, operation: operation)
+                ) {
+                    [self] in completion(.done(.output($0)))
+                }
+            }
+            guard !isOptional || !plan.isPlainRead else { return refuse([]) }
+            // A lock would wait for a group that is known to be down.
+            if let down = plan.parts.first(where: { !operation.isServing($0.group) }) {
+                return retry(after: .unavailable, from: down.group)
+            }
+            attempt(plan, by: owners).start(inOrder: locksInOrder)
+        } catch {
+            refuse(error.text)
+        }
+    }
+
+    private func survey(_ choice: KeyChoice, _ plan: TransactionPlan, by owners: SlotOwners) {
+        let mayEnd: Bool = choice.isPop && (!identity.isSome || !recordsEmptyPop)
+        let isEmpty: (KVReply) -> Bool = { mayEnd && $0.elements.allSatisfy(\.isNull) }
+        var survey: StampedRead = StampedRead(
+            plan: plan, owners: owners, consistency: .linearizable, operation: operation)
+        // The conditions of the transaction confirm any other result.
+        let isValidated: Bool = readConflicts < Self.optimisticReads
+        survey.needsValidation = { isValidated && isEmpty($0) }
+        read(survey) { [self] reply in
+            if let error = ([reply] + reply.elements).first(where: \.isError) {
+                return completion(.refused(.output(error)))
+            }
+            guard !isValidated || !isEmpty(reply) else {
+                return completion(.refused(.output(.noArray)))
+            }
+            hints.survey = reply.elements
+            start()
+        }
+    }
+
+    private func read(_ read: StampedRead, then body: @escaping (KVReply) -> Void) {
+        var read: StampedRead = read
+        read.toLeaders = readConflicts > 0
+        read.start { [self] result in
+            switch result {
+            case .value(let reply): body(reply)
+            case .conflict:
+                readConflicts += 1
+                retry(after: .locked, from: read.plan.parts[0].group)
+            case .failed(let group, let answer): retry(after: answer, from: group)
+            }
+        }
+    }
+
+    private func attempt(_ plan: TransactionPlan, by owners: SlotOwners) -> TransactionAttempt {
+        TransactionAttempt(plan, by: owners, as: identity, in: operation) { [self] result in
+            switch result {
+            case .done(let reply): completion(.done(reply))
+            case .failed(let group, let answer):
+                guard case .ended(let reply) = answer.value.flatMap(StepOutcome.init) else {
+                    return retry(after: answer, from: group)
+                }
+                guard identity.isSome else { return completion(.refused(.output(reply))) }
+                attempt(plan, by: owners).confirm(reply)
+            }
+        }
+    }
+
+    private func retry(after answer: GroupOperation.Answer, from group: GroupNumber) {
+        var pauses: Bool = false
+        switch answer {
+        case .refused(let text): return refuse(text)
+        case .locked: locksInOrder = true
+        case .unavailable, .unknown: pauses = true
+        case .value(let reply):
+            learn(from: StepOutcome(reply))
+            guard hints.undeclaredKeys.count <= TransactionLimits.undeclaredKeys else {
+                return refuse(KVError.tooManyUndeclaredKeys.text)
+            }
+        }
+        guard !operation.isOverdue, !pauses || !isOptional else {
+            return completion(.refused(operation.refusal(by: group)))
+        }
+        if pauses { operation.pause(start) } else { start() }
+    }
+
+    private func learn(from outcome: StepOutcome?) {
+        // The locks of the failed attempt may not have been released yet.
+        locksInOrder = true
+        switch outcome {
+        case .outdated(let floor): operation.router.links.raiseTransactionTime(above: floor)
+        case .conditionFailed: hints.survey = nil
+        case .needsKey(let key): hints.undeclaredKeys.append(key)
+        case .needsValue(let key): hints.wholeKeys.append(key)
+        case nil, .prepared, .decided, .committed, .ended, .aborted, .alreadyDecided: break
+        }
+    }
+
+    private func refuse(_ text: [UInt8]) { completion(.refused(.refused(text))) }
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// What one replica knows about its group's transactions across groups.
+package struct TransactionStatistics: Codable, Equatable, Sendable {
+    /// Those that hold locks in the group, or whose decision it still keeps.
+    package var openCount: Int = 0
+    package var oldestMilliseconds: Int64 = 0
+    package var lockedKeyCount: Int = 0
+    /// The requests that wait for locks at this replica.
+    package var waitingCount: Int = 0
+    // Since the replica started: the requests that have waited, those that gave up, and the transactions that it has resolved.
+    package var waitCount: UInt64 = 0
+    package var timeoutCount: UInt64 = 0
+    package var resolvedCount: UInt64 = 0
+
+    package init() {}
+}
+
+/// Ends the transactions that their coordinators have left open, while this member leads its group.
+///
+/// It decides nothing: a lock is released only after the home's log has aborted the transaction.
+final class TransactionResolver {
+    /// When to call ``advance(mayAct:)``, in milliseconds.
+    private(set) var nextCheck: UInt64 = .max
+    private let member: MemberState
+    private let writes: WriteBatcher
+    private let locks: LockQueue
+    private let calls: GroupCalls
+    /// When each open transaction is resolved. Only looked up.
+    private var deadlines: [TransactionID: (time: UInt64, isDecided: Bool)] = [:]
+    private var resolvedCount: UInt64 = 0
+
+    /// The time that a coordinator has for each phase. It gets as much again for each MiB.
+    private static var graceMilliseconds: UInt64 { 1000 }
+    private static var pollMilliseconds: UInt64 { 100 }
+    /// A call to a node that has died takes long to fail, so the next attempt does not wait for that.
+    private static var retryMilliseconds: UInt64 { 300 }
+
+    init(_ backEnd: BackEnd, _ calls: GroupCalls) {
+        (member, writes, locks, self.calls) = (backEnd.member, backEnd.writes, backEnd.locks, calls)
+    }
+
+    var statistics: TransactionStatistics {
+        var figures: TransactionStatistics = TransactionStatistics()
+        guard let table = locks.table else { return figures }
+        let times: [Int64] =
+            table.locks.all.filter { !table.isDecided($0.id) }.map(\.time)
+            + table.decisions.map(\.time)
+        (figures.openCount, figures.lockedKeyCount) = (times.count, table.locks.keyCount)
+        figures.oldestMilliseconds = times.min().map { max(0, member.clusterTime - $0) } ?? 0
+        (figures.waitingCount, figures.waitCount) = (locks.waitingCount, locks.waitCount)
+        (figures.timeoutCount, figures.resolvedCount) = (locks.timeoutCount, resolvedCount)
+        return figures
+    }
+
+    /// Call it after every entry.
+    @inline(__always)
+    func applied() {
+        guard nextCheck == .max, locks.table?.hasOpenTransactions == true else { return }
+        nextCheck = member.now + Self.pollMilliseconds
+    }
+
+    /// Followers keep the deadlines too, so that a new leader does not start to wait again.
+    func advance(mayAct: Bool) {
+        let earlier: [TransactionID: (time: UInt64, isDecided: Bool)] = exchange(
+            &deadlines, with: [:])
+        guard let table = locks.table, table.hasOpenTransactions else { return nextCheck = .max }
+        nextCheck = member.now + Self.pollMilliseconds
+        func isDue(_ id: TransactionID, byteCount: Int) -> Bool {
+            let (isDecided, transfer): (Bool, UInt64) = (
+                table.isDecided(id), UInt64(byteCount >> 10)
+            )
+            let known: UInt64? = earlier[id].flatMap { $0.isDecided == isDecided ? $0.time : nil }
+            let time: UInt64 = known ?? member.now + Self.graceMilliseconds + transfer
+            let isDue: Bool = mayAct && member.now >= time
+            deadlines[id] = (
+                isDue ? member.now + Self.retryMilliseconds + transfer : time, isDecided
+            )
+            return isDue
+        }
+        for lock in table.locks.all
+        where !table.isDecided(lock.id) && isDue(lock.id, byteCount: Int(lock.byteCount)) {
+            abort(lock.id, homeSlot: lock.homeSlot, slot: lock.slot)
+        }
+        for decision in table.decisions where isDue(decision.id, byteCount: decision.byteCount) {
+            complete(decision)
+        }
+    }
+
+    private func abort(_ id: TransactionID, homeSlot: UInt16, slot: UInt16) {
+        send(.abort(id, slot: homeSlot), to: homeSlot) { [weak self] outcome in
+            guard case .aborted = outcome else { return }
+            self?.conclude(.abort(id, slot: slot))
+        }
+    }
+
+    private func complete(_ decision: TransactionDecision) {
+        let id: TransactionID = decision.id
+        var replies: [KVReply?] = decision.commits.map { _ in nil }
+        var missingCount: Int = replies.count
+        for (index, var commit) in decision.commits.enumerated() {
+            commit.isRecovery = true
+            send(.commit(commit), to: commit.slot) { [weak self] outcome in
+                guard case .committed(let reply) = outcome else { return }
+                (replies[index], missingCount) = (reply, missingCount - 1)
+                if missingCount == 0 { self?.conclude(.finishing(id, replies)) }
+            }
+        }
+    }
+
+    private func conclude(_ step: TransactionStep) {
+        resolvedCount += 1
+        writes.append(own: KVCommand(step))
+    }
+
+    private func send(
+        _ step: TransactionStep, to slot: UInt16, completion: @escaping (StepOutcome?) -> Void
+    ) {
+        guard let table = calls.table, let group = table[table.map.owners[slot].group],
+            !group.replicas.isEmpty
+        else { return }
+        // Each attempt asks another replica.
+        let turn: Int = Int(member.now / Self.retryMilliseconds) % group.replicas.count
+        let node: MemberID = group.replicas[0] == table.node ? table.node : group.replicas[turn]
+        calls.call(group.id, on: node, KVCommand(step)) { completion($0.flatMap(StepOutcome.init)) }
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftSupport
+
+/// Keeps a connection's commands in order when one of them meets a lock or a frozen slot.
+///
+/// The commands that a connection has in flight carry the same number, their *chain*. Once the group has turned one of them
+/// away, it turns the later ones away too. The connection sends all of them again, with a new number.
+struct BrokenChains {
+    private var chains: Set<UInt64> = []
+    private var order: Queue<(chain: UInt64, time: Int64)> = Queue()
+
+    /// Ten times as long as a command can be in flight before its client is told that it is in doubt.
+    private static var milliseconds: Int64 { 30_000 }
+    private static var capacity: Int { 1 << 16 }
+
+    @inline(__always)
+    var isEmpty: Bool { chains.isEmpty }
+
+    mutating func contains(_ chain: UInt64, at now: Int64) -> Bool {
+        // Two at a time outpace the additions.
+        for _ in 0..<2 where now - (order.first?.time ?? now) > Self.milliseconds { removeOldest() }
+        return chains.contains(chain)
+    }
+
+    mutating func add(_ chain: UInt64, at now: Int64) {
+        guard chains.insert(chain).inserted else { return }
+        order.append((chain, now))
+        if order.count > Self.capacity { removeOldest() }
+    }
+
+    private mutating func removeOldest() {
+        if let oldest = order.popFirst() { chains.remove(oldest.chain) }
+    }
+}
+
+extension BrokenChains: WireCodable {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        for _ in 0..<(try reader.read(UInt32.self)) { try add(reader.read(), at: reader.time()) }
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(UInt32(order.count))
+        for index in 0..<order.count { writer.write(fields: order[index].chain, order[index].time) }
+    }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftSlots
+
+/// The keys that a command or a `MULTI` block uses, for routing and for locks.
+package struct CommandKeys {
+    /// In the order of the arguments, and then the watched keys. A shard channel counts as a key.
+    package private(set) var names: [[UInt8]] = []
+    /// True if it reads or flushes all keys of a group.
+    package private(set) var usesAllKeys: Bool = false
+    /// Why a sharded cluster cannot run it, wherever its keys are.
+    package private(set) var refusal: KVError?
+    private(set) var hasScripts: Bool = false
+    /// True for `SORT` with patterns that name keys.
+    private(set) var hasPatterns: Bool = false
+
+    package init(names: [[UInt8]]) { self.names = names }
+
+    /// - Parameter arguments: In their log format.
+    package init(of command: CommandID, _ arguments: UnsafeRawBufferPointer) {
+        self.init(of: CommandCall(command, unsafe ByteView(arguments), now: 0))
+    }
+
+    package init(of command: KVCommand) { self = command.withCall(at: 0) { CommandKeys(of: $0) } }
+
+    init(of call: CommandCall) {
+        guard call.command.kind == .transaction else {
+            add(call)
+            return
+        }
+        var (rest, watched): (CommandCall, [[UInt8]]) = (call, [])
+        while !rest.isEmpty {
+            switch rest.item() {
+            case .watched(let key, _, _): watched.append(key.bytes.bytes)
+            case .command(let item): add(item)
+            }
+        }
+        names += watched
+    }
+
+    /// True if it may also use other keys in the slots of ``names``.
+    var usesWholeSlots: Bool { hasScripts || hasPatterns }
+
+    package var slots: [UInt16] { names.map { KeySlot.of($0) } }
+
+    private mutating func add(_ call: CommandCall) {
+        let arguments: [ByteView] = call.allArguments
+        names += call.command.keyUses(in: arguments).map { arguments[$0.place - 1].bytes }
+        if call.command.isScript { hasScripts = true }
+        switch call.command.spec.routing {
+        case .keys: break
+        case .firstArgument: names += arguments.prefix(1).map(\.bytes)
+        case .readsAll, .flushes: usesAllKeys = true
+        case .otherDatabases: refusal = .onlyDatabase0
+        case .checked(let check):
+            refusal = refusal ?? arguments.first.flatMap { check(arguments, .slot($0.slot)) }
+            // Any pattern that names keys fails the check for a slot that does not exist.
+            if check(arguments, .slot(.max)) == .sortPattern { hasPatterns = true }
+        }
+    }
+}
+
+extension CommandID {
+    /// True if its first argument is the only key that it uses.
+    package var isOfOneKey: Bool {
+        if case .keys = spec.routing { spec.hasOnlyFirstKey } else { false }
+    }
+}
+
+extension CommandCall {
+    var allArguments: [ByteView] {
+        var (rest, all): (CommandCall, [ByteView]) = (self, [])
+        rest.position = 0
+        while !rest.isEmpty { all.append(rest.next()) }
+        return all
+    }
+}
+
+extension KVCommand {
+    /// Copies a call.
+    init(_ call: CommandCall) {
+        var writer: ByteWriter = ByteWriter(capacity: Self.numberBytes + call.arguments.count)
+        writer.write(call.command.logged)
+        unsafe writer.write(raw: call.arguments.buffer)
+        self.init(checked: ByteReader(writer.bytes))
+    }
+
+    /// Encodes arguments that come from a valid command.
+    init(_ command: CommandID, checked arguments: [[UInt8]]) {
+        var writer: ByteWriter = ByteWriter()
+        writer.write(command.logged)
+        for argument in arguments { writer.write(counted: argument) }
+        self.init(checked: ByteReader(writer.bytes))
+    }
+
+    /// Makes one `MULTI` block of commands.
+    package init(atomically commands: [KVCommand]) {
+        self.init(Transaction.command, checked: commands.map(\.encoded))
+    }
+
+    package var id: CommandID { withCall(at: 0) { $0.command } }
+
+    /// The command as it stands in the log.
+    package var encoded: [UInt8] { .wire(self) }
+
+    var byteCount: Int { withCall(at: 0) { Self.numberBytes + $0.arguments.count } }
+
+    var arguments: [[UInt8]] { withCall(at: 0) { $0.allArguments.map(\.bytes) } }
+}

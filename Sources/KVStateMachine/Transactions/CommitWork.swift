@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+
+/// Installs the home's results in a participant, and runs the participant's own commands, in slices.
+struct CommitWork: StoreWork {
+    private let step: TransactionStep.Commit
+    private let lock: TransactionLock
+    private let table: TransactionTable
+    private var results: ArraySlice<KeyResult>
+    private var progress: TransactionProgress = TransactionProgress()
+    private var hasReplayed: Bool = false
+
+    /// The longest reply that a resolver's `commit` keeps for a coordinator that is only slow.
+    private static var recoveredReplyBytes: Int { 2 << 20 }
+
+    init(_ step: TransactionStep.Commit, _ lock: TransactionLock, _ table: TransactionTable) {
+        (self.step, self.lock, self.table, results) = (step, lock, table, step.results[...])
+    }
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        while let result = results.first {
+            guard steps > 0 else { return nil }
+            results.removeFirst()
+            steps -= 1 + result.bytes.count / 64
+            if KeyImage.restore(result.bytes, as: result.key, in: &store) {
+                result.install(in: &store)
+            }
+        }
+        if !hasReplayed {
+            guard run(step.replays, at: step.time, steps, on: &store) != nil else { return nil }
+            (hasReplayed, progress) = (true, TransactionProgress())
+        }
+        guard let reply = run(lock.part.commands, at: lock.time, steps, on: &store) else {
+            return nil
+        }
+        step.marker.note(.transactionEnded, in: store.news)
+        let isKept: Bool =
+            step.isRecovery
+            ? reply.valueBytes <= Self.recoveredReplyBytes : RetryRecords.mayKeep(reply)
+        table.ended.add(lock.id, reply: isKept ? .wire(reply) : [])
+        return StepOutcome.committed(reply).reply
+    }
+
+    /// The commands use only keys that were locked, and so nothing else sees the other time.
+    private mutating func run(
+        _ commands: KVCommand, at time: Int64, _ steps: Int, on store: inout KVStore
+    ) -> KVReply? {
+        let now: ClusterTime = exchange(&store.clock.time, with: ClusterTime(milliseconds: time))
+        defer { store.clock.time = now }
+        return commands.withCall(at: time) {
+            progress.executePart(of: $0, max(1, steps), on: &store)
+        }
+    }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftSlots
+
+/// Runs the home's commands in slices, and then records the decision.
+struct DecisionWork: StoreWork {
+    private let step: TransactionStep.Decide
+    private let state: ShardState
+    private let marker: TransactionMarker
+    /// nil if the commands use only the home's declared keys, and so cannot be refused any more.
+    private let workspace: Workspace?
+    private let messageCount: Int
+    private var commits: [TransactionStep.Commit]
+    private var imports: ArraySlice<(participant: Int, image: KeyImage)>
+    private var progress: TransactionProgress = TransactionProgress()
+    private var reply: KVReply?
+    private var releasedCount: Int = 0
+
+    init(_ step: TransactionStep.Decide, _ state: ShardState, in store: inout KVStore) {
+        (self.step, self.state) = (step, state)
+        let marker: TransactionMarker = TransactionMarker(
+            id: step.id, groups: [state.slots.group] + step.participants.map(\.group),
+            starts: [store.logIndex.rawValue] + step.participants.map(\.preparedAt))
+        self.marker = marker
+        commits = step.participants.map {
+            TransactionStep.Commit(marker: marker, slot: $0.slot, time: store.now)
+        }
+        imports =
+            step.participants.enumerated().flatMap { index, its in its.images.map { (index, $0) } }[
+                ...]
+        messageCount = store.news.messageCount(of: store.logIndex)
+        let keys: CommandKeys = CommandKeys(of: step.part.commands)
+        workspace = keys.hasScripts || !imports.isEmpty ? Workspace(state, in: &store) : nil
+        (state.workspace, state.scriptSlots) = (workspace, keys.hasScripts ? Set(keys.slots) : nil)
+        if workspace == nil { marker.note(.transactionBegan, in: store.news) }
+    }
+
+    mutating func proceed(_ steps: inout Int, on store: inout KVStore) -> KVReply? {
+        while workspace?.failure == nil, let (participant, image) = imports.first {
+            guard steps > 0 else { return nil }
+            imports.removeFirst()
+            steps -= 1 + image.byteCount / 64
+            workspace?.load(image, of: participant, into: &store)
+        }
+        guard let reply = reply ?? run(max(1, steps), on: &store) else { return nil }
+        while let workspace, releasedCount < workspace.keyCount {
+            guard steps > 0 else { return nil }
+            workspace.release(releasedCount, in: &store)
+            (steps, releasedCount) = (steps - 1, releasedCount + 1)
+        }
+        store.databases.duplicateBytes = 0
+        if let failure = workspace?.failure {
+            store.news.dropMessages(after: messageCount, of: store.logIndex)
+            return StepApplier(state).end(step, with: failure, in: store)
+        }
+        marker.note(.transactionEnded, in: store.news)
+        return StepApplier(state).decide(step, commits, reply: reply, in: store)
+    }
+
+    private mutating func run(_ steps: Int, on store: inout KVStore) -> KVReply? {
+        reply = step.part.commands.withCall(at: store.now) {
+            progress.executePart(of: $0, steps, on: &store)
+        }
+        guard reply != nil, let workspace else { return reply }
+        (state.workspace, state.scriptSlots) = (nil, nil)
+        workspace.export(to: &commits, from: store)
+        if workspace.failure == nil { marker.note(.transactionBegan, in: store.news) }
+        return reply
+    }
+}

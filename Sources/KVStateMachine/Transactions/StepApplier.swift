@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftSlots
+
+/// Applies the steps of transactions across groups. It owns nothing.
+struct StepApplier {
+    private let state: ShardState
+    private let table: TransactionTable
+
+    init(_ state: ShardState) { (self.state, table) = (state, state.transactions) }
+
+    func apply(_ step: TransactionStep, to store: inout KVStore) -> any StoreWork {
+        table.record(store.index.rawValue)
+        switch step {
+        case .prepare(let step): return FinishedWork(reply: prepare(step, in: store))
+        case .decide(let step):
+            if let reply = refusal(of: step, in: &store) { return FinishedWork(reply: reply) }
+            return DecisionWork(step, state, in: &store)
+        case .commit(let step):
+            guard state.slots.serves(step.slot) else { return FinishedWork(reply: .redirect) }
+            guard !table.isDecided(step.marker.id),
+                let lock = table.unlock(step.marker.id, in: &store.databases.first)
+            else {
+                return FinishedWork(
+                    reply: StepOutcome.committed(table.ended.reply(of: step.marker.id)).reply)
+            }
+            step.marker.note(.transactionBegan, in: store.news)
+            return CommitWork(step, lock, table)
+        case .abort(let id, let slot): return FinishedWork(reply: abort(id, slot, in: &store))
+        case .finish(let id, let replies):
+            finish(id, replies, in: &store)
+            return FinishedWork(reply: .ok)
+        }
+    }
+
+    /// Unlocks the keys of a `commit` that crashes members, so that the home does not send it forever.
+    func skip(_ step: TransactionStep, in store: inout KVStore) {
+        guard case .commit(let step) = step,
+            table.unlock(step.marker.id, in: &store.databases.first) != nil
+        else { return }
+        table.ended.add(step.marker.id, reply: .wire(KVReply.error(.partlySkipped)))
+        table.record(store.index.rawValue)
+        step.marker.note(.transactionBegan, in: store.news)
+        step.marker.note(.transactionEnded, in: store.news)
+    }
+
+    /// Why a transaction cannot take some keys; nil if it can.
+    private func obstacle(to id: TransactionID, _ part: TransactionStep.Part) -> KVReply? {
+        guard !table.ended.mayContain(id), !table.isDecided(id), table.locks[id] == nil else {
+            return StepOutcome.outdated(floor: table.ended.floor).reply
+        }
+        let keys: CommandKeys = CommandKeys(names: part.keys)
+        var draining: SlotRange?
+        if let move = state.slots.outgoing, move.id == table.drainingMove, move.stage == .copying {
+            draining = move.slots
+        }
+        guard keys.slots.allSatisfy({ state.slots.serves($0) && draining?.contains($0) != true })
+        else { return .redirect }
+        guard table.locks.conflict(with: keys) == nil else { return .locked }
+        return table.isFull ? .error(.tooManyOpenTransactions) : nil
+    }
+
+    private func failure(of conditions: [KeyCondition], in store: borrowing KVStore) -> StepOutcome?
+    {
+        for condition in conditions {
+            if let failure = condition.failure(in: store.databases.first) { return failure }
+        }
+        return nil
+    }
+
+    private func prepare(_ step: TransactionStep.Prepare, in store: borrowing KVStore) -> KVReply {
+        store.lookups.pass(64 * step.part.keys.count)
+        if let reply = obstacle(to: step.id, step.part) { return reply }
+        if let failure = failure(of: step.part.conditions, in: store) { return failure.reply }
+        let watched: Set<[UInt8]> = Set(step.part.conditions.map(\.key))
+        var images: [KeyImage] = []
+        let shipped: Int = step.visitExports(in: store.databases.first) { key, entry, standIn in
+            images.append(
+                KeyImage(
+                    key: key, bytes: KeyImage.bytes(of: entry), standIn: standIn,
+                    isWatched: watched.contains(key)))
+        }
+        guard shipped <= TransactionLimits.shippedBytes else {
+            return StepOutcome.ended(.error(.shipsTooMuch)).reply
+        }
+        let byteCount: Int = step.part.keys.reduce(shipped + step.part.commands.byteCount) {
+            $0 + $1.count + 64
+        }
+        let lock: TransactionLock = TransactionLock(
+            id: step.id, homeSlot: step.homeSlot, time: store.now,
+            part: TransactionStep.Part(keys: step.part.keys, commands: step.part.commands),
+            byteCount: UInt32(clamping: byteCount))
+        table.locks.add(lock)
+        table.startCount &+= 1
+        return StepOutcome.prepared(
+            TransactionStep.Participant(
+                group: state.slots.group, slot: lock.slot, preparedAt: store.logIndex.rawValue,
+                images: images)
+        ).reply
+    }
+
+    /// - Returns: nil if the home's commands are to run.
+    private func refusal(of step: TransactionStep.Decide, in store: inout KVStore) -> KVReply? {
+        store.lookups.pass(64 * step.part.keys.count)
+        let wasPrepared: Bool =
+            !table.isDecided(step.id) && table.unlock(step.id, in: &store.databases.first) != nil
+        let obstacle: KVReply? = wasPrepared ? nil : obstacle(to: step.id, step.part)
+        // The coordinator aborts the participants after any refusal, so a duplicate of this step must not succeed.
+        table.ended.add(step.id)
+        if let obstacle { return obstacle }
+        if let known = state.retries.check(step.identity, at: store.now, command: step.digest) {
+            return StepOutcome.ended(known).reply
+        }
+        let failure: StepOutcome? =
+            step.refusal.map(StepOutcome.ended) ?? failure(of: step.part.conditions, in: store)
+        return failure.map { end(step, with: $0, in: store) }
+    }
+
+    /// Ends a transaction that has changed nothing. A failed `WATCH` is a result, which a retry gets too.
+    func end(_ step: TransactionStep.Decide, with failure: StepOutcome, in store: borrowing KVStore)
+        -> KVReply
+    {
+        if case .ended(.unmet) = failure { keep(.unmet, of: step, in: store) }
+        return failure.reply
+    }
+
+    /// Records the decision of a transaction whose commands have run in the home.
+    func decide(
+        _ step: TransactionStep.Decide, _ commits: [TransactionStep.Commit], reply: KVReply,
+        in store: borrowing KVStore
+    ) -> KVReply {
+        guard !commits.isEmpty else {
+            let whole: KVReply = step.layout.merge([reply])
+            keep(whole, of: step, in: store)
+            return StepOutcome.ended(whole).reply
+        }
+        let slot: UInt16 = KeySlot.of(step.part.keys[0])
+        let isKept: Bool = step.identity.isSome && RetryRecords.mayKeep(reply)
+        table.add(
+            TransactionDecision(
+                id: step.id, slot: slot, time: store.now, commits: commits, identity: step.identity,
+                digest: step.digest, layout: isKept ? step.layout : nil, reply: isKept ? reply : nil
+            ))
+        table.startCount &+= 1
+        // A retry has the same first key, and must wait for the record.
+        if step.identity.isSome {
+            table.locks.add(
+                TransactionLock(
+                    id: step.id, homeSlot: slot, time: store.now,
+                    part: TransactionStep.Part(keys: [step.part.keys[0]]), byteCount: 0))
+        }
+        return StepOutcome.decided(commits, reply).reply
+    }
+
+    private func keep(
+        _ reply: KVReply, of step: TransactionStep.Decide, in store: borrowing KVStore
+    ) {
+        state.retries.keep(
+            reply, of: step.identity, command: step.digest, slot: KeySlot.of(step.part.keys[0]),
+            index: store.index.rawValue, at: store.now)
+    }
+
+    private func abort(_ id: TransactionID, _ slot: UInt16, in store: inout KVStore) -> KVReply {
+        guard state.slots.serves(slot) else { return .redirect }
+        guard !table.isDecided(id) else { return StepOutcome.alreadyDecided.reply }
+        table.unlock(id, in: &store.databases.first)
+        table.ended.add(id)
+        return StepOutcome.aborted.reply
+    }
+
+    private func finish(_ id: TransactionID, _ replies: [KVReply]?, in store: inout KVStore) {
+        guard let decision = table.removeDecision(id) else { return }
+        table.unlock(id, in: &store.databases.first)
+        var reply: KVReply = .error(.transactionReplyLost)
+        if let replies, let layout = decision.layout, let own = decision.reply {
+            reply = layout.merge([own] + replies)
+        }
+        state.retries.keep(
+            reply, of: decision.identity, command: decision.digest, slot: decision.slot,
+            index: store.index.rawValue, at: store.now)
+    }
+}
+
+extension TransactionStep.Prepare {
+    /// Calls `body` for each exported key, with either its entry or its stand-in if it exists. It stops at the limit.
+    /// - Returns: The bytes to ship.
+    @discardableResult
+    func visitExports(in keyspace: borrowing Keyspace, _ body: ([UInt8], Entry?, StandIn?) -> Void)
+        -> Int
+    {
+        let whole: Set<[UInt8]> = Set(wholeKeys)
+        var byteCount: Int = 0
+        for key in exports {
+            let entry: Entry? = key.withView { keyspace.peek(Key($0)) }
+            let standIn: StandIn? = entry.flatMap {
+                $0.contentBytes > standInBytes && !whole.contains(key) ? StandIn($0) : nil
+            }
+            byteCount += key.count + (standIn == nil ? entry?.contentBytes ?? 0 : 0)
+            guard byteCount <= TransactionLimits.shippedBytes else { break }
+            body(key, standIn == nil ? entry : nil, standIn)
+        }
+        return byteCount
+    }
+}
+
+extension KVError {
+    fileprivate static let partlySkipped: KVError = KVError(
+        "ERR a part of the transaction crashed its group and was skipped; the other groups have applied their parts"
+    )
+}

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+
+/// Identifies one attempt of a transaction across groups.
+package struct TransactionID: Hashable, Comparable, Sendable {
+    /// About the cluster time of its start, in milliseconds. Only its order matters.
+    package let time: UInt64
+    package let nonce: UInt64
+
+    package init(time: UInt64, nonce: UInt64) { (self.time, self.nonce) = (time, nonce) }
+
+    package static func < (a: TransactionID, b: TransactionID) -> Bool {
+        (a.time, a.nonce) < (b.time, b.nonce)
+    }
+}
+
+/// A command in the log of a transaction's home or participant. Every step may arrive late or twice.
+///
+/// See docs/internals/cross-group-transactions.md for the protocol.
+package enum TransactionStep: Sendable {
+    case prepare(Prepare)
+    case decide(Decide)
+    case commit(Commit)
+    /// Only the group that serves the slot accepts it.
+    case abort(TransactionID, slot: UInt16)
+    /// The replies are those of the participants, in order. They are nil unless a retry record can keep them.
+    case finish(TransactionID, replies: [KVReply]?)
+
+    /// What one group checks, locks and runs.
+    package struct Part: Sendable {
+        /// Never empty. The slot of the first identifies the group.
+        package var keys: [[UInt8]]
+        var conditions: [KeyCondition] = []
+        /// A `MULTI` block.
+        package var commands: KVCommand = KVCommand(atomically: [])
+    }
+
+    package struct Prepare: Sendable {
+        package let id: TransactionID
+        /// Whether the back end lets the step wait for locks. The store never waits.
+        package let waits: Bool
+        package let part: Part
+        let homeSlot: UInt16
+        /// The keys whose values the home needs.
+        let exports: [[UInt8]]
+        /// Those of them for which a stand-in was not enough.
+        let wholeKeys: [[UInt8]]
+        /// The size above which a ``StandIn`` replaces a value.
+        let standInBytes: UInt32
+    }
+
+    package struct Decide: Sendable {
+        package let id: TransactionID
+        package let waits: Bool
+        package let part: Part
+        let participants: [Participant]
+        let layout: ReplyLayout
+        package let identity: RetryIdentity
+        /// The checksum of the client's command, if it has a token.
+        let digest: UInt64
+        /// Set if a participant has refused. It is the reply, unless there is a retry record.
+        let refusal: KVReply?
+    }
+
+    /// A group that has prepared.
+    package struct Participant: Sendable {
+        package let group: GroupNumber
+        let slot: UInt16
+        /// The log index of its `prepare`.
+        let preparedAt: UInt64
+        let images: [KeyImage]
+    }
+
+    package struct Commit: Sendable {
+        package let marker: TransactionMarker
+        package let slot: UInt16
+        /// The home's time at the decision.
+        let time: Int64
+        var results: [KeyResult] = []
+        /// What the home has run on stand-ins, as a `MULTI` block.
+        var replays: KVCommand = KVCommand(atomically: [])
+        /// True if the coordinator may ask for the reply later.
+        package var isRecovery: Bool = false
+    }
+
+    package static var number: UInt16 { 650 }
+
+    /// Decodes the arguments of `KV.TRANSACTION`.
+    package init?(_ arguments: UnsafeRawBufferPointer) {
+        guard
+            let step: TransactionStep = try? unsafe Array(arguments[CommandCall.lengthBytes...])
+                .fromWire()
+        else { return nil }
+        self = step
+    }
+
+    init?(_ call: CommandCall) {
+        guard call.command.spec.number == Self.number else { return nil }
+        unsafe self.init(call.arguments.buffer)
+    }
+
+    /// The `finish` for some replies, without them if no retry record could keep them.
+    package static func finishing(_ id: TransactionID, _ replies: [KVReply?]) -> TransactionStep {
+        let known: [KVReply] = replies.compactMap(\.self)
+        let isKept: Bool = known.count == replies.count && RetryRecords.mayKeep(.array(known))
+        return .finish(id, replies: isKept ? known : nil)
+    }
+}
+
+/// The result of a ``TransactionStep``.
+package enum StepOutcome {
+    case prepared(TransactionStep.Participant)
+    /// The transaction has happened. The reply is that of the home's commands.
+    case decided([TransactionStep.Commit], KVReply)
+    /// The reply is nil if the step was repeated, and the group has not kept it.
+    case committed(KVReply?)
+    /// The transaction has ended in this group with a reply for the client. All other groups have to abort.
+    case ended(KVReply)
+    case aborted
+    /// The answer to an `abort` that came too late.
+    case alreadyDecided
+    /// The id has ended here, or is not above this floor.
+    case outdated(floor: UInt64)
+    /// The keys are no longer as a ``KeyChoice`` has found them.
+    case conditionFailed
+    /// The next attempt has to include a key that a script has not declared.
+    case needsKey([UInt8])
+    /// The next attempt has to send a value in place of its stand-in.
+    case needsValue([UInt8])
+}
+
+/// Encloses a transaction's changes in each of its groups, so that a watcher can get all of them together.
+package struct TransactionMarker: Sendable {
+    package let id: TransactionID
+    package let groups: [GroupNumber]
+    /// For each group, a log index that is not after its changes.
+    package let starts: [UInt64]
+
+    func note(_ kind: Change.Kind, in news: News) {
+        guard groups.count > 1 else { return }
+        [UInt8].wire(self).withView { news.note(kind, $0, in: 0) }
+    }
+}
+
+/// What must be true of a key for a transaction to run.
+struct KeyCondition: Sendable {
+    enum Test {
+        /// For `WATCH`.
+        case revision(UInt64)
+        /// Whether the key exists, or with a name, whether it is a stream with that consumer group.
+        case exists(Bool, group: [UInt8]?)
+    }
+
+    let key: [UInt8]
+    let test: Test
+
+    /// nil if the condition holds.
+    func failure(in keyspace: borrowing Keyspace) -> StepOutcome? {
+        key.withView { name in
+            switch test {
+            case .revision(let revision):
+                keyspace.revision(of: Key(name)) == revision ? nil : .ended(.unmet)
+            case .exists(let expected, let group):
+                Self.exists(keyspace.peek(Key(name)), group: group) == expected
+                    ? nil : .conditionFailed
+            }
+        }
+    }
+
+    static func exists(_ entry: Entry?, group: [UInt8]?) -> Bool {
+        guard let entry, let group else { return entry != nil }
+        return entry.hasType(.stream) && group.withView { entry.elements.group($0) != nil }
+    }
+}
+
+extension KVCommand {
+    package init(_ step: TransactionStep) { self.init(own: "kv.transaction", .wire(step)) }
+}
+
+extension KVReply {
+    /// The output of a command that was not executed because a key is locked. Clients never see it; see ``redirect``.
+    package static var locked: KVReply { .published(.max - 1) }
+
+    package var isLocked: Bool { if case .published(.max - 1) = self { true } else { false } }
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+extension ByteWriter {
+    mutating func write<each Value: WireCodable>(fields values: repeat each Value) {
+        repeat (each values).write(to: &self)
+    }
+
+    mutating func write(command: KVCommand) { write(counted: command.encoded) }
+}
+
+extension ByteReader {
+    mutating func field<Value: WireCodable>() throws(DecodingFailure) -> Value {
+        try Value(from: &self)
+    }
+
+    /// Reads a `MULTI` block of commands that clients may send, into a buffer of its own.
+    mutating func transaction() throws(DecodingFailure) -> KVCommand {
+        let command: KVCommand = try readCounted().fromWire()
+        let isValid: Bool = command.withCall(at: 0) { call in
+            guard call.command.kind == .transaction else { return false }
+            while !call.isEmpty {
+                guard case .command(let item) = call.item(), !item.command.spec.isInternal,
+                    item.command.database == 0
+                else { return false }
+            }
+            return true
+        }
+        guard isValid else { throw DecodingFailure("the commands of a client", at: position) }
+        return command
+    }
+
+    mutating func key() throws(DecodingFailure) -> [UInt8] {
+        let key: [UInt8] = try readCounted()
+        guard key.count <= KVStore.maximumKeyBytes else {
+            throw DecodingFailure("a key, not \(key.count) bytes", at: position)
+        }
+        return key
+    }
+
+    mutating func keys() throws(DecodingFailure) -> [[UInt8]] {
+        var keys: [[UInt8]] = []
+        for _ in 0..<(try read(UInt32.self)) { keys.append(try key()) }
+        return keys
+    }
+
+    mutating func time() throws(DecodingFailure) -> Int64 {
+        let time: Int64 = try read()
+        guard 0..<1 << 53 ~= time else { throw DecodingFailure("a cluster time", at: position) }
+        return time
+    }
+}
+
+extension [UInt8] {
+    static func wire(_ value: some WireCodable) -> [UInt8] {
+        var writer: ByteWriter = ByteWriter()
+        value.write(to: &writer)
+        return writer.bytes
+    }
+
+    package func fromWire<Value: WireCodable>() throws(DecodingFailure) -> Value {
+        var reader: ByteReader = ByteReader(self)
+        let value: Value = try Value(from: &reader)
+        try reader.finish()
+        return value
+    }
+}

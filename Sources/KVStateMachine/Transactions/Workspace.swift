@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Raft
+import SwiftRaftSlots
+
+/// Owns the copies on which the home runs a transaction that has scripts, or that needs values of other groups.
+///
+/// No key changes until the commands have ended, so the transaction can still be refused. A copy of a large collection shares
+/// its nodes. The workspace exists during one log command, and is not part of the state.
+final class Workspace {
+    private final class Copy {
+        let key: [UInt8]
+        /// The index of its participant; nil for a key of the home.
+        let participant: Int?
+        /// Its state digest before the commands; nil if it did not exist.
+        var digest: UInt64?
+        var standIn: StandIn?
+        var isTrimmed: Bool = false
+        var replays: [KVCommand] = []
+        var events: [KeyResult.Event] = []
+
+        init(_ key: [UInt8], of participant: Int?) {
+            (self.key, self.participant) = (key, participant)
+        }
+    }
+
+    /// Why the commands have to stop, and their results be discarded.
+    private(set) var failure: StepOutcome?
+    private let state: ShardState
+    private let news: News
+    /// Only looked up.
+    private var copies: [[UInt8]: Copy] = [:]
+    private var order: [Copy] = []
+    /// The running command, if it uses stand-ins.
+    private var running: (command: KVCommand, uses: [(copy: Copy, use: StandIn.Use)])?
+    private var copiedBytes: Int = 0
+    private var resultBytes: Int = 0
+
+    /// Watchers and notifications get only the last changes of a key.
+    private static var eventsPerKey: Int { 16 }
+
+    init(_ state: ShardState, in store: inout KVStore) {
+        self.state = state
+        // This creates the keyspace, which has a record of changes of its own.
+        news = store.databases.change(Databases.workspace) { $0.news }
+    }
+
+    var keyCount: Int { order.count }
+
+    // MARK: Loading
+
+    func load(_ image: KeyImage, of participant: Int, into store: inout KVStore) {
+        let copy: Copy = add(image.key, of: participant)
+        guard KeyImage.restore(image.bytes, as: image.key, in: &store) else {
+            return failure = .ended(.error(.syntax))
+        }
+        image.standIn?.creation(as: image.key)?.withCall(at: store.now) { call in
+            var call: CommandCall = call.moved(to: Databases.workspace)
+            _ = store.execute(&call)
+            collectEvents()
+            (copy.standIn, copy.events) = (image.standIn, [])
+        }
+        Self.change(image.key, in: &store) { key, keyspace in
+            guard let position = keyspace.withStorage({ $0[key.hash].find(key) }) else { return }
+            let old: Entry = position.entry
+            let deadline: Int64? = old.hasDeadline ? old.deadline : image.standIn?.deadline
+            // With an earlier revision, every write changes the digest.
+            keyspace.restoreDeadline(of: key, to: deadline, revision: keyspace.revision &- 1)
+            copy.digest = keyspace.storedEntry(key)?.stateDigest(key.hash)
+            // A key that has expired since its `prepare` is deleted, whatever the clock of its group says.
+            guard keyspace.find(key) == nil else { return }
+            copy.standIn = nil
+            if image.isWatched { failure = .ended(.unmet) }
+        }
+    }
+
+    private func add(_ key: [UInt8], of participant: Int?) -> Copy {
+        let copy: Copy = Copy(key, of: participant)
+        copies[key] = copy
+        order.append(copy)
+        return copy
+    }
+
+    private func loadOwn(_ name: [UInt8], from store: inout KVStore) {
+        guard name.count <= KVStore.maximumKeyBytes else { return }
+        guard state.slots.serves(KeySlot.of(name)), !state.transactions.locks.contains(name) else {
+            return failure = .needsKey(name)
+        }
+        let copy: Copy = add(name, of: nil)
+        guard let original = name.withView({ store.databases.first.find(Key($0))?.entry }) else {
+            return
+        }
+        if !original.isTree { copiedBytes += original.valueLength }
+        guard copiedBytes <= TransactionLimits.copiedBytes else {
+            return failure = .ended(.error(.copiesTooMuch))
+        }
+        let added: Int = Self.change(name, in: &store) { key, keyspace in
+            let (before, revision): (Int, UInt32) = (
+                keyspace.shards.datasetBytes, keyspace.revision &- 1
+            )
+            let entry: Entry = Entry(
+                original, key: key.bytes, revision: revision, canExpire: original.hasDeadline,
+                in: keyspace.allocator)
+            let deadline: Int64? = original.hasDeadline ? original.deadline : nil
+            keyspace.withStorage { shards in
+                // The lookup lets a growing table take its next step.
+                _ = shards[key.hash].find(key)
+                shards[key.hash].adopt(entry, key.hash, deadline: deadline, revision: revision)
+            }
+            copy.digest = entry.stateDigest(key.hash)
+            return keyspace.shards.datasetBytes - before
+        }
+        store.databases.duplicateBytes += added
+    }
+
+    // MARK: Commands
+
+    /// Makes a command run on the copies. Call it before each of its slices.
+    /// - Returns: False if there is a ``failure``.
+    func admit(_ call: inout CommandCall, isStarting: Bool, in store: inout KVStore) -> Bool {
+        guard !call.command.isScript else { return failure == nil }
+        if isStarting { prepare(call, in: &store) }
+        call = call.moved(to: Databases.workspace)
+        return failure == nil
+    }
+
+    private func prepare(_ call: CommandCall, in store: inout KVStore) {
+        collectEvents()
+        let arguments: [ByteView] = call.allArguments
+        var uses: [(copy: Copy, use: StandIn.Use)] = []
+        for (place, _) in call.command.keyUses(in: arguments) where failure == nil {
+            let name: [UInt8] = arguments[place - 1].bytes
+            guard let copy = copies[name] else {
+                loadOwn(name, from: &store)
+                continue
+            }
+            guard let standIn = copy.standIn else { continue }
+            guard !copy.isTrimmed, entry(of: copy, in: store) != nil,
+                let use = standIn.use(by: call.command, arguments, at: place - 1)
+            else { return failure = .needsValue(name) }
+            uses.append((copy, use))
+        }
+        running = uses.isEmpty ? nil : (KVCommand(call), uses)
+    }
+
+    /// Records what the admitted command has done to stand-ins.
+    /// - Returns: The reply that it would have had with the real values.
+    func finish(with reply: KVReply) -> KVReply {
+        guard let (command, uses) = running.take() else { return reply }
+        if case .error = reply { return reply }
+        for (copy, use) in uses {
+            switch use {
+            case .inspects: break
+            case .changes: replay(command, on: copy)
+            case .trims:
+                replay(command, on: copy)
+                copy.isTrimmed = true
+            case .counts(let pushes):
+                if pushes { replay(command, on: copy) }
+                guard case .integer(let count) = reply else { break }
+                return .integer(count &+ (copy.standIn?.hiddenCount ?? 0))
+            case .receivesElement(let name):
+                guard case .bytes(let element) = reply else { break }
+                replay(KVCommand(own: name, copy.key, element), on: copy)
+            case .receivesMember(let member):
+                if reply == .integer(1) {
+                    replay(KVCommand(own: "sadd", copy.key, member), on: copy)
+                }
+            case .replaces(let isConditional):
+                if !isConditional || reply != .integer(0) {
+                    (copy.standIn, copy.replays) = (nil, [])
+                }
+            }
+        }
+        return reply
+    }
+
+    private func replay(_ command: KVCommand, on copy: Copy) {
+        copy.replays.append(command)
+        ship(command.byteCount)
+    }
+
+    private func ship(_ byteCount: Int) {
+        resultBytes += byteCount
+        if resultBytes > TransactionLimits.shippedBytes { failure = .ended(.error(.shipsTooMuch)) }
+    }
+
+    private func collectEvents() {
+        while let changes = news.takeChanges() {
+            Change.visit(changes.bytes) { change in
+                guard change.kind.isOfKey,
+                    let copy = copies[change.key]
+                else { return }
+                if copy.events.count == Self.eventsPerKey { copy.events.removeFirst() }
+                copy.events.append(KeyResult.Event(kind: change.kind, cause: change.cause))
+            }
+        }
+    }
+
+    // MARK: Results
+
+    /// Adds the changes of the participants' keys to their commits, unless they are too large.
+    func export(to commits: inout [TransactionStep.Commit], from store: borrowing KVStore) {
+        collectEvents()
+        var replays: [[KVCommand]] = commits.map { _ in [] }
+        for copy in order where failure == nil {
+            guard let participant = copy.participant else { continue }
+            replays[participant] += copy.replays
+            guard copy.standIn == nil, hasChanged(copy, in: store) else { continue }
+            let entry: Entry? = entry(of: copy, in: store)
+            ship(copy.key.count + (entry?.contentBytes ?? 0))
+            guard failure == nil else { return }
+            commits[participant].results.append(
+                KeyResult(key: copy.key, bytes: KeyImage.bytes(of: entry), events: copy.events))
+        }
+        for index in commits.indices {
+            commits[index].replays = KVCommand(atomically: replays[index])
+        }
+    }
+
+    /// Removes one copy. If it is a changed key of the home and there is no failure, it replaces the original.
+    func release(_ index: Int, in store: inout KVStore) {
+        let copy: Copy = order[index]
+        if failure == nil, copy.participant == nil, hasChanged(copy, in: store) {
+            return KeyResult(key: copy.key, events: copy.events).install(in: &store)
+        }
+        Self.change(copy.key, in: &store) { key, keyspace in
+            guard let position = keyspace.withStorage({ $0[key.hash].find(key) }) else { return }
+            keyspace.remove(key, at: position)
+        }
+    }
+
+    private func hasChanged(_ copy: Copy, in store: borrowing KVStore) -> Bool {
+        !copy.events.isEmpty
+            || entry(of: copy, in: store).map { $0.stateDigest(KeyHash($0.key)) } != copy.digest
+    }
+
+    private func entry(of copy: Copy, in store: borrowing KVStore) -> Entry? {
+        copy.key.withView { name in
+            store.databases.read(Databases.workspace) { $0.storedEntry(Key(name)) }
+        }
+    }
+
+    private static func change<Result>(
+        _ name: [UInt8], in store: inout KVStore, _ body: (Key, inout Keyspace) -> Result
+    ) -> Result {
+        name.withView { name in store.databases.change(Databases.workspace) { body(Key(name), &$0) }
+        }
+    }
+}
