@@ -171,7 +171,8 @@ package struct Change {
 
     /// The transaction across groups that begins or ends here.
     package var transaction: TransactionMarker? {
-        kind == .transactionBegan || kind == .transactionEnded ? try? key.fromWire() : nil
+        kind == .transactionBegan || kind == .transactionEnded
+            ? try? key.fromWire(TransactionMarker.self) : nil
     }
 
     /// A change that another node has reported.

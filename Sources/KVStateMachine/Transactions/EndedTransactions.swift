@@ -18,7 +18,7 @@ struct EndedTransactions {
     /// True if the transaction may have ended.
     func mayContain(_ id: TransactionID) -> Bool { id.time <= floor || replies[id] != nil }
 
-    func reply(of id: TransactionID) -> KVReply? { try? replies[id]?.fromWire() }
+    func reply(of id: TransactionID) -> KVReply? { try? replies[id]?.fromWire(KVReply.self) }
 
     mutating func add(_ id: TransactionID, reply: [UInt8] = []) {
         guard replies[id] == nil else { return }

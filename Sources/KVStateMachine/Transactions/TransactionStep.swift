@@ -88,9 +88,8 @@ package enum TransactionStep: Sendable {
 
     /// Decodes the arguments of `KV.TRANSACTION`.
     package init?(_ arguments: UnsafeRawBufferPointer) {
-        guard
-            let step: TransactionStep = try? unsafe Array(arguments[CommandCall.lengthBytes...])
-                .fromWire()
+        let bytes: [UInt8] = unsafe Array(arguments.dropFirst(CommandCall.lengthBytes))
+        guard let step = try? bytes.fromWire(Self.self)
         else { return nil }
         self = step
     }

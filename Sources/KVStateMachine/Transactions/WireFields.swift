@@ -17,7 +17,7 @@ extension ByteReader {
 
     /// Reads a `MULTI` block of commands that clients may send, into a buffer of its own.
     mutating func transaction() throws(DecodingFailure) -> KVCommand {
-        let command: KVCommand = try readCounted().fromWire()
+        let command: KVCommand = try readCounted().fromWire(KVCommand.self)
         let isValid: Bool = command.withCall(at: 0) { call in
             guard call.command.kind == .transaction else { return false }
             while !call.isEmpty {
@@ -59,7 +59,7 @@ extension [UInt8] {
         return writer.bytes
     }
 
-    package func fromWire<Value: WireCodable>() throws(DecodingFailure) -> Value {
+    package func fromWire<Value: WireCodable>(_: Value.Type) throws(DecodingFailure) -> Value {
         var reader: ByteReader = ByteReader(self)
         let value: Value = try Value(from: &reader)
         try reader.finish()

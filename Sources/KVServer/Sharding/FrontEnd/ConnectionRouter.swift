@@ -48,10 +48,10 @@ final class ConnectionRouter {
     let links: GroupLinks
     /// True if a request waits for those in flight to other groups, as it does on the proxy port.
     private let keepsOrder: Bool
-    private var attachments: LinkAttachments
+    private(set) var attachments: LinkAttachments
     private var backlog: RequestBacklog = RequestBacklog()
     private var operation: GroupOperation?
-    /// Where the latest request for one group has gone.
+    /// Where the latest request has gone.
     private var destination: (group: GroupNumber, isLeader: Bool) = (.directory, false)
     private var isAdvancing: Bool = false
     private var inFlightBytes: Int = 0
@@ -78,6 +78,8 @@ final class ConnectionRouter {
         layout = KnownLayout(connection.context.view.ledSlots)
     }
 
+    var placer: RequestPlacer { RequestPlacer(router: self) }
+
     var isIdle: Bool {
         inFlight.isEmpty && redirected.isEmpty && backlog.isEmpty && operation == nil
     }
@@ -101,7 +103,7 @@ final class ConnectionRouter {
         next = (.directory, false)
         let isSimple: Bool = if case .slot = routed.target { true } else { isPlaceable(routed) }
         guard !isSimple || !backlog.isEmpty || operation != nil || !mayFollowThoseInFlight(routed)
-        else { return place(routed) }
+        else { return placer.place(routed) }
         // It must not be answered before its handler has returned.
         if backlog.isEmpty, inFlight.isEmpty { links.scheduleAdvance(of: connection.id) }
         backlog.append(routed)
@@ -139,7 +141,7 @@ final class ConnectionRouter {
                 count = backlog.pipelineLength(by: table.map.owners)
             }
             guard count > 0 else {
-                resend(backlog.removeFirst()[0])
+                placer.resend(backlog.removeFirst()[0])
                 continue
             }
             // A transaction must not take locks and then wait for its client to read.
@@ -170,88 +172,11 @@ final class ConnectionRouter {
         advance()
     }
 
-    /// Sends a client's request for the operation.
-    func place(_ request: RoutedRequest, completion: @escaping (Reply) -> Void) {
-        request.completion = completion
-        place(request)
-    }
-
-    // MARK: Placing
-
-    /// Sends a request by the current table, or answers it with an error.
-    private func place(_ request: RoutedRequest) {
-        guard let table = connection.context.view.routing else { return }
-        if inFlight.isEmpty { isOutdated = false }
-        switch request.target {
-        case .directory, .definitions: preconditionFailure("a request for the directory was routed")
-        case .replica(let group): send(request, .none, on: links.link(to: group, on: table.node))
-        case .slot(let slot): place(request, in: slot, table)
-        case .keys: place(request, in: request.slots.first ?? 0, table)
-        case .allGroups: placeInAllGroups(request, table)
-        case .writtenGroups: spread(request, over: groupsToWaitFor(table), table)
-        }
-    }
-
-    @inline(__always)
-    private func place(_ request: RoutedRequest, in slot: UInt16, _ table: RoutingTable) {
-        let run: SlotOwners.Run = table.map.owners[slot]
-        if let error = table.refusal(of: slot, isForwarded: request.isForwarded) {
-            return fail(request, error)
-        }
-        guard let group = table[run.group],
-            let link = request.goesToLeader ? links.leaderLink(to: group) : links.link(to: group)
-        else { return }
-        if case .other(.subscribe) = request.details { subscriptions.add(slot, run.group, link) }
-        destination = (run.group, request.goesToLeader)
-        let route: SlotRoute = SlotRoute(slot: slot, epoch: run.epoch)
-        send(request, request.slots.isEmpty ? route : route.spanning, on: link)
-    }
-
-    /// The groups that `WAIT` asks: those that the connection has written to, or else any one.
-    func groupsToWaitFor(_ table: RoutingTable) -> [RoutingTable.Group] {
-        let written: [RoutingTable.Group] = attachments.writtenGroups.compactMap { table[$0] }
-        return written.isEmpty
-            ? [table.groups.last(where: table.isServing) ?? table.groups[0]] : written
-    }
-
-    private func placeInAllGroups(_ request: RoutedRequest, _ table: RoutingTable) {
-        let generation: UInt32 = connection.context.view.ledSlots.generation
-        guard
-            request.isForwarded
-                || exchange(&request.generation, with: generation) ?? generation == generation
-        else { return fail(request, ErrorText.layoutChanged) }
-        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: request.isForwarded)
-        guard !request.isRead else { return spread(request, over: groups, table) }
-        request.flush = request.flush ?? FlushProgress(groups.map(\.id), in: table.map)
-        guard let next = request.flush?.nextGroups(in: table.map) else {
-            return fail(request, ErrorText.notServed(.allGroups))
-        }
-        spread(request, over: table.groups.filter { next.contains($0.id) }, table)
-    }
-
-    private func spread(
-        _ request: RoutedRequest, over groups: [RoutingTable.Group], _ table: RoutingTable
-    ) {
-        if let lost = groups.first(where: \.replicas.isEmpty) {
-            return fail(request, ErrorText.unreachable(lost.id))
-        }
-        let fanOut: FanOut = FanOut(request, partCount: groups.count, table.map.owners)
-        if groups.isEmpty { finish(fanOut) }
-        for group in groups {
-            // Only the replica that took a write knows its index.
-            let written: GroupLink? =
-                request.target == .writtenGroups ? attachments.lastWrittenLink(to: group) : nil
-            guard
-                let link = written
-                    ?? (request.goesToLeader ? links.leaderLink(to: group) : links.link(to: group))
-            else { continue }
-            send(
-                fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: group.digest ?? 0),
-                on: link)
-        }
-    }
+    // MARK: Links
 
     func send(_ request: RoutedRequest, _ route: SlotRoute, on link: GroupLink) {
+        if inFlight.isEmpty { isOutdated = false }
+        destination = (link.group, request.goesToLeader)
         let number: UInt32 = (firstNumber &+ UInt32(inFlight.count)) & Self.numberMask
         var route: SlotRoute = route
         route.definitions = links.stamp
@@ -287,8 +212,6 @@ final class ConnectionRouter {
     }
 
     func notify(_ notice: Notice, on link: GroupLink) { attachments.notify(notice, on: link) }
-
-    func isAttached(to link: GroupLink) -> Bool { attachments.contains(link) }
 
     func send(_ request: Request, _ details: RequestDetails?, on link: GroupLink) {
         attachments.attach(link)
@@ -382,7 +305,7 @@ final class ConnectionRouter {
         if let fanOut = request.fanOut {
             let part: Reply = reply.isTurnedAway ? .redirected([]) : reply
             if unsafe fanOut.add(part, payload, from: request.link?.group ?? .directory) {
-                finish(fanOut)
+                placer.finish(fanOut)
             }
         } else if let completion = request.completion.take() {
             guard case .short(.encoded(let range)) = reply else { return completion(reply) }
@@ -395,15 +318,7 @@ final class ConnectionRouter {
         }
     }
 
-    private func finish(_ fanOut: FanOut) {
-        guard let reply = fanOut.reply(choosingBy: connection.info.commandCount) else {
-            return fanOut.isRedirected || !fanOut.request.isPermitted
-                ? redirect(fanOut.request) : place(fanOut.request)
-        }
-        answer(fanOut.request, with: reply)
-    }
-
-    private func redirect(_ request: RoutedRequest) {
+    func redirect(_ request: RoutedRequest) {
         let now: UInt64 = connection.context.now
         // A blocking command that has waited in between meets another move.
         if now - request.sentAt > Self.retryTimeout / 4, request.isWaiting {
@@ -433,43 +348,13 @@ final class ConnectionRouter {
         if operation == nil {
             backlog.prepend(requests)
         } else {
-            for request in requests { resend(request) }
+            for request in requests { placer.resend(request) }
         }
-    }
-
-    private func resend(_ request: RoutedRequest) {
-        if connection.isClosing, request.isWaiting {
-            answer(request, with: .short(.encoded(0..<0)))
-        } else if !request.isPermitted {
-            fail(request, ErrorText.permissionsChanged)
-        } else if connection.context.now >= request.deadline {
-            fail(
-                request,
-                request.goesToLeader
-                    ? ErrorText.locked(home: nil) : ErrorText.notServed(request.target))
-        } else {
-            request.sentAt = connection.context.now
-            place(request)
-        }
-    }
-
-    private func answer(_ request: RoutedRequest, with reply: Reply) {
-        guard let completion = request.completion.take() else {
-            return complete(request.reply, with: reply)
-        }
-        completion(reply)
     }
 
     func complete(_ number: UInt32, with reply: Reply) {
         unsafe links.complete(
             number, with: reply, UnsafeRawBufferPointer(start: nil, count: 0), on: connection.id)
-    }
-
-    private func fail(_ request: RoutedRequest, _ text: String) {
-        if request.flush?.hasBegun == true {
-            return answer(request, with: .failed(.outcomeUnknown))
-        }
-        answer(request, with: .refused(Array(text.utf8)))
     }
 
     // MARK: Changes

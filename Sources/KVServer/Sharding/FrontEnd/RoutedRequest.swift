@@ -58,7 +58,7 @@ final class RoutedRequest {
     var command: KVCommand? {
         var writer: ByteWriter = ByteWriter()
         if case .read(let id, _) = body { writer.write(id.logged) }
-        return try? (writer.bytes + bytes).fromWire()
+        return try? (writer.bytes + bytes).fromWire(KVCommand.self)
     }
 
     private var keys: CommandKeys {

@@ -114,7 +114,7 @@ private struct Command {
                 return reject(ErrorText.notInForce(id.name, StoreFeature.selfHealing.version))
             }
             guard connection.replies.isSettled else { return .wait }
-            if let lost = router.groupsToWaitFor(table).first(where: \.replicas.isEmpty) {
+            if let lost = router.placer.groupsToWaitFor(table).first(where: \.replicas.isEmpty) {
                 return reject(ErrorText.unreachable(lost.id))
             }
             router.next.target = .writtenGroups

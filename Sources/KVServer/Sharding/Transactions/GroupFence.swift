@@ -42,7 +42,8 @@ final class GroupFence {
         guard request.isPermitted else {
             return operation.end(with: [.refused(Array(ErrorText.permissionsChanged.utf8))])
         }
-        operation.router.place(request) { [self] reply in
+        defer { operation.router.placer.place(request) }
+        request.completion = { [self] reply in
             guard request.isRead, case .buffer = reply else { return operation.end(with: [reply]) }
             operation.gather(groups, { count($0, holds: false, $1) }) { [self] after in
                 guard

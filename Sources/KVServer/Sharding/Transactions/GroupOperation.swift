@@ -68,7 +68,7 @@ final class GroupOperation {
     }
 
     func releaseHolders() {
-        for link in exchange(&holders, with: []) where router.isAttached(to: link) {
+        for link in exchange(&holders, with: []) where router.attachments.contains(link) {
             router.notify(.operationEnded, on: link)
         }
     }

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVStateMachine
+import Raft
+
+/// Chooses the groups and the links for a request of a ``ConnectionRouter``. It owns nothing.
+struct RequestPlacer {
+    let router: ConnectionRouter
+
+    /// Sends a request by the current table, or answers it with an error.
+    func place(_ request: RoutedRequest) {
+        guard let table = router.connection.context.view.routing else { return }
+        switch request.target {
+        case .directory, .definitions: preconditionFailure("a request for the directory was routed")
+        case .replica(let group):
+            router.send(request, .none, on: router.links.link(to: group, on: table.node))
+        case .slot(let slot): place(request, in: slot, table)
+        case .keys: place(request, in: request.slots.first ?? 0, table)
+        case .allGroups: placeInAllGroups(request, table)
+        case .writtenGroups: spread(request, over: groupsToWaitFor(table), table)
+        }
+    }
+
+    @inline(__always)
+    private func place(_ request: RoutedRequest, in slot: UInt16, _ table: RoutingTable) {
+        let run: SlotOwners.Run = table.map.owners[slot]
+        if let error = table.refusal(of: slot, isForwarded: request.isForwarded) {
+            return fail(request, error)
+        }
+        guard let group = table[run.group],
+            let link = request.goesToLeader
+                ? router.links.leaderLink(to: group) : router.links.link(to: group)
+        else { return }
+        if case .other(.subscribe) = request.details {
+            router.subscriptions.add(slot, run.group, link)
+        }
+        let route: SlotRoute = SlotRoute(slot: slot, epoch: run.epoch)
+        router.send(request, request.slots.isEmpty ? route : route.spanning, on: link)
+    }
+
+    /// The groups that `WAIT` asks: those that the connection has written to, or else any one.
+    func groupsToWaitFor(_ table: RoutingTable) -> [RoutingTable.Group] {
+        let written: [RoutingTable.Group] = router.attachments.writtenGroups.compactMap {
+            table[$0]
+        }
+        return written.isEmpty
+            ? [table.groups.last(where: table.isServing) ?? table.groups[0]] : written
+    }
+
+    private func placeInAllGroups(_ request: RoutedRequest, _ table: RoutingTable) {
+        let generation: UInt32 = router.connection.context.view.ledSlots.generation
+        guard
+            request.isForwarded
+                || exchange(&request.generation, with: generation) ?? generation == generation
+        else { return fail(request, ErrorText.layoutChanged) }
+        let groups: [RoutingTable.Group] = table.groupsWithKeys(isForwarded: request.isForwarded)
+        guard !request.isRead else { return spread(request, over: groups, table) }
+        request.flush = request.flush ?? FlushProgress(groups.map(\.id), in: table.map)
+        guard let next = request.flush?.nextGroups(in: table.map) else {
+            return fail(request, ErrorText.notServed(.allGroups))
+        }
+        spread(request, over: table.groups.filter { next.contains($0.id) }, table)
+    }
+
+    private func spread(
+        _ request: RoutedRequest, over groups: [RoutingTable.Group], _ table: RoutingTable
+    ) {
+        if let lost = groups.first(where: \.replicas.isEmpty) {
+            return fail(request, ErrorText.unreachable(lost.id))
+        }
+        let fanOut: FanOut = FanOut(request, partCount: groups.count, table.map.owners)
+        if groups.isEmpty { finish(fanOut) }
+        for group in groups {
+            // Only the replica that took a write knows its index.
+            let written: GroupLink? =
+                request.target == .writtenGroups
+                ? router.attachments.lastWrittenLink(to: group) : nil
+            guard
+                let link = written
+                    ?? (request.goesToLeader
+                        ? router.links.leaderLink(to: group) : router.links.link(to: group))
+            else { continue }
+            router.send(
+                fanOut.makePart(), SlotRoute(slot: SlotRoute.wholeGroup, epoch: group.digest ?? 0),
+                on: link)
+        }
+    }
+
+    /// Answers a request for several groups, or sends it again.
+    func finish(_ fanOut: FanOut) {
+        guard let reply = fanOut.reply(choosingBy: router.connection.info.commandCount) else {
+            return fanOut.isRedirected || !fanOut.request.isPermitted
+                ? router.redirect(fanOut.request) : place(fanOut.request)
+        }
+        answer(fanOut.request, with: reply)
+    }
+
+    /// Places a request that has waited, unless it has become pointless.
+    func resend(_ request: RoutedRequest) {
+        if router.connection.isClosing, request.isWaiting {
+            answer(request, with: .short(.encoded(0..<0)))
+        } else if !request.isPermitted {
+            fail(request, ErrorText.permissionsChanged)
+        } else if router.connection.context.now >= request.deadline {
+            fail(
+                request,
+                request.goesToLeader
+                    ? ErrorText.locked(home: nil) : ErrorText.notServed(request.target))
+        } else {
+            request.sentAt = router.connection.context.now
+            place(request)
+        }
+    }
+
+    private func answer(_ request: RoutedRequest, with reply: Reply) {
+        guard let completion = request.completion.take() else {
+            return router.complete(request.reply, with: reply)
+        }
+        completion(reply)
+    }
+
+    private func fail(_ request: RoutedRequest, _ text: String) {
+        if request.flush?.hasBegun == true {
+            return answer(request, with: .failed(.outcomeUnknown))
+        }
+        answer(request, with: .refused(Array(text.utf8)))
+    }
+}
