@@ -96,10 +96,10 @@ extension Keyspace {
     var nextDeadline: ClusterTime? {
         var next: Int64? = shards.nextExpiry?.deadline
         // The fields of a locked hash are purged after its transaction.
-        if let hash = shards.expiringHashes.heap.first,
-            hash.deadline > now || !isLocked(hash.entry.key)
+        if let field = shards.expiringHashes.nextDeadline,
+            field > now || shards.expiringHashes.heap.first.map({ isLocked($0.entry.key) }) != true
         {
-            next = min(next ?? hash.deadline, hash.deadline)
+            next = min(next ?? field, field)
         }
         return next.map { ClusterTime(milliseconds: max($0, now)) }
     }

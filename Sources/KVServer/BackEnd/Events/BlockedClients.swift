@@ -213,8 +213,15 @@ final class BlockedClients {
 
     private func wake(_ queue: KeyQueues.KeyQueue) {
         var left = queue.count
+        var earlier: BlockedCommand?
         for blocked in queue.commands where blocked.type == queue.type {
             guard left > 0 else { return }
+            // A command across groups takes longer. It runs alone, so that the clients get the elements in their order.
+            if blocked.share > 0, let earlier = exchange(&earlier, with: blocked),
+                earlier.turn != nil || blocked.turn != nil
+            {
+                return
+            }
             left -= min(left, blocked.share)
             guard blocked.stage == .waiting else { continue }
             timeouts.remove(at: timeoutIndex(of: blocked))

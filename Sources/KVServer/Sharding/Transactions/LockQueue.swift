@@ -27,7 +27,7 @@ final class LockQueue {
         /// When it began to wait or was started, in milliseconds.
         var since: UInt64
         /// The lock that it waits for.
-        var blocker: (id: TransactionID, time: Int64)?
+        var blocker: (id: TransactionID, since: UInt64)?
 
         init(_ ticket: Ticket, _ kind: Kind, _ keys: CommandKeys, at now: UInt64) {
             (self.ticket, self.kind, self.keys, since) = (ticket, kind, keys, now)
@@ -50,13 +50,14 @@ final class LockQueue {
     private var ofAllKeys: [Entry] = []
     private var waiting: [UInt64: Entry] = [:]
     private var seenHistory: UInt64 = 0
+    /// The locks for which a request has waited in vain. Later ones fail at once, so that a pipeline does not take minutes.
+    private var stuck: Set<TransactionID> = []
 
     /// How long a request waits, in milliseconds.
     static var timeout: UInt64 { 2500 }
-    /// A request that waits for an older lock does not keep transactions from its other keys.
-    private static var stalledAge: Int64 { 500 }
-    /// Requests do not wait for an older lock at all.
-    private static var hopelessAge: Int64 { 5000 }
+    /// A request that has waited so long for one lock does not keep transactions from its other keys.
+    private static var stalledMilliseconds: UInt64 { 500 }
+
     private static var pollMilliseconds: UInt64 { 50 }
 
     init(_ member: MemberState) { self.member = member }
@@ -178,8 +179,11 @@ final class LockQueue {
             entry.ticket.turnAway(.locked)
             return .done
         }
-        entry.blocker = lock.map { ($0.id, $0.time) }
-        guard member.now < entry.since + Self.timeout, age(ofLockOf: entry) < Self.hopelessAge
+        if entry.blocker?.id != lock?.id { entry.blocker = lock.map { ($0.id, member.now) } }
+        if let blocker = entry.blocker, member.now >= blocker.since + Self.timeout {
+            stuck = stuck.filter { table?.locks[$0] != nil }.union([blocker.id])
+        }
+        guard member.now < entry.since + Self.timeout, lock.map({ stuck.contains($0.id) }) != true
         else {
             if entry.hasWaited { remove(entry) }
             timeoutCount += 1
@@ -192,10 +196,6 @@ final class LockQueue {
             add(entry)
         }
         return .wait
-    }
-
-    private func age(ofLockOf entry: Entry) -> Int64 {
-        entry.blocker.map { member.clusterTime - $0.time } ?? 0
     }
 
     private func isBehindOthers(_ entry: Entry) -> Bool {
@@ -215,7 +215,8 @@ final class LockQueue {
             return takesLocks || entry.keys.usesAllKeys
         }
         guard case .step = entry.kind else { return false }
-        return !other.isWaiting || age(ofLockOf: other) < Self.stalledAge
+        return !other.isWaiting
+            || member.now - (other.blocker?.since ?? member.now) < Self.stalledMilliseconds
     }
 
     private func start(_ entry: Entry) {
