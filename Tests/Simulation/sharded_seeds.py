@@ -16,6 +16,10 @@
 # [variant.careless]
 # arguments.nightly = "--profile careless --first {seed} --seeds 40"
 # arguments.release = "--profile careless --first {seed}"
+#
+# [variant.transactions]
+# arguments.nightly = "--profile transactions --first {seed} --seeds 120"
+# arguments.release = "--profile transactions --first {seed}"
 
 import argparse
 import subprocess
@@ -25,7 +29,8 @@ from raftsim import Failure, binary, seed_range
 from script import run, say
 
 #: The least that the average seed has to do.
-PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1}
+PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1, "cross_group_commits": 10}
+PER_SHORT_SEED = {"calls": 50, "faults": 3, "moves": 2, "cross_group_commits": 15}
 
 
 def simulate(*arguments: str) -> str:
@@ -50,7 +55,8 @@ def body(options: argparse.Namespace) -> None:
     profile = ["--profile", options.profile] if options.profile else []
     summary = simulate("run", *profile, "--seeds", seed_range(options))
     counts = dict(field.split("=") for field in summary.split())
-    for name, least in PER_SEED.items():
+    per_seed = PER_SHORT_SEED if options.profile == "transactions" else PER_SEED
+    for name, least in per_seed.items():
         if int(counts[name]) < least * options.seeds:
             raise Failure(f"expected at least {least} {name} per seed: {summary}")
 

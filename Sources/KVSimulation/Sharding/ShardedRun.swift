@@ -37,6 +37,7 @@ package final class ShardedRun {
         Feature.allCases.filter(profile.has).compactMap(makeClient)
         + (profile.has(.backups)
             ? [BarrierWorkload(cluster, longestPause: 800, random: random.split("barriers"))] : [])
+        + workloads.makeClients(random.split("rounds"))
 
     private init(on hosts: SimulatedCluster<KVStore>, _ schedule: [DatedFault]) {
         self.schedule = schedule
@@ -107,6 +108,10 @@ package final class ShardedRun {
                 aimedFaults.aim(at: new.group)
             }
         }
+        cluster.transactions.onStep = { [unowned self] step, group in
+            lateSteps.observe(step, of: group)
+            aimedFaults.aim(at: group, orAt: workloads.coordinators)
+        }
         cluster.directory.startClients()
         cluster.directory.plan(schedule)
         cluster.onCommit = { [clients] group, store in
@@ -151,6 +156,7 @@ package final class ShardedRun {
         result.totals = [
             ("calls", workloads.answeredCount), ("faults", report.faults),
             ("moves", groups.releasedCount), ("aborted_moves", groups.abortedCount),
+            ("cross_group_commits", cluster.transactions.committedCount),
         ]
         let marks: [SimulationMark] = [
             .snapshotInstalled, .versionRaised, .stateMissing, .diskFailed,

@@ -53,21 +53,21 @@ final class TransactionWorkload {
 
     private let violations: Violations
     private let database: UInt8
-    private let hashTag: String
+    private let hashTags: [String]
     private var history = TransactionHistory()
     private var lastValue = 0
     private var startedCount = 0
 
-    /// - Parameter hashTag: The end of every key, so that all are in one slot.
-    init(_ violations: Violations, database: UInt8 = 4, hashTag: String = "") {
+    /// - Parameter hashTags: The ends of the keys, which take them in turn.
+    init(_ violations: Violations, database: UInt8 = 4, hashTags: [String] = [""]) {
         self.violations = violations
         self.database = database
-        self.hashTag = hashTag
+        self.hashTags = hashTags
     }
 
     private func keys(of generation: Int) -> [String] {
-        ["list0", "list1", "list2", "register0", "register1"].map {
-            "\($0).\(generation)\(hashTag)"
+        ["list0", "list1", "list2", "register0", "register1"].enumerated().map {
+            "\($1).\(generation)\(hashTags[($0 + generation) % hashTags.count])"
         }
     }
 
@@ -81,21 +81,62 @@ final class TransactionWorkload {
         }
     }
 
+    /// A command without `MULTI`.
+    /// - Returns: The call, and the tag by which a cluster client routes it.
+    func callWithOneKey(_ context: CallContext, _ random: inout SplitMix64) -> (
+        tag: String, call: ClientCall
+    ) {
+        let only: Operation = operation(
+            on: random.one(of: nextKeys()), isRead: !random.isOne(in: 3))
+        let tag: String = only.key.firstIndex(of: "{").map { String(only.key[$0...]) } ?? only.key
+        return (
+            tag,
+            execute(
+                [only.command], [only], begin(context.user, at: context.now),
+                split: { .array([$0]) }, then: { _ in nil })
+        )
+    }
+
+    /// `MGET` or `MSET`.
+    func callWithRegisters(_ context: CallContext, _ random: inout SplitMix64) -> ClientCall {
+        let isRead: Bool = random.isOne(in: 2)
+        let operations: [Operation] = nextKeys().suffix(2).shuffled(using: &random).map {
+            operation(on: $0, isRead: isRead)
+        }
+        let command: [String] =
+            [isRead ? "MGET" : "MSET"] + operations.flatMap { $0.command.dropFirst() }
+        return execute(
+            [command], operations, begin(context.user, at: context.now),
+            split: { isRead ? $0 : .array([$0, $0]) }, then: { _ in nil })
+    }
+
+    private func nextKeys() -> [String] {
+        defer { startedCount += 1 }
+        return keys(of: startedCount / Self.transactionsPerGeneration)
+    }
+
+    private func operation(on key: String, isRead: Bool) -> Operation {
+        lastValue += 1
+        return Operation(key: key, value: isRead ? nil : lastValue)
+    }
+
+    private func begin(_ user: Int, at now: MonotonicTime) -> RecordedTransaction {
+        RecordedTransaction(
+            client: user, invoked: Int(now.nanoseconds), completed: nil, outcome: .unknown,
+            steps: [])
+    }
+
     private func draw(
         _ user: Int, at now: MonotonicTime, _ random: inout SplitMix64,
         then next: @escaping (MonotonicTime) -> ClientCall?
     ) -> ClientCall {
-        let keys = self.keys(of: startedCount / Self.transactionsPerGeneration)
-        startedCount += 1
+        let keys: [String] = nextKeys()
         let kind = random.next(below: 4)
         let operations = (0..<random.number(in: 2...4)).map { _ in
-            lastValue += 1
             let isRead = kind == 0 || random.isOne(in: 3)
-            return Operation(key: random.one(of: keys), value: isRead ? nil : lastValue)
+            return operation(on: random.one(of: keys), isRead: isRead)
         }
-        let begun = RecordedTransaction(
-            client: user, invoked: Int(now.nanoseconds), completed: nil, outcome: .unknown,
-            steps: [])
+        let begun: RecordedTransaction = begin(user, at: now)
         let multi = ClientCall.transaction(operations.map(\.command))
         switch kind {
         case 0, 1: return execute(multi, operations, begun, then: next)
@@ -127,14 +168,18 @@ final class TransactionWorkload {
         }
     }
 
+    /// - Parameter split: Turns the last reply into an array with a reply for each operation.
     private func execute(
         _ commands: [[String]], _ operations: [Operation], _ begun: RecordedTransaction,
+        split: @escaping (Value) -> Value = { $0 },
         then next: @escaping (MonotonicTime) -> ClientCall?
     ) -> ClientCall {
         ClientCall(database: database, commands: commands) { [self] result in
             var transaction = begun
             transaction.completed = Int(result.now.nanoseconds)
-            switch result.outcome {
+            var outcome: CallResult.Outcome = result.outcome
+            if case .reply(let reply) = outcome { outcome = .reply(split(reply)) }
+            switch outcome {
             case .unknown:
                 transaction.completed = nil
                 transaction.steps = operations.compactMap(\.write)

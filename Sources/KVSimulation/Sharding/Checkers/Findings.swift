@@ -8,6 +8,7 @@ enum NodeCoveragePoint: CaseIterable {
     case nodeAdded, nodeRemoved, removalRefused, commandsBackToBack, commandWhileNodeDown,
         volumeCameBack
     case evictionDuringMove, diskFreed, replicaCameBack, deadNodeReplaced, backupAtOneTime
+    case lockAborted, lockInBackup, moveWaitedForLock
 }
 
 /// Owns what one run has reached: features and coverage points.

@@ -122,6 +122,9 @@ struct SettlementChecker {
         guard let leader = cluster.leader(of: group)?.status else {
             return "group \(group) has no leader"
         }
+        if cluster.group(group)?.peekAtReference({ $0.transactions?.hasOpenTransactions }) == true {
+            return "group \(group) has a lock or a decision"
+        }
         let members: [MemberID] = leader.configuration?.members.map(\.id) ?? []
         let behind: ReplicaServer? = cluster.replicas(of: group).first {
             members.contains($0.name.member)

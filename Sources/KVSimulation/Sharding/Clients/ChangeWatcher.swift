@@ -14,6 +14,10 @@ final class ChangeWatcher {
     private var copy: [String: String] = [:]
     /// The revision to resume from; nil during an initial sync.
     private var revision: String?
+    /// The last write of the ``KeySetWorkload`` that had been sent when the revision arrived.
+    private var lastValueAtRevision: Int = 0
+    /// nil during an initial sync.
+    private var transactions: WatchedTransactions?
 
     /// Clients only increment the first of these keys, and set and delete the others.
     private static let counters: [String] = (0..<6).map { "watched:counter\($0)" }
@@ -38,6 +42,7 @@ final class ChangeWatcher {
         let connection: ClientConnection = ClientConnection(
             to: random.one(of: workloads.servingNodes), kind: .proxy, in: cluster)
         self.connection = connection
+        expectWholeTransactions()
         connection.onEvent = { [weak self] in self?.receive($0) }
         connection.onClose = { [weak self] in
             guard let self else { return }
@@ -57,11 +62,19 @@ final class ChangeWatcher {
     /// The first key in which the copy differs from the cluster; nil if there is none.
     func difference(_ query: ([String]) -> Value) -> String? {
         guard revision != nil else { return "the initial sync has not ended" }
-        return (Self.counters + Self.registers).lazy.map { ($0, self.copy[$0]) }
-            .first { query(["GET", $0]).text != $1 }
-            .map {
-                "\($0) is \($1 ?? "missing") in the copy, and \(query(["GET", $0]).outline) in the cluster"
-            }
+        return (Self.counters + Self.registers + KeySetWorkload.sets.joined()).lazy.map {
+            ($0, self.copy[$0])
+        }
+        .first { query(["GET", $0]).text != $1 }
+        .map {
+            "\($0) is \($1 ?? "missing") in the copy, and \(query(["GET", $0]).outline) in the cluster"
+        }
+    }
+
+    private func expectWholeTransactions() {
+        transactions = revision.map { _ in
+            WatchedTransactions(after: lastValueAtRevision, cluster.violations)
+        }
     }
 
     private func receive(_ event: Value) {
@@ -71,7 +84,14 @@ final class ChangeWatcher {
         )
         if name == "begin" { (copy, revision) = ([:], nil) }
         revision = event[position: 2].text ?? revision
-        guard name != "begin", name != "ready" else { return }
+        lastValueAtRevision = workloads.keySets.lastValue
+        guard name != "begin", name != "ready" else { return expectWholeTransactions() }
+        // A move repeats unchanged keys as `key` events.
+        if name == "set", let connection, let number = value.flatMap({ Int($0) }),
+            workloads.keySets.spansGroups[number] == true
+        {
+            transactions?.receive(key, value: number, on: connection)
+        }
         if Self.counters.contains(key), let old = copy[key].flatMap({ Int($0) }),
             value.flatMap({ Int($0) }) ?? 0 < old
         {
@@ -103,7 +123,10 @@ final class BlockedClient {
     func block() {
         let connection: ClientConnection = ClientConnection(
             to: random.one(of: workloads.servingNodes), kind: .proxy, in: cluster)
-        connection.call([["BLPOP", key, "0"]], timeout: .seconds(3600)) {
+        let others: [String] =
+            cluster.acceptsAnyKeys(connection.node)
+            ? ["empty" + random.one(of: ShardedWorkloads.tags)] : []
+        connection.call([["BLPOP"] + others + [key, "0"]], timeout: .seconds(3600)) {
             [weak self, unowned connection] result in
             connection.close()
             guard let self else { return }

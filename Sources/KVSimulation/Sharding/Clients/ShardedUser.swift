@@ -27,7 +27,14 @@ final class ShardedUser {
         self.cluster = cluster
         self.workloads = workloads
         self.random = random
-        kind = number % 2 == 0 ? .proxy : .client
+        kind =
+            number % 2 == 0 || number > 1 && !cluster.directory.profile.has(.singleSlotCalls)
+            ? .proxy : .client
+    }
+
+    /// The node on which a proxy client waits for a reply.
+    var coordinator: MemberID? {
+        home.flatMap { kind == .proxy && connections[$0]?.isBusy == true ? $0 : nil }
     }
 
     func start() {
@@ -46,7 +53,7 @@ final class ShardedUser {
         else { return isRunning = false }
         let nodes: [MemberID] = workloads.servingNodes
         if random.isOne(in: 30) || home.map(nodes.contains) != true { home = random.one(of: nodes) }
-        let (tag, call) = workloads.call(of: number, isProxy: kind == .proxy, &ticket)
+        let (tag, call) = workloads.call(of: number, proxy: kind == .proxy ? home : nil, &ticket)
         guard let node = routes[tag].flatMap({ nodes.contains($0) ? $0 : nil }) ?? home else {
             return
         }

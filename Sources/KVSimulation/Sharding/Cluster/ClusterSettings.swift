@@ -23,7 +23,9 @@ struct ClusterSettings {
         var random: SplitMix64 = random
         var settings: ClusterSettings = ClusterSettings()
         settings.variesProcesses = true
-        settings.groupCount = min(random.one(of: [1, 2, 3]), profile.has(.sharding) ? 3 : 1)
+        let groupCounts: [Int] =
+            profile.has(.singleSlotCalls) ? [1, 2, 3] : [1, 2, 2, 2, 2, 3, 3, 3]
+        settings.groupCount = min(random.one(of: groupCounts), profile.has(.sharding) ? 3 : 1)
         // A smaller group cannot spare a replica.
         let fewer: Int = random.one(of: [1, 2, 3, 3, 3])
         let mayLose: Bool =
@@ -35,6 +37,10 @@ struct ClusterSettings {
             settings.moves.keyCount = random.one(of: [20, 60, 8192])
             settings.moves.byteCount = random.one(of: [2000, 8 << 20])
             settings.moves.chunkBytes = random.one(of: [64, 300, 2000])
+        }
+        // Moves in small parts would take most of the time of a short run.
+        if !profile.has(.singleSlotCalls) {
+            settings.moves.chunkBytes = max(settings.moves.chunkBytes, 300)
         }
         if profile.has(.eviction) {
             settings.dataset.maximumBytes = CacheWorkload.memoryLimit

@@ -15,6 +15,8 @@ enum Feature: String, CaseIterable {
 
 /// Something that happens to a cluster in some seeds, beside the scheduled faults.
 enum Hazard: String, CaseIterable {
+    /// Clients run the workloads for one slot, in addition to those across groups.
+    case singleSlotCalls = "single-slot calls"
     case adminCommands = "admin commands"
     /// Admin commands arrive back to back, and while a node is down.
     case carelessOperator = "careless operator"
@@ -47,7 +49,14 @@ extension NamedProfile {
             if !profile.has(.selfHealing) { profile.add(.selfHealing) }
             return profile
         }
-        return [sharded, features, careless]
+        let transactions: NamedProfile = NamedProfile(
+            "transactions", summary: "short runs with only transactions across groups"
+        ) { seed in
+            var profile: SimulationProfile = sharded.draw(seed)
+            profile.focusOnTransactions(SplitMix64(seed: seed).split("transactions"))
+            return profile
+        }
+        return [sharded, features, careless, transactions]
     }
 }
 
@@ -83,6 +92,7 @@ extension SimulationProfile {
             return random.isOne(in: 2) || $0 == .sharding && isSharded == true
         }.map(\.rawValue)
         if profile.has(.coldValues) { profile.valueFiles = .swarm(seed: seed) }
+        profile.add(.singleSlotCalls)
         profile.add(.adminCommands)
         if random.isOne(in: 2) { profile.add(.lateSteps) }
         if random.isOne(in: 4) {
@@ -100,6 +110,27 @@ extension SimulationProfile {
     }
 
     fileprivate mutating func add(_ hazard: Hazard) { features.append(hazard.rawValue) }
+
+    /// Shortens the run, makes its faults more frequent, and drops the workloads that take no locks.
+    fileprivate mutating func focusOnTransactions(_ random: SplitMix64) {
+        var random: SplitMix64 = random
+        var dropped: [String] = [Feature.fieldTTLs, .scripts, .users, .tracking, .search].map(
+            \.rawValue)
+        dropped += [Hazard.singleSlotCalls, .smallDisks].map(\.rawValue)
+        // These two are costly, so fewer seeds have them.
+        dropped += [Feature.coldValues, .eviction].filter { _ in random.isOne(in: 2) }.map(
+            \.rawValue)
+        features.removeAll(where: dropped.contains)
+        if !has(.coldValues) { valueFiles = SimulationProfile().valueFiles }
+        if !has(.backups) { features.append(Feature.backups.rawValue) }
+        duration = .seconds(3)
+        // No transaction runs across groups until the last node is upgraded.
+        if !random.isOne(in: 4) {
+            versions.count = SimulationProfile().versions.count
+            faults.rates.removeAll { $0.kind == .upgrade }
+        }
+        faults.rates = faults.rates.map { .init($0.kind, perTenSeconds: 2 * $0.perTenSeconds) }
+    }
 
     private mutating func takeFaults(from swarm: SimulationProfile, _ random: inout SplitMix64) {
         (network, probes, drills) = (swarm.network, true, true)

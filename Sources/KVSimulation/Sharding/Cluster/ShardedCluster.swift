@@ -12,6 +12,7 @@ final class ShardedCluster {
     let violations: Violations = Violations()
     let findings: Findings
     let groups: GroupChecker
+    let transactions: TwoPhaseChecker
     private(set) lazy var replication: ReplicationChecker = ReplicationChecker(self)
     /// The options of the processes that start from now on.
     var settings: ClusterSettings
@@ -34,6 +35,7 @@ final class ShardedCluster {
         random = SplitMix64(seed: directory.seed).split("processes")
         findings = Findings(scheduler)
         groups = GroupChecker(scheduler, violations)
+        transactions = TwoPhaseChecker(scheduler, violations, findings)
         directory.scriptedFront?.serverFactory = { [unowned self] id, _ in startProcess(on: id) }
         follow(directory, as: .directory)
     }
@@ -70,6 +72,16 @@ final class ShardedCluster {
         return processes[group.host(of: member)]?.replica(of: number)
     }
 
+    /// True if a node runs, and knows of the machine version that allows keys in different slots on the proxy port.
+    func acceptsAnyKeys(_ node: MemberID) -> Bool {
+        guard let server = processes[node]?.directory, server.appliedIndex > .zero else {
+            return false
+        }
+        return server.gateway.routing?.supportsTransactions
+            ?? (server.status.machineVersion ?? .first
+                >= StoreFeature.crossGroupTransactions.version)
+    }
+
     private func startProcess(on id: MemberID) -> DirectoryServer? {
         guard let process = host(id)?.process else { return nil }
         let node: NodeProcess = NodeProcess(
@@ -87,9 +99,10 @@ final class ShardedCluster {
     }
 
     private func follow(_ group: SimulatedCluster<KVStore>, as number: GroupNumber) {
-        group.scriptedFront?.onCommit = { [unowned self, unowned group] _ in
+        group.scriptedFront?.onCommit = { [unowned self, unowned group] entry in
             group.peekAtReference { store in
                 groups.observe(store, of: number)
+                transactions.observe(entry, store, of: number)
                 onCommit(number, store)
             }
             if number == .directory { addNewGroups() }

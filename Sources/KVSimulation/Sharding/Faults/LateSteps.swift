@@ -5,7 +5,7 @@ internal import KVStateMachine
 internal import Raft
 internal import RaftSimulation
 
-/// Owns the steps of past moves, and proposes them again, as a leader does whose messages were delayed.
+/// Owns the steps of past moves and transactions, and proposes them again, as a leader does whose messages were delayed.
 ///
 /// It also aborts moves, as a timeout does, and asks targets to verify a wrong checksum.
 final class LateSteps {
@@ -33,6 +33,14 @@ final class LateSteps {
         guard !steps.isEmpty, random.isOne(in: 4) else { return }
         let (group, command) = random.one(of: random.isOne(in: 2) ? steps.suffix(6) : steps)
         propose([command], in: group, after: random.next(below: 20_000))
+    }
+
+    /// Takes a step of a transaction, and sometimes repeats it during the transaction or long after it.
+    func observe(_ step: LoggedStep, of group: GroupNumber) {
+        guard isActive, random.isOne(in: 8) else { return }
+        propose(
+            [step.command], in: group,
+            after: random.next(below: random.one(of: [3000, 30_000, 1_500_000])))
     }
 
     private func observe(_ move: GroupSlots.Outgoing, of group: GroupNumber) {

@@ -7,6 +7,7 @@ internal import Raft
 internal import RaftSimulation
 
 /// Writes to one group after another while `KV.GROUP SNAPSHOT` runs, and checks that the snapshots have a prefix of the writes.
+/// A transaction across groups runs at the same time.
 final class BarrierWorkload: FeatureClient {
     /// The writes of this round in order, each with its entry once that is committed.
     private var writes: [(key: String, value: String, entry: (group: GroupNumber, index: Int)?)] =
@@ -17,6 +18,12 @@ final class BarrierWorkload: FeatureClient {
     override func beginRound() {
         (writes, isWriting) = ([], true)
         write(on: connect())
+        if let node = cluster.nodeIDs.filter(cluster.acceptsAnyKeys).randomElement(using: &random) {
+            let tags: ArraySlice<String> = ShardedWorkloads.tags.shuffled(using: &random).prefix(3)
+            send(
+                [["MSET"] + tags.flatMap { ["saved" + $0, "\(lastValue)"] }], on: connect(to: node)
+            ) { _ in }
+        }
         send(
             [
                 ["KV.GROUP", "SNAPSHOT", "\(random.one(of: [20, 250]))"]
@@ -26,11 +33,13 @@ final class BarrierWorkload: FeatureClient {
             [unowned self] result in
             isWriting = false
             guard let rows = result.replies.first?.elements else { return }
-            check(
-                rows.map {
-                    (GroupNumber($0[position: 0].integer ?? 0), Int($0[position: 2].integer ?? 0))
-                })
+            check(Self.snapshots(in: rows))
         }
+    }
+
+    /// Reads the reply to `KV.GROUP SNAPSHOT`.
+    static func snapshots(in rows: [Value]) -> [(group: GroupNumber, index: Int)] {
+        rows.map { (GroupNumber($0[position: 0].integer ?? 0), Int($0[position: 2].integer ?? 0)) }
     }
 
     override func observe(_ store: borrowing KVStore, of group: GroupNumber) {
@@ -45,13 +54,16 @@ final class BarrierWorkload: FeatureClient {
         let key: String = "ordered" + random.one(of: ShardedWorkloads.tags)
         writes.append((key, "\(lastValue)", nil))
         send([["SET", key, "\(lastValue)"]], on: connection) { [unowned self] result in
-            if isWriting, writes.count < 30, result.replies.first?.text == "OK" {
+            if isWriting, writes.count < (cluster.directory.profile.has(.singleSlotCalls) ? 30 : 2),
+                result.replies.first?.text == "OK"
+            {
                 write(on: connection)
             }
         }
     }
 
     private func check(_ snapshots: [(group: GroupNumber, index: Int)]) {
+        cluster.transactions.checkBackup(snapshots)
         let areIncluded: [Bool] = writes.compactMap(\.entry).compactMap { entry in
             snapshots.first { $0.group == entry.group }.map { entry.index <= $0.index }
         }

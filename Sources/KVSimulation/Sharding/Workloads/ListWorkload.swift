@@ -19,11 +19,19 @@ final class ListWorkload {
     private var lists: [String: Elements] = [:]
     private var lastValue: Int = 0
 
+    /// Elements move between these queues, so they count as one list with the name of the first.
+    private static let linkedQueues: [String] = ShardedWorkloads.tags.prefix(3).map {
+        "linked" + $0
+    }
+
     init(_ violations: Violations) { self.violations = violations }
+
+    /// A list that is only appended to.
+    func orderedKey(tag: String) -> String { "ordered:\(lastValue / 200)\(tag)" }
 
     /// Appends and reads in one pipeline, which is sent slowly so that a slot can move in the middle of it.
     func pipeline(tag: String, _ random: inout SplitMix64) -> ClientCall {
-        let key: String = "ordered:\(lastValue / 200)\(tag)"
+        let key: String = orderedKey(tag: tag)
         let commands: [[String]] = (0..<random.number(in: 3...12)).map { _ in
             random.isOne(in: 4) ? ["LLEN", key] : push(to: key)
         }
@@ -49,10 +57,27 @@ final class ListWorkload {
     /// Appends to a queue, or waits for its next element.
     func queue(tag: String, _ random: inout SplitMix64) -> ClientCall {
         let key: String = "queue\(tag)"
-        let command: [String] = random.isOne(in: 2) ? push(to: key) : ["BLPOP", key, "0.15"]
-        return ClientCall(database: 0, commands: [command]) { [self] result in
+        return call(random.isOne(in: 2) ? push(to: key) : ["BLPOP", key, "0.15"], countedIn: key)
+    }
+
+    /// Appends to one of several queues in different slots, or waits to pop or to move an element.
+    func linkedQueues(_ random: inout SplitMix64) -> ClientCall {
+        let keys: [String] = Self.linkedQueues.shuffled(using: &random)
+        let command: [String] =
+            switch random.next(below: 7) {
+            case 0, 1: ["BLPOP"] + keys.prefix(random.number(in: 2...3)) + ["0.15"]
+            case 2, 3: ["BLMOVE", keys[0], keys[1], "LEFT", "RIGHT", "0.15"]
+            case _: push(to: keys[0])
+            }
+        return call(command, countedIn: Self.linkedQueues[0])
+    }
+
+    private func call(_ command: [String], countedIn key: String) -> ClientCall {
+        ClientCall(database: 0, commands: [command]) { [self] result in
+            // A move keeps its element, whatever its outcome is.
+            guard command[0] != "BLMOVE" else { return nil }
             if command[0] == "RPUSH" {
-                for reply in result.replies { record(command, reply) }
+                for reply in result.replies { record(["RPUSH", key, command[2]], reply) }
             } else if result.outcome == .unknown {
                 lists[key, default: Elements()].unknownPops += 1
             } else if let element = result.replies.first?[position: 1].text,
@@ -66,7 +91,8 @@ final class ListWorkload {
 
     func check(_ query: ([String]) -> Value) {
         for (key, list) in lists.sorted(by: { $0.key < $1.key }) {
-            let stored: [String] = query(["LRANGE", key, "0", "-1"]).texts
+            let stored: [String] = (key == Self.linkedQueues[0] ? Self.linkedQueues : [key]).flatMap
+            { query(["LRANGE", $0, "0", "-1"]).texts }
             let all: Set<String> = list.popped.union(stored)
             if all.count != list.popped.count + stored.count {
                 report("\(key) has had an element twice")
@@ -84,12 +110,14 @@ final class ListWorkload {
         }
     }
 
-    private func push(to key: String) -> [String] {
+    /// Appends a new element.
+    func push(to key: String) -> [String] {
         lastValue += 1
         return ["RPUSH", key, "\(lastValue)"]
     }
 
-    private func record(_ command: [String], _ reply: Value) {
+    /// Takes the reply to a ``push(to:)``.
+    func record(_ command: [String], _ reply: Value) {
         if let length = reply.integer {
             lists[command[1], default: Elements()].lengths[command[2]] = Int(length)
         } else if CallResult.Outcome(reply) == .notExecuted {

@@ -6,9 +6,9 @@ internal import Raft
 /// Owns one client's counters, which it increments with `KV.ONCE` and `KV.IDEM`, and checks that each increment counts once.
 final class RetryWorkload {
     private struct Increment {
-        let tag: String
-        let command: [String]
-        let expected: Int64
+        let tags: [String]
+        let commands: [[String]]
+        let expected: [Int64]
     }
 
     private let user: Int
@@ -23,12 +23,17 @@ final class RetryWorkload {
 
     private static var recentCount: Int { 8 }
 
+    private static var script: String {
+        "local r = {} for i, k in ipairs(KEYS) do r[i] = redis.call('INCR', k) end return r"
+    }
+
     init(user: Int, _ violations: Violations) {
         self.user = user
         self.violations = violations
     }
 
-    func call(tag: String, _ random: inout SplitMix64) -> (tag: String, call: ClientCall) {
+    /// Increments the counters of some hash tags in one transaction, or repeats an earlier increment.
+    func call(tags: [String], _ random: inout SplitMix64) -> (tag: String, call: ClientCall) {
         guard let session else {
             let open: ClientCall = ClientCall(
                 database: 0, commands: [["KV.SESSION", "NEW", "TTL", "86400"]]
@@ -36,7 +41,7 @@ final class RetryWorkload {
                 session = $0.replies.first?.integer.map { "\(UInt64(bitPattern: $0))" }
                 return nil
             }
-            return (tag, open)
+            return (tags[0], open)
         }
         if unanswered == nil, !recent.isEmpty, random.isOne(in: 2) {
             return send(random.one(of: recent), isNew: false)
@@ -50,39 +55,50 @@ final class RetryWorkload {
                 "KV.ONCE", session, "\(sequence)", "ACK",
                 "\(max(0, sequence - Self.recentCount - 1))",
             ]
+        let keys: [String] = tags.map(key)
+        let commands: [[String]] =
+            if keys.count == 1 {
+                [identity + ["INCR", keys[0]]]
+            } else if random.isOne(in: 2) {
+                [identity + ["EVAL", Self.script, "\(keys.count)"] + keys]
+            } else {
+                [["MULTI"]] + keys.map { ["INCR", $0] } + [identity + ["EXEC"]]
+            }
         let increment: Increment = Increment(
-            tag: tag, command: identity + ["INCR", key(tag)], expected: counts[tag, default: 0] + 1)
+            tags: tags, commands: commands, expected: tags.map { counts[$0, default: 0] + 1 })
         unanswered = increment
         return send(increment, isNew: true)
     }
 
     func check(_ query: ([String]) -> Value) {
-        for (tag, count) in counts.sorted(by: { $0.key < $1.key }) {
-            let stored: Int64 = query(["GET", key(tag)]).text.flatMap { Int64($0) } ?? 0
-            if stored != count, stored != count + 1 || unanswered?.tag != tag {
-                report("\(key(tag)) is \(stored)", count)
-            }
+        let tags: [String] = ShardedWorkloads.tags
+        let stored: [Int64] = tags.map { query(["GET", key($0)]).text.flatMap { Int64($0) } ?? 0 }
+        let known: [Int64] = tags.map { counts[$0, default: 0] }
+        let possible: [Int64] = zip(tags, known).map {
+            unanswered?.tags.contains($0) == true ? $1 + 1 : $1
         }
+        if stored != known, stored != possible { report("\(tags.map(key)) are \(stored)", known) }
     }
 
     private func key(_ tag: String) -> String { "counter:\(user)\(tag)" }
 
     private func send(_ increment: Increment, isNew: Bool) -> (tag: String, call: ClientCall) {
-        let call: ClientCall = ClientCall(database: 0, commands: [increment.command]) {
+        let call: ClientCall = ClientCall(database: 0, commands: increment.commands) {
             [self] result in
             guard case .reply(let reply) = result.outcome else { return nil }
-            if reply.integer != increment.expected {
-                report("\(reply.outline) to \(increment.command)", increment.expected)
+            if (reply.elements ?? [reply]).map(\.integer) != increment.expected {
+                report("\(reply.outline) to \(increment.commands)", increment.expected)
             }
             guard isNew else { return nil }
-            (counts[increment.tag], unanswered) = (increment.expected, nil)
+            for (tag, count) in zip(increment.tags, increment.expected) { counts[tag] = count }
+            unanswered = nil
             recent = (recent + [increment]).suffix(Self.recentCount)
             return nil
         }
-        return (increment.tag, call)
+        return (increment.tags[0], call)
     }
 
-    private func report(_ found: String, _ expected: Int64) {
+    private func report(_ found: String, _ expected: [Int64]) {
         violations.report(
             "a retried write takes effect exactly once", found: found, expected: "\(expected)")
     }

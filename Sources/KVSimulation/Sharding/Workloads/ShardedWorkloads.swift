@@ -23,11 +23,15 @@ final class ShardedWorkloads {
     private(set) var phase: Phase = .stopped
     /// True in a run without faults, in which every call gets a reply.
     let isCalm: Bool
+    let keySets: KeySetWorkload
     var answeredCount: Int = 0
 
     private unowned let cluster: ShardedCluster
     private let transactions: [TransactionWorkload]
     private let retries: [RetryWorkload]
+    private let crossGroupTransactions: TransactionWorkload
+    private let crossGroupRetries: [RetryWorkload]
+    private let hasSingleSlotCalls: Bool
     private let metadata: [KeyMetadataWorkload]
     private let lists: ListWorkload
     private let scans: ScanWorkload
@@ -42,8 +46,15 @@ final class ShardedWorkloads {
         self.isCalm = isCalm
         let violations: Violations = cluster.violations
         let userCount: Int = cluster.directory.profile.clients.count
-        transactions = Self.tags.map { TransactionWorkload(violations, database: 0, hashTag: $0) }
+        transactions = Self.tags.map {
+            TransactionWorkload(violations, database: 0, hashTags: [$0])
+        }
         retries = (0..<userCount).map { RetryWorkload(user: $0, violations) }
+        crossGroupTransactions = TransactionWorkload(
+            violations, database: 0, hashTags: (Self.tags + [""]).map { ".any" + $0 })
+        crossGroupRetries = (0..<userCount).map { RetryWorkload(user: userCount + $0, violations) }
+        hasSingleSlotCalls = cluster.directory.profile.has(.singleSlotCalls)
+        keySets = KeySetWorkload(violations)
         metadata = (0..<userCount).map { KeyMetadataWorkload(user: $0, cluster) }
         lists = ListWorkload(violations)
         scans = ScanWorkload(violations)
@@ -51,7 +62,7 @@ final class ShardedWorkloads {
             ShardedUser($0, cluster, self, random: random.split("user", UInt64($0)))
         }
         watchers = (0..<2).map { ChangeWatcher(cluster, self, random: random.split("watcher", $0)) }
-        blocked = Self.tags.map {
+        blocked = Self.tags.prefix(hasSingleSlotCalls ? 4 : 1).map {
             BlockedClient(key: "blocked" + $0, cluster, self, random: random.split($0))
         }
     }
@@ -64,9 +75,21 @@ final class ShardedWorkloads {
 
     var timeout: Interval { .seconds(isCalm || phase == .healed ? 8 : 1) }
 
+    /// The nodes on which proxy clients wait for replies.
+    var coordinators: [MemberID] { users.compactMap(\.coordinator) }
+
+    /// The clients that use several connections at once.
+    func makeClients(_ random: SplitMix64) -> [FeatureClient] {
+        [
+            PipelineWorkload(cluster, lists, random: random.split("pipelines")),
+            KeySetClient(cluster, keySets, random: random.split("sets")),
+        ]
+    }
+
     /// Stores the initial data, and starts the clients.
     func start() {
-        cluster.callUntilServed(ScanWorkload.setup)
+        cluster.callUntilServed(
+            hasSingleSlotCalls ? ScanWorkload.setup : [["SET", "started", "1"]])
         phase = .running
         for user in users { user.start() }
         for watcher in watchers { watcher.connect() }
@@ -86,21 +109,39 @@ final class ShardedWorkloads {
     func prefer(_ slots: SlotRange) {
         hot = (
             Self.tags.indices.filter { slots.contains(Self.tagSlots[$0]) },
-            cluster.scheduler.now + .milliseconds(40)
+            cluster.scheduler.now + .milliseconds(hasSingleSlotCalls ? 40 : 15)
         )
     }
 
     func pause(_ random: inout SplitMix64) -> Interval {
-        Interval(nanoseconds: random.next(below: isHot ? 2_000_000 : 80_000_000))
+        guard !isHot else { return Interval(nanoseconds: random.next(below: 2_000_000)) }
+        guard !hasSingleSlotCalls else {
+            return Interval(nanoseconds: random.next(below: 80_000_000))
+        }
+        // All clients call at nearly the same times, so that few transactions have many conflicts.
+        let period: UInt64 = 150_000_000
+        return Interval(
+            nanoseconds: period - cluster.scheduler.now.nanoseconds % period
+                + random.next(below: 6_000_000))
     }
 
-    func call(of user: Int, isProxy: Bool, _ random: inout SplitMix64) -> (
+    /// - Parameter proxy: The node that a proxy client sends the call to; nil for a cluster client.
+    func call(of user: Int, proxy: MemberID?, _ random: inout SplitMix64) -> (
         tag: String, call: ClientCall
     ) {
+        let context: CallContext = CallContext(
+            user: user, clientID: 0, monitor: nil, now: cluster.scheduler.now)
+        if proxy.map(cluster.acceptsAnyKeys) == true, !hasSingleSlotCalls || random.isOne(in: 4) {
+            return ("", crossGroupCall(context, &random))
+        }
+        guard hasSingleSlotCalls, !random.isOne(in: 16) else {
+            return crossGroupTransactions.callWithOneKey(context, &random)
+        }
+        let isProxy: Bool = proxy != nil
         let index: Int = random.one(of: isHot ? hot.tags : Array(Self.tags.indices))
         let tag: String = Self.tags[index]
         switch random.next(below: 16) {
-        case 0..<3: return retries[user].call(tag: tag, &random)
+        case 0..<3: return retries[user].call(tags: [tag], &random)
         case 3..<6: return (tag, lists.pipeline(tag: tag, &random))
         case 6: return (tag, lists.queue(tag: tag, &random))
         case 7, 15: return (tag, metadata[user].expiry(tag: tag, &random))
@@ -112,10 +153,21 @@ final class ShardedWorkloads {
             return (
                 tag, ClientCall(database: 0, commands: [ChangeWatcher.write(&random)]) { _ in nil }
             )
-        case _:
-            let context: CallContext = CallContext(
-                user: user, clientID: 0, monitor: nil, now: cluster.scheduler.now)
-            return (tag, transactions[index].call(context, &random))
+        case _: return (tag, transactions[index].call(context, &random))
+        }
+    }
+
+    private func crossGroupCall(_ context: CallContext, _ random: inout SplitMix64) -> ClientCall {
+        switch random.next(below: 16) {
+        case 0..<4:
+            let tags: [String] = Array(
+                Self.tags.shuffled(using: &random).prefix(random.number(in: 2...3)))
+            return crossGroupRetries[context.user].call(tags: tags, &random).call
+        case 4..<7: return lists.linkedQueues(&random)
+        case 7: return ClientCall(database: 0, commands: [keySets.write(&random)]) { _ in nil }
+        case 8: return crossGroupTransactions.callWithOneKey(context, &random).call
+        case 9, 10: return crossGroupTransactions.callWithRegisters(context, &random)
+        case _: return crossGroupTransactions.call(context, &random)
         }
     }
 
@@ -141,13 +193,13 @@ final class ShardedWorkloads {
                 expected: "delivery within 5 s")
         }
         guard checker.settle() else { return }
-        for workload in transactions {
+        for workload in transactions + [crossGroupTransactions] {
             workload.inspect(called: scheduler.now, now: scheduler.now + .milliseconds(1)) {
                 checker.query($1)
             }
             workload.check()
         }
-        for workload in retries { workload.check(checker.query) }
+        for workload in retries + crossGroupRetries { workload.check(checker.query) }
         lists.check(checker.query)
         checker.checkKeys()
     }
@@ -155,7 +207,7 @@ final class ShardedWorkloads {
     /// Checks what the clients have seen so far, in a run that has to end early.
     func checkHistories() {
         for user in users { user.disconnect() }
-        for workload in transactions { workload.check() }
+        for workload in transactions + [crossGroupTransactions] { workload.check() }
     }
 
     private var isHot: Bool { cluster.scheduler.now < hot.until && !hot.tags.isEmpty }

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import RESP
+internal import Raft
+internal import RaftSimulation
+
+/// Sends two pipelines and a transaction at once to lists in several groups. The lengths in their replies must fit one
+/// serial order that keeps the order of each pipeline.
+final class PipelineWorkload: FeatureClient {
+    /// The position of a command or a transaction in the history of each of its lists.
+    private typealias Effect = [(key: String, position: Int64)]
+
+    private let lists: ListWorkload
+    /// What each connection of this round has executed, in the order of sending.
+    private var sequences: [[Effect]] = []
+
+    init(_ cluster: ShardedCluster, _ lists: ListWorkload, random: SplitMix64) {
+        self.lists = lists
+        super.init(cluster, longestPause: 1200, random: random)
+    }
+
+    override func beginRound() {
+        let nodes: [MemberID] = cluster.nodeIDs.filter(cluster.acceptsAnyKeys)
+        guard !nodes.isEmpty else { return start() }
+        sequences = []
+        let keys: [String] = ShardedWorkloads.tags.shuffled(using: &random).prefix(
+            random.number(in: 2...4)
+        ).map(lists.orderedKey)
+        let pushes: [[String]] = keys.suffix(2).map(lists.push)
+        send(ClientCall.transaction(pushes), on: connect(to: random.one(of: nodes))) {
+            [unowned self] result in
+            guard result.isComplete, let last = result.replies.last else { return }
+            check([record(pushes, last.elements ?? pushes.map { _ in last })])
+        }
+        for order in [keys, keys.reversed()] {
+            let commands: [[String]] = (order + order.prefix(random.number(in: 0...2))).map {
+                random.isOne(in: 3) ? ["LLEN", $0] : lists.push(to: $0)
+            }
+            send(commands, on: connect(to: random.one(of: nodes))) { [unowned self] result in
+                check(record(commands, result.replies).map { [$0] })
+            }
+        }
+    }
+
+    private func record(_ commands: [[String]], _ replies: [Value]) -> Effect {
+        zip(commands, replies).compactMap { command, reply in
+            let isRead: Bool = command[0] == "LLEN"
+            if !isRead { lists.record(command, reply) }
+            // A read lies between two appends.
+            return reply.integer.map { (command[1], 2 * $0 + (isRead ? 1 : 0)) }
+        }
+    }
+
+    private func check(_ sequence: [Effect]) {
+        sequences.append(sequence)
+        var rest: [[Effect]] = sequences
+        func mayBeNext(_ effect: Effect) -> Bool {
+            effect.allSatisfy { own in
+                !rest.joined().joined().contains { $0.key == own.key && $0.position < own.position }
+            }
+        }
+        while let next = rest.firstIndex(where: { $0.first.map(mayBeNext) == true }) {
+            rest[next].removeFirst()
+        }
+        guard !rest.joined().isEmpty else { return }
+        cluster.violations.report(
+            "a pipeline on the proxy port takes effect in order", found: "a cycle in \(rest)",
+            expected: "one order of the commands in all groups")
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Raft
+internal import RaftSimulation
+internal import SwiftRaftSlots
+
+/// Owns the log indexes at which each transaction across groups has taken its steps. It checks two-phase commit at every
+/// committed entry, and checks the snapshots of backups.
+final class TwoPhaseChecker {
+    /// The lifetime of a lock or a decision in one group.
+    private final class Span {
+        let id: TransactionID
+        let group: GroupNumber
+        let slots: [UInt16]
+        let start: UInt64
+        var end: UInt64?
+
+        init(
+            _ id: TransactionID, _ group: GroupNumber, _ keys: some Sequence<[UInt8]>,
+            at start: UInt64
+        ) {
+            (self.id, self.group, self.start) = (id, group, start)
+            slots = keys.map { KeySlot.of($0) }
+        }
+    }
+
+    /// Called for each step, after its entry has been checked.
+    var onStep: (LoggedStep, GroupNumber) -> Void = { _, _ in }
+
+    private let scheduler: Scheduler
+    private let violations: Violations
+    private let findings: Findings
+    /// Those that are open.
+    private var locks: [Span] = []
+    private var decisions: [Span] = []
+    private var committed: [(decision: Span, locks: [Span])] = []
+
+    init(_ scheduler: Scheduler, _ violations: Violations, _ findings: Findings) {
+        (self.scheduler, self.violations, self.findings) = (scheduler, violations, findings)
+    }
+
+    var committedCount: Int { committed.count }
+
+    /// The groups in which a `prepare` holds a lock, once for each lock.
+    var lockedGroups: [GroupNumber] { locks.map(\.group) }
+
+    func observe(_ entry: LogEntry, _ store: borrowing KVStore, of group: GroupNumber) {
+        guard let table = store.transactions, let slots = store.slots else { return }
+        let (steps, index): ([LoggedStep], UInt64) = (
+            LoggedStep.all(in: entry), entry.index.rawValue
+        )
+        for step in steps {
+            let (isLocked, isDecided): (Bool, Bool) = (
+                table.locks[step.id] != nil, table.isDecided(step.id)
+            )
+            scheduler.log(
+                "group \(group): \(step.kind) of \(step.id.label) \(step.keys.map { String(decoding: $0, as: UTF8.self) }) index=\(index) locked=\(isLocked) decided=\(isDecided)"
+            )
+            if step.kind == .prepare, isLocked,
+                !locks.contains(where: { $0.id == step.id && $0.group == group })
+            {
+                locks.append(Span(step.id, group, step.keys, at: index))
+            }
+            if step.kind == .decide, isDecided, !decisions.contains(where: { $0.id == step.id }) {
+                decide(Span(step.id, group, step.keys.prefix(1), at: index), in: table)
+            }
+        }
+        // The home's own lock ends with the decision.
+        locks.removeAll { $0.group == group && table.isDecided($0.id) }
+        for lock in locks where lock.group == group && table.locks[lock.id] == nil {
+            release(
+                lock, at: index, isCommit: steps.contains { $0.id == lock.id && $0.kind == .commit }
+            )
+        }
+        for decision in decisions where decision.group == group && !table.isDecided(decision.id) {
+            finish(decision, at: index)
+        }
+        checkMoves(slots)
+        if slots.outgoing?.stage == .copying, slots.outgoing?.id == table.drainingMove {
+            findings.reach(.moveWaitedForLock)
+        }
+        for step in steps { onStep(step, group) }
+    }
+
+    /// Checks that groups restored from these snapshots would complete each transaction everywhere or nowhere.
+    func checkBackup(_ snapshots: [(group: GroupNumber, index: Int)]) {
+        func progress(of span: Span) -> (hasStarted: Bool, hasEnded: Bool)? {
+            snapshots.first { $0.group == span.group }.map {
+                (span.start <= $0.index, span.end ?? .max <= $0.index)
+            }
+        }
+        for (decision, locks) in committed {
+            guard let home = progress(of: decision) else { continue }
+            for lock in locks {
+                guard let part = progress(of: lock) else { continue }
+                if part.hasStarted, !part.hasEnded { findings.reach(.lockInBackup) }
+                let isWhole: Bool =
+                    home.hasEnded
+                    ? part.hasEnded : home.hasStarted ? part.hasStarted : !part.hasEnded
+                guard !isWhole else { continue }
+                violations.report(
+                    "a backup never holds half a transaction",
+                    found:
+                        "\(snapshots) have the decision of \(decision.id.label) as \(home), and its lock in group \(lock.group) as \(part)",
+                    expected: "all changes, none, or the decision and the locks that complete them")
+            }
+        }
+    }
+
+    private func decide(_ decision: Span, in table: TransactionTable) {
+        let held: [Span] = locks.filter { $0.id == decision.id && $0.group != decision.group }
+        if held.count != table.decisions.first(where: { $0.id == decision.id })?.commits.count {
+            report(
+                "\(decision.id.label) is decided with locks in the groups \(held.map(\.group))",
+                "a lock in every participant")
+        }
+        decisions.append(decision)
+        committed.append((decision, held))
+    }
+
+    private func release(_ lock: Span, at index: UInt64, isCommit: Bool) {
+        lock.end = index
+        locks.removeAll { $0 === lock }
+        if !isCommit { findings.reach(.lockAborted) }
+        guard isCommit != decisions.contains(where: { $0.id == lock.id }) else { return }
+        report(
+            "group \(lock.group) \(isCommit ? "commits" : "aborts") \(lock.id.label)",
+            "the outcome in its home")
+    }
+
+    private func finish(_ decision: Span, at index: UInt64) {
+        decision.end = index
+        decisions.removeAll { $0 === decision }
+        guard let lock = locks.first(where: { $0.id == decision.id }) else { return }
+        report("the home forgets \(lock.id.label)", "a commit in group \(lock.group) before that")
+    }
+
+    private func checkMoves(_ record: GroupSlots) {
+        let frozen: SlotRange? = record.outgoing?.stage == .frozen ? record.outgoing?.slots : nil
+        for span in locks + decisions where span.group == record.group {
+            for slot in span.slots
+            where record.owners[slot].group != record.group || frozen?.contains(slot) == true {
+                violations.report(
+                    "a slot with a lock or a decision never freezes",
+                    found: "group \(record.group) does not serve slot \(slot) of \(span.id.label)",
+                    expected: "a move that waits for the transaction")
+            }
+        }
+    }
+
+    private func report(_ found: String, _ expected: String) {
+        violations.report(
+            "a transaction commits in all of its groups or in none", found: found,
+            expected: expected)
+    }
+}
