@@ -24,7 +24,7 @@ final class BackupCoordinator {
     /// Finds replicas that can begin at once, so that no group waits for one that is down or busy.
     /// - Parameter nodes: The nodes that the client can download from.
     func start(_ map: ClusterMap, on nodes: [MemberID]) {
-        let all: Countdown = Countdown { [self] in hold() }
+        let all: Countdown = Countdown { [self] in drain() }
         var served: Set<GroupNumber> = []
         sources = ([.directory] + map.groupsWithData.map(\.id)).map { ($0, nil, nil) }
         for (index, (group, _, _)) in sources.enumerated() {
@@ -59,8 +59,19 @@ final class BackupCoordinator {
         )
     }
 
-    private func hold() {
-        guard ticket != nil else { return }
+    /// Lets the open transactions across groups end. A group that has a lock at its barrier fails the backup.
+private func drain() {
+guard ticket != nil else { return }
+let all: Countdown = Countdown { [self] in hold() }
+for (group, _, _) in sources {
+guard let leader = calls.table?[group]?.leader else { continue }
+all.enter()
+calls.ask(.drain, of: group, on: leader, timeout: LockQueue.drainMilliseconds) { _ in all.leave() }
+}
+all.leave()
+}
+
+private func hold() {
         // A replica's timer starts later than this one. The margin allows for a clock that runs faster.
         let timeout: UInt64 = UInt64(barrier.milliseconds) * 4 / 5
         let deadline: UInt64 = member.now + timeout

@@ -72,7 +72,8 @@ final class RoutedRequest {
     /// Without slots, a request becomes an operation, which reports why it is refused.
     func findSlots() {
         let keys: CommandKeys = keys
-        if keys.refusal == nil { slots = keys.slots }
+        // A transaction has no keys left if all of its commands were invalid. Any group can answer it.
+if keys.refusal == nil { slots = keys.names.isEmpty ? [0] : keys.slots }
     }
 
     var identity: RetryIdentity {

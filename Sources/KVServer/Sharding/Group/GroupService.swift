@@ -224,7 +224,9 @@ final class GroupService {
             slotChanges = store.shardChanges.slots
             backEnd.locks.table = store.transactions
             backEnd.blocked.haveSlotsChanged = true
-            gate.observe(store.slots?.barrier)
+            let wasClosed: Bool = gate.isClosed
+gate.observe(store.slots?.barrier)
+if wasClosed, !gate.isClosed { backEnd.locks.drainsUntil = 0 }
             let release: UInt64 = store.slots?.lastRelease ?? 0
             // Another group changes those keys from now on.
             if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }
