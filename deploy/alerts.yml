@@ -165,3 +165,10 @@ groups:
         annotations:
           summary: "{{ $value }} slots of {{ $labels.job }} are waiting to move, and none has moved for 15 minutes"
           description: Check that the source and target groups have leaders, free memory and free disk space.
+      - alert: KvdTransactionIsStuck
+        expr: max by (job, group) (kv_group_oldest_transaction_age_seconds and raft_group_is_leader == 1) > 10
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "A transaction has been open in group {{ $labels.group }} for {{ $value | humanizeDuration }}"
+          description: Commands on its locked keys fail with -TRYAGAIN. It ends once all of its groups have a majority. See `kvcli group status`.

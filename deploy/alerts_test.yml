@@ -110,6 +110,20 @@ tests:
           - {labels: '{alertname="KvdReplicaIsBehind",group="2"}', value: 1}
           - {labels: '{alertname="KvdGroupIsNearlyFull",group="2"}', value: 1}
           - {labels: '{alertname="KvdMovesAreStuck"}', value: 1}
+  - name: only an old transaction on a leader raises an alert
+    interval: 10s
+    input_series:
+      - {series: 'kv_group_oldest_transaction_age_seconds{job="kvd",instance="a",group="1"}', values: '0+10x18'}
+      - {series: 'raft_group_is_leader{job="kvd",instance="a",group="1"}', values: '1x18'}
+      - {series: 'kv_group_oldest_transaction_age_seconds{job="kvd",instance="a",group="2"}', values: '0.05x18'}
+      - {series: 'raft_group_is_leader{job="kvd",instance="a",group="2"}', values: '1x18'}
+      - {series: 'kv_group_oldest_transaction_age_seconds{job="kvd",instance="a",group="3"}', values: '0+10x18'}
+      - {series: 'raft_group_is_leader{job="kvd",instance="a",group="3"}', values: '0x18'}
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="KvdTransactionIsStuck",group="1"}', value: 1}
   - name: slow moves raise no alert
     interval: 10s
     input_series:

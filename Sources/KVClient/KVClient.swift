@@ -20,7 +20,7 @@ internal import SwiftRaftPlatform
 /// tells you whether the write may have been applied.
 ///
 /// The same code works with a sharded cluster: the client learns the slots and sends each command
-/// to the node that leads its group. The keys of one command or transaction must then share a slot.
+/// to the node that leads its group. A command or transaction can use keys of several groups.
 ///
 /// Concurrent calls run in no particular order. If order matters, await one call before you make
 /// the next, or use a pipeline.
@@ -130,7 +130,7 @@ public final class KVClient: Sendable {
     /// The batch goes on after an error reply. After any other failure it stops, and the commands
     /// that were not sent fail with ``ClientError/notExecuted(endpoint:message:)``.
     ///
-    /// In a sharded cluster, commands for different slots may run in any order. Some may therefore
+    /// In a sharded cluster, commands that share no slot may run in any order. Some may therefore
     /// be executed after an earlier one has failed; the results say which.
     ///
     /// Without write protection, consecutive commands are pipelined and are not retried. If a member

@@ -29,8 +29,14 @@ extension Complaint {
                 "Check that kvd is running, or set --endpoints HOST:PORT,..."
             case .outcomeUnknown(_, let reason) where reason.contains("the change is stored"):
                 "Repeat the command to confirm it."
+            case .outcomeUnknown(_, let reason) where reason.contains("transaction is committed"):
+                "See: kvcli group status"
             case .outcomeUnknown: "Check whether it took effect before you repeat it."
             case .notExecuted(_, let message) where message.contains("skip-command"): ""
+            case .notExecuted(_, let message) where message.hasPrefix("TRYAGAIN a key is locked"):
+                ""
+            case .notExecuted(_, let message) where message.contains("open transactions"):
+                "See: kvcli group status"
             case .notExecuted:
                 "Repeat the command when a majority is up."
                     + " See: kvcli endpoint status, and in a sharded cluster kvcli group status"

@@ -20,7 +20,7 @@ enum Help {
         ("move-leader [ID]", "Transfer leadership to another member."),
         ("skip-command [--yes]", "Skip a logged command that keeps crashing the members."),
         ("group list", "List the groups with their slots and nodes."),
-        ("group status", "Show the nodes, and what is left of a plan."),
+        ("group status", "Show nodes, the plan and open transactions."),
         (
             "group add [N]",
             "Add N groups (default: 1) and give them slots. The first time, this shards the cluster."

@@ -15,6 +15,8 @@ import Synchronization
             if mode == "failover" || mode == "sharding" {
                 return try await Failover(client: client, becomesSharded: mode == "sharding").run()
             }
+            if mode == "groups" { return try await CrossGroupChecks(client: client).run() }
+            if mode == "transfers" { return try await CrossGroupChecks(client: client).transfer() }
             for route in Executor.Route.allCases {
                 await run("commands as \(route)", client) {
                     try await CommandChecks(kv: Executor(client: client, route: route)).run()
@@ -51,7 +53,9 @@ import Synchronization
     }
 
     private struct Usage: Error, CustomStringConvertible {
-        var description: String { "usage: KVClientChecks calls|failover|sharding ENDPOINT…" }
+        var description: String {
+            "usage: KVClientChecks calls|failover|sharding|groups|transfers ENDPOINT…"
+        }
     }
 }
 

@@ -155,6 +155,24 @@ extension ClientScene {
         #expect(scene.isUnknown == isSharded)
     }
 
+    @Test func `CROSSSLOT does not settle a write that may have run across groups`() {
+        var scene = ClientScene.inDoubt(ClientRequest(command("MSET a 1 b 2")))
+        #expect(scene.sentNext().last == "KV.ONCE 7 1 MSET a 1 b 2")
+        scene.reply(":1")
+        scene.lose()
+        #expect(scene.sentNext().last == "KV.ONCE 7 1 MSET a 1 b 2")
+        scene.reply(":1", "-CROSSSLOT no")
+        #expect(scene.isUnknown)
+    }
+
+    @Test func `a write in doubt stays in doubt when its retry meets a lock`() {
+        var scene = ClientScene.inDoubt(ClientRequest(command("MSET a 1 b 2")))
+        #expect(scene.sentNext().last == "KV.ONCE 7 1 MSET a 1 b 2")
+        scene.reply(":1", "-TRYAGAIN a key is locked by other transactions; not executed")
+        scene.advance(milliseconds: 3_600_000)
+        #expect(scene.isUnknown)
+    }
+
     @Test func `a write in doubt is not retried once its group may have dropped the record`() {
         var scene = ClientScene.inDoubt(ClientRequest(command("INCR a")))
         #expect(scene.sentNext() == ["KV.FORWARD", "KV.ONCE 7 1 INCR a"])

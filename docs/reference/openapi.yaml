@@ -1181,6 +1181,17 @@ components:
               keys: {type: integer}
               datasetBytes: {type: integer}
               datasetLimit: {type: [integer, "null"], description: The group's share of --max-memory.}
+              transactions:
+                type: object
+                description: The group's transactions across groups, and the lock waits at this replica.
+                required: [open, oldestMs, lockedKeys, waiting, waits, timeouts]
+                properties:
+                  open: {type: integer}
+                  oldestMs: {type: integer, description: "The age of the oldest open transaction, or 0."}
+                  lockedKeys: {type: integer}
+                  waiting: {type: integer, description: The requests that wait for a lock now.}
+                  waits: {type: integer, description: The requests that have waited since the replica started.}
+                  timeouts: {type: integer, description: The requests that got TRYAGAIN because of a lock.}
     Groups:
       type: object
       description: An unsharded cluster has only the field sharded.

@@ -59,6 +59,8 @@ struct ClientCall: Sendable {
     var restsUntil: UInt64 = 0
     /// When the first attempt was sent that may take effect; nil if none may.
     var inDoubtSince: UInt64?
+    /// Whether an attempt that is in doubt may have reached a sharded cluster.
+    var mayHaveRunSharded: Bool = false
     /// How the last attempt failed.
     var lastError: ClientError?
     /// The failure at a member that was reached. See ``reported(_:)``.
@@ -66,6 +68,15 @@ struct ClientCall: Sendable {
 
     /// Whether an earlier attempt may take effect.
     var isInDoubt: Bool { inDoubtSince != nil }
+
+    /// Whether a ``Probe`` finds the outcome after this refusal.
+    ///
+    /// During an upgrade, one node can return `CROSSSLOT` for a write that another has run across
+    /// groups. A probe would miss its retry record, which is in the slot of the first key.
+    func canProbe(after refusal: ErrorReply) -> Bool {
+        isInDoubt && probe == nil && refusal.isCausedBySharding
+            && !(mayHaveRunSharded && refusal.code == "CROSSSLOT")
+    }
 
     /// The error for the caller. An earlier refusal explains more than a later endpoint that is down or silent.
     func reported(_ last: ClientError) -> ClientError {

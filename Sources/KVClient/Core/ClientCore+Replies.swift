@@ -63,7 +63,7 @@ extension ClientCore {
         if isAboutStamp || reply.isDoubt || reply.isTemporaryRefusal {
             return fail(id, call, reply, on: lane, at: now)
         }
-        if call.isInDoubt, refusals.contains(where: \.isCausedBySharding) {
+        if refusals.contains(where: call.canProbe) {
             return sendProbe(id, refusal: .success(replies))
         }
         // This attempt was refused. An earlier one was too, if the reason is in the commands.
@@ -134,11 +134,11 @@ extension ClientCore {
             forgetSession(session)
             return finish(id, .failure(error))
         }
-        if call.isInDoubt, call.probe == nil, reply.isCausedBySharding {
+        if call.canProbe(after: reply) {
             return sendProbe(id, refusal: .failure(error))
         }
         if reply.code == "TRYAGAIN", !isPinned(lane) {
-            return waitForMove(id, after: error, on: lane, at: now)
+            return retrySoon(id, after: error, on: lane, at: now)
         }
         guard !error.isAnswer else { return answer(id, call, error, reply, on: lane) }
         retry(id, after: error, isFinal: reply.code == "ACKNOWLEDGED", on: lane, at: now)
@@ -152,8 +152,8 @@ extension ClientCore {
         queue.insertFirst([id])
     }
 
-    /// Sends a call again soon. A move ends by itself, so this does not count as an attempt.
-    private mutating func waitForMove(
+    /// Sends a call again soon. A move or a lock ends by itself, so this does not count as an attempt.
+    private mutating func retrySoon(
         _ id: UInt64, after error: ClientError, on lane: Int, at now: UInt64
     ) {
         avoid(lanes[lane].endpoint, at: now)
@@ -229,8 +229,9 @@ extension ClientCore {
     /// - Returns: After how many milliseconds it is made again; nil if the call has ended.
     mutating func delay(of id: UInt64, after error: ClientError, isFinal: Bool) -> Int? {
         guard var call = calls[id] else { return nil }
-        if case .outcomeUnknown = error, call.effect == .write, !call.isInDoubt {
-            call.inDoubtSince = call.sentAt
+        if case .outcomeUnknown = error, call.effect == .write {
+            call.inDoubtSince = call.inDoubtSince ?? call.sentAt
+            call.mayHaveRunSharded = routes.isSharded
         }
         call.lastError = error
         if case .notExecuted = error { call.refusal = error }

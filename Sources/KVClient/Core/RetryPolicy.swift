@@ -7,7 +7,8 @@
 /// executed: the connection failed, the command was not sent completely, or the cluster refused it.
 ///
 /// A stamped write whose outcome is unknown is retried until the call's timeout, whatever
-/// ``rounds`` says. So is a command that gets `TRYAGAIN` because its slot is moving.
+/// ``rounds`` says. So is a command that gets `TRYAGAIN` because its slot is moving, or because
+/// a transaction across groups has locked its key.
 public struct RetryPolicy: Sendable, Equatable {
     /// What to do about a failure.
     public enum Decision: Sendable, Equatable {

@@ -7,8 +7,9 @@ internal import RESP
 /// Stamps alone do not keep pipelined writes in order: a member can refuse one write and accept
 /// the next. So a group with writes is sent as one stamped transaction, and only one is in flight.
 ///
-/// A transaction cannot span the slots of a sharded cluster. There each slot has one in flight, so
-/// only the commands of one slot keep their order. A command without keys waits for all before it.
+/// In a sharded cluster each slot has one in flight, which needs no locks, so only the commands of
+/// one slot keep their order. A command without keys, or with keys in several slots, waits for all
+/// before it, and those after it wait for it.
 struct CommandGroup: Sendable {
     private let sender: CommandSender
     private let budget: TimeBudget
@@ -58,10 +59,13 @@ struct CommandGroup: Sendable {
         return await sender.loop.status.isSharded ? bySlot(commands) : transaction(commands)
     }
 
-    /// Runs the commands at the start that all have keys, or that all have none.
+    /// Runs the commands at the start that each use one slot, or several, or none.
     private func bySlot(_ commands: [Command]) async -> [CommandResult] {
+        let spanning: [Command] = Array(commands.prefix(while: \.spansSlots))
+        guard spanning.isEmpty else { return await oneByOne(spanning) }
         let hasKeys = commands[0].slot != nil
-        let slots = Array(commands.lazy.map(\.slot).prefix { ($0 != nil) == hasKeys })
+        let slots: [UInt16?] =
+            commands.prefix { !$0.spansSlots && ($0.slot != nil) == hasKeys }.map(\.slot)
         let parts = Dictionary(grouping: slots.indices) { slots[$0] }.values.sorted {
             $0[0] < $1[0]
         }
@@ -109,7 +113,7 @@ struct CommandGroup: Sendable {
             return commands.map { _ in .failure(error) }
         }
         if let results = outcome.results(of: commands, from: sender.endpoint) { return results }
-        // The cluster has just become sharded.
+        // The cluster has just become sharded, and is too old for transactions across groups.
         if outcome.queued.contains(where: { $0.errorReply?.code == "CROSSSLOT" }),
             Set(commands.map(\.slot)).count > 1
         {

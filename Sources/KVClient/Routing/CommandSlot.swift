@@ -9,6 +9,43 @@ extension [[UInt8]] {
         return KeySlot.of(self[index])
     }
 
+    /// Whether the keys of a read or write are in several slots.
+    var spansSlots: Bool {
+        guard let first = firstKeyIndex, first < count else { return false }
+        return laterKeyIndexes(after: first).contains {
+            $0 < count && KeySlot.of(self[$0]) != KeySlot.of(self[first])
+        }
+    }
+
+    /// A test compares this with the server's command table. Indexes can be past the end.
+    private func laterKeyIndexes(after first: Int) -> [Int] {
+        func keys(to end: Int, step: Int = 1) -> [Int] {
+            [Int](stride(from: first + step, to: end, by: step))
+        }
+        func number(at index: Int) -> Int {
+            Swift.max(0, Swift.min(count, Int(word(at: index)) ?? 0))
+        }
+        switch name {
+        case "BITOP", "DEL", "EXISTS", "MGET", "PFCOUNT", "PFMERGE", "SDIFF", "SDIFFSTORE",
+            "SINTER", "SINTERSTORE", "SUNION", "SUNIONSTORE", "TOUCH", "UNLINK":
+            return keys(to: count)
+        case "BLPOP", "BRPOP", "BZPOPMAX", "BZPOPMIN", "JSON.MGET": return keys(to: count - 1)
+        case "BLMOVE", "BRPOPLPUSH", "COPY", "GEOSEARCHSTORE", "LCS", "LMOVE", "RENAME",
+            "RENAMENX", "RPOPLPUSH", "SMOVE", "ZRANGESTORE":
+            return [2]
+        case "MSET", "MSETNX": return keys(to: count, step: 2)
+        case "JSON.MSET": return keys(to: count, step: 3)
+        case "MSETEX": return keys(to: first + 2 * number(at: 1), step: 2)
+        case "BLMPOP", "BZMPOP", "LMPOP", "SINTERCARD", "ZDIFF", "ZINTER", "ZINTERCARD", "ZMPOP",
+            "ZUNION":
+            return keys(to: first + number(at: first - 1))
+        case "ZDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE": return [Int](3..<3 + number(at: 2))
+        case "XREAD", "XREADGROUP": return keys(to: first + (count - first) / 2)
+        case "SORT": return indices.dropFirst(3).filter { word(at: $0 - 1) == "STORE" }
+        default: return []
+        }
+    }
+
     private var firstKeyIndex: Int? {
         let name: String = name
         if name == "KV.REVISION" { return 1 }

@@ -7,7 +7,7 @@ extension KVClient {
     ///
     /// A pipeline is not atomic. It continues after an error reply, and stops after any other
     /// failure. If a value cannot be encoded, no command runs. In a sharded cluster, only the
-    /// commands for one slot keep their order.
+    /// commands that share a slot keep their order.
     /// - Parameter commands: The commands, such as `KV.incr("visits"), KV.get("name")`.
     /// - Returns: A tuple with the result of each command.
     public func pipeline<each Output>(_ commands: repeat KV.Command<each Output>) async

@@ -45,8 +45,6 @@ extension KV {
         }
 
         /// Runs commands atomically, and only if the lock is still held at that moment.
-        ///
-        /// In a sharded cluster, their keys need the hash tag of the lock's key.
         /// - Parameter commands: The commands.
         /// - Returns: A tuple with the result of each command.
         /// - Throws: ``KV/LockError/lost(key:)`` if nothing ran because the lock was lost, or

@@ -14,6 +14,7 @@ struct GroupMetrics {
         writeMap(to: &out)
         writeConsensus(to: &out)
         writeData(to: &out)
+        writeTransactions(to: &out)
     }
 
     private func writeMap(to out: inout MetricsWriter) {
@@ -114,6 +115,44 @@ struct GroupMetrics {
             .counter, "kv_group_moves_total",
             "Moves that this replica has ended as the source's leader, by outcome.",
             completed + aborted)
+    }
+
+    private func writeTransactions(to out: inout MetricsWriter) {
+        func add(
+            _ kind: MetricsWriter.Kind, _ name: String, _ help: String,
+            _ value: (TransactionStatistics) -> String
+        ) {
+            let samples: [Sample] = sharding.replicas.map {
+                ([("group", String($0.report.group))], value($0.report.transactions))
+            }
+            out.add(kind, name, help, samples)
+        }
+        add(
+            .gauge, "kv_group_open_transactions",
+            "Transactions across groups that are open in the group."
+        ) { String($0.openCount) }
+        add(
+            .gauge, "kv_group_oldest_transaction_age_seconds",
+            "Age of the oldest open transaction, or 0."
+        ) { String(Double($0.oldestMilliseconds) / 1000) }
+        add(.gauge, "kv_group_locked_keys", "Keys that open transactions have locked.") {
+            String($0.lockedKeyCount)
+        }
+        add(
+            .gauge, "kv_group_lock_waiting_requests",
+            "Requests that wait for a lock at this replica."
+        ) { String($0.waitingCount) }
+        add(
+            .counter, "kv_group_lock_waits_total",
+            "Requests that have waited for a lock at this replica."
+        ) { String($0.waitCount) }
+        add(.counter, "kv_group_lock_timeouts_total", "Lock waits that have timed out.") {
+            String($0.timeoutCount)
+        }
+        add(
+            .counter, "kv_group_resolved_transactions_total",
+            "Transactions that this replica has ended in place of their coordinator."
+        ) { String($0.resolvedCount) }
     }
 
     private static func sample(

@@ -61,6 +61,7 @@ package struct ShardingReport: Sendable {
                     ("keys", .integer(report.keyCount)),
                     ("datasetBytes", .integer(report.statistics.datasetBytes)),
                     ("datasetLimit", .integer(report.datasetLimit)),
+                    ("transactions", Self.transactions(report.transactions)),
                 ])
             })
     }
@@ -95,6 +96,16 @@ package struct ShardingReport: Sendable {
             case .lost: "lost"
             }
         return .object([("node", .integer(node.rawValue)), ("state", .string(name))])
+    }
+
+    private static func transactions(_ figures: TransactionStatistics) -> JSON {
+        .object([
+            ("open", .integer(figures.openCount)),
+            ("oldestMs", .integer(figures.oldestMilliseconds)),
+            ("lockedKeys", .integer(figures.lockedKeyCount)),
+            ("waiting", .integer(figures.waitingCount)), ("waits", .integer(figures.waitCount)),
+            ("timeouts", .integer(figures.timeoutCount)),
+        ])
     }
 
     private static func node(_ node: ClusterMap.Node) -> JSON {

@@ -40,6 +40,7 @@ package struct WebError: Error, Equatable {
             case "WRONGTYPE": .conflict
             case "IDEMMISMATCH": .unprocessable
             case "TOOLARGE": .contentTooLarge
+            case "REPLYGONE": .internalError
             case "OOM", "NOSPACE": .insufficientStorage
             case "INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "BUSY", "LOADING": .unavailable
             default: .badRequest
@@ -49,7 +50,7 @@ package struct WebError: Error, Equatable {
             String(reply.dropFirst(code.count).drop { $0 == " " })
                 + (code == "NOAUTH"
                     ? " Use HTTP Basic authentication, such as curl -u USER:PASSWORD." : ""))
-        isDoubtful = code == "INDOUBT"
+        isDoubtful = code == "INDOUBT" || code == "REPLYGONE"
     }
 
     static let keyNotFound = WebError(.notFound, "NOTFOUND", "key not found")

@@ -2,10 +2,12 @@
 
 // Shows the groups of a sharded cluster on one axis of slots, and the moves between them.
 
-import {count, number, size, write} from './words.js'
+import {count, duration, number, size, write} from './words.js'
 
 const SLOTS = 16384
 const STEPS = 6
+/** The groups end an abandoned transaction well within this time, unless one of them has no majority. */
+const STUCK_MS = 5000
 
 const $ = id => document.getElementById(id)
 const sum = numbers => numbers.reduce((a, b) => a + b, 0)
@@ -22,7 +24,9 @@ export function assess(cluster) {
     const nodes = group.replicas.filter(r => r.state !== 'planned')
     const spare = nodes.filter(r => r.state !== 'lost' && isUp(r.node)).length - Math.floor(nodes.length / 2) - 1
     const {leader} = replica ?? group
-    return {...group, replica, spare, slotCount: sum(group.slots.map(width)), leader: spare >= 0 && isUp(leader) ? leader : null}
+    const total = name => sum(replicas.filter(r => r.group === group.id).map(r => r.transactions?.[name] ?? 0))
+    const transactions = {...replica?.transactions, waiting: total('waiting'), waits: total('waits'), timeouts: total('timeouts')}
+    return {...group, replica, spare, transactions, slotCount: sum(group.slots.map(width)), leader: spare >= 0 && isUp(leader) ? leader : null}
   })
 }
 
@@ -49,6 +53,16 @@ function showStrip(strip, group, {moves, plannedMoves}) {
   }))
 }
 
+function showTransactions(line, {open, oldestMs, lockedKeys, waiting, waits, timeouts}) {
+  // Once shown, the line stays, so that short transactions do not make the rows jump.
+  if (open || waits || timeouts) line.hidden = false
+  const age = oldestMs < 1000 ? `${oldestMs} ms` : duration(oldestMs)
+  const held = open ? `${count(open, 'open transaction')}, oldest ${age}, ${count(lockedKeys, 'locked key')}` : 'No open transactions'
+  write(line, open === undefined ? 'Open transactions are unknown.'
+    : `${held}. Lock waits: ${number(waiting)} now, ${number(waits)} in total, ${count(timeouts, 'timeout')}.`)
+  line.classList.toggle('trouble', oldestMs >= STUCK_MS)
+}
+
 function showRow(row, group, map) {
   const {id, leader, replica, slotCount} = group
   const nodes = group.replicas.map(r => r.node + ({planned: ' (adding)', leaving: ' (leaving)', lost: ' (lost)'}[r.state] ?? ''))
@@ -61,6 +75,7 @@ function showRow(row, group, map) {
   row.querySelectorAll('h2 > *, p > *').forEach((element, index) => write(element, texts[index]))
   row.classList.toggle('trouble', !leader && slotCount > 0)
   showStrip(row.children[1], group, map)
+  showTransactions(row.lastChild, group.transactions)
 }
 
 function progress({settled, paused, slotsPlanned, slotsRemaining, replicas, nodes}) {
@@ -76,7 +91,8 @@ export function showGroups(map, groups) {
   while (rows.children.length > groups.length) rows.lastChild.remove()
   while (rows.children.length < groups.length) {
     rows.append(make('div', {className: 'row',
-      innerHTML: '<h2><span></span><small></small></h2><div class="slots" role="img"></div><p><span></span><small></small></p>'}))
+      innerHTML: '<h2><span></span><small></small></h2><div class="slots" role="img"></div><p><span></span><small></small></p>'
+        + '<small class="transactions" hidden></small>'}))
   }
   groups.forEach((group, index) => showRow(rows.children[index], group, map))
   write($('progress'), progress(map))

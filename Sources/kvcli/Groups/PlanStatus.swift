@@ -3,7 +3,7 @@
 import RESP
 import SwiftRaftJSON
 
-/// The reply to `KV.GROUP STATUS`: the nodes, and what is left of the plan.
+/// The reply to `KV.GROUP STATUS`: the nodes, what is left of the plan, and the open transactions.
 struct PlanStatus: Equatable {
     struct Node: Equatable {
         let id: Int
@@ -19,6 +19,7 @@ struct PlanStatus: Equatable {
     let steps: [String]
     let nodes: [Node]
     let warnings: [String]
+    private let transactions: TransactionStatus
     private let isPaused: Bool
     private let replicas: Int
     private let plannedSlots: Int
@@ -36,6 +37,7 @@ struct PlanStatus: Equatable {
         plannedSlots = max(remainingSlots, fields.number("slots_planned") ?? 0)
         steps = fields.list("steps").compactMap(\.text)
         warnings = fields.list("warnings").compactMap(\.text)
+        transactions = TransactionStatus(fields.list("transactions"))
         nodes = fields.list("nodes").map(ReplyFields.init).map {
             Node(
                 id: $0.number("id") ?? 0, zone: $0.text("zone"),
@@ -80,7 +82,7 @@ struct PlanStatus: Equatable {
         let table = Table(header: ["NODE", "ZONE", "DRAINING", "GROUPS", "LEADER OF"], rows: rows)
         return table.text(isBoxed: format == .table) + "\nReplicas per group: \(replicas)\n"
             + (isDone ? "No change is in progress.\n" : "\(progress):\n" + Self.text(of: steps))
-            + idleText + warningText
+            + idleText + warningText + transactions.text(isBoxed: format == .table)
     }
 
     /// Names the nodes that a rebalance would give their first replicas.
@@ -105,7 +107,7 @@ struct PlanStatus: Equatable {
             "replicas": .integer(replicas), "slotsPlanned": .integer(plannedSlots),
             "slotsRemaining": .integer(remainingSlots),
             "steps": .array(steps.map { .string($0) }), "nodes": .array(rows),
-            "warnings": .array(warnings.map { .string($0) }),
+            "warnings": .array(warnings.map { .string($0) }), "transactions": transactions.json,
         ]
     }
 }

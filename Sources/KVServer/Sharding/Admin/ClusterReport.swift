@@ -44,7 +44,8 @@ struct ClusterReport {
         }
     }
 
-    var status: KVReply {
+    /// - Parameter transactions: The rows of a ``TransactionSurvey``.
+    func status(transactions: [KVReply]) -> KVReply {
         let moves: [KVReply] = (map?.moves ?? []).map {
             .map([
                 "id": .number($0.id), "first": .number($0.slots.lowerBound),
@@ -79,7 +80,7 @@ struct ClusterReport {
             "paused": .number(map?.pausedUntil ?? 0 > member.clusterTime ? 1 : 0),
             "moves": .array(moves),
             "nodes": .array(nodes), "steps": .array(steps.map(KVReply.text)),
-            "warnings": .array(warnings.map(KVReply.text)),
+            "warnings": .array(warnings.map(KVReply.text)), "transactions": .array(transactions),
         ])
     }
 

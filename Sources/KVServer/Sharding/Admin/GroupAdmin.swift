@@ -52,7 +52,12 @@ final class GroupAdmin {
     func start(_ request: GroupRequest, _ ticket: Ticket) {
         switch request {
         case .list: refresh { admin, _ in admin.report.list(ticket) }
-        case .status: refresh { admin, _ in ticket.send(.output(admin.report.status)) }
+        case .status:
+            TransactionSurvey.run(calls) { [weak self] rows in
+                self?.refresh { admin, _ in
+                    ticket.send(.output(admin.report.status(transactions: rows)))
+                }
+            }
         case .pause(let milliseconds):
             refresh { admin, _ in
                 guard admin.map != nil else { return ticket.refuse(Self.notSharded) }
@@ -245,7 +250,8 @@ final class GroupAdmin {
     private static let confirmation: String =
         "CONFIRM sharding cannot be undone, and closes all client connections once."
         + " Clients then have to use Redis Cluster mode, or the proxy port."
-        + " These stop working: commands, transactions and scripts with keys in different slots;"
+        + " These stop working: in Redis Cluster mode, commands, transactions and scripts"
+        + " with keys in different slots (they work on the proxy port, in kvcli and in KVClient);"
         + " access to keys from scripts that declare none;"
         + " SELECT of other databases, MOVE, SWAPDB and COPY with DB;"
         + " KEYS, SCAN, DBSIZE, RANDOMKEY, flushes, SCRIPT and FUNCTION inside MULTI;"

@@ -23,6 +23,8 @@ case drain
     case save
     /// For the directory: the answer is a ``NodeCapacity``.
     case capacity
+    /// The answer is the replica's ``TransactionStatistics``.
+    case transactions
 }
 
 /// What a replica knows about itself, also without a majority. The names are part of node protocol 2.

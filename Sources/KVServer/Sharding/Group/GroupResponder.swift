@@ -44,6 +44,10 @@ case .save:
             awaitSave(of: member.appliedIndex, until: deadline, answer)
         case .capacity:
             answer(.bytes(.encoding(NodeCapacity(backEnd.dataLimit, switchboard.reports))))
+        case .transactions:
+            // A replica that replays its log would report transactions that have ended.
+            guard backEnd.hasCaughtUp, let service = backEnd.service else { return answer(nil) }
+            answer(.bytes(.encoding(service.resolver.statistics)))
         case .keyEvents:
             listeners = listeners.filter { $0.node != id.node } + [(id.node, deadline)]
             answer(.ok)
