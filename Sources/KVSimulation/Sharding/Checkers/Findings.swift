@@ -8,7 +8,7 @@ enum NodeCoveragePoint: CaseIterable {
     case nodeAdded, nodeRemoved, removalRefused, commandsBackToBack, commandWhileNodeDown,
         volumeCameBack
     case evictionDuringMove, diskFreed, replicaCameBack, deadNodeReplaced, backupAtOneTime
-    case lockAborted, lockInBackup, moveWaitedForLock
+    case lockAborted, moveWaitedForLock
 }
 
 /// Owns what one run has reached: features and coverage points.

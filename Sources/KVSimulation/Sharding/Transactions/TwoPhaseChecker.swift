@@ -83,27 +83,20 @@ final class TwoPhaseChecker {
         for step in steps { onStep(step, group) }
     }
 
-    /// Checks that groups restored from these snapshots would complete each transaction everywhere or nowhere.
+    /// Checks that some snapshots have each transaction's changes in all of its groups or in none. An export reads a
+    /// backup without recovery, so a decision with the locks that would complete it is not enough.
     func checkBackup(_ snapshots: [(group: GroupNumber, index: Int)]) {
-        func progress(of span: Span) -> (hasStarted: Bool, hasEnded: Bool)? {
-            snapshots.first { $0.group == span.group }.map {
-                (span.start <= $0.index, span.end ?? .max <= $0.index)
-            }
+        func contains(_ index: UInt64?, of group: GroupNumber) -> Bool? {
+            snapshots.first { $0.group == group }.map { index ?? .max <= $0.index }
         }
         for (decision, locks) in committed {
-            guard let home = progress(of: decision) else { continue }
-            for lock in locks {
-                guard let part = progress(of: lock) else { continue }
-                if part.hasStarted, !part.hasEnded { findings.reach(.lockInBackup) }
-                let isWhole: Bool =
-                    home.hasEnded
-                    ? part.hasEnded : home.hasStarted ? part.hasStarted : !part.hasEnded
-                guard !isWhole else { continue }
+            guard let isDecided = contains(decision.start, of: decision.group) else { continue }
+            for lock in locks where contains(lock.end, of: lock.group) == !isDecided {
                 violations.report(
                     "a backup never holds half a transaction",
                     found:
-                        "\(snapshots) have the decision of \(decision.id.label) as \(home), and its lock in group \(lock.group) as \(part)",
-                    expected: "all changes, none, or the decision and the locks that complete them")
+                        "\(snapshots) lack \(decision.id.label) in group \(isDecided ? lock.group : decision.group)",
+                    expected: "its changes in all groups or in none")
             }
         }
     }
