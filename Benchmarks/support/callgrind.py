@@ -55,15 +55,15 @@ class Counter:
 
 
 @contextmanager
-def counter(program: str) -> Iterator[Counter]:
-    """Three members of `program`, without I/O threads."""
+def counter(program: str, nodes: Cluster | None = None) -> Iterator[Counter]:
+    """Runs `program` on `nodes`, by default three unsharded members, without I/O threads."""
     environment.require_packages(["valgrind"])
-    with Cluster() as cluster:
+    with nodes or Cluster() as cluster:
         for member in cluster.members:
             output = f"--callgrind-out-file={cluster.folder}/count-{member.id}"
             member.command = ["valgrind", "--tool=callgrind", output, program]
             # Rare heartbeats keep the counts nearly independent of the machine's speed.
-            member.environment = {"KVD_ELECTION_TIMEOUT": "5000", "KVD_IO_THREADS": "0"}
+            member.environment |= {"KVD_ELECTION_TIMEOUT": "5000", "KVD_IO_THREADS": "0"}
         cluster.start(timeout=120)
         yield Counter(cluster)
 

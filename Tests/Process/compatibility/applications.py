@@ -3,6 +3,9 @@
 
 Queues of tasks, caches, sessions, locks, limits and messages, in Python, Ruby and PHP; what each does stands in the folder
 `applications`. None is told that this is not Redis.
+
+With --groups, they use the proxy port of a sharded cluster while slots move. Those that the manual lists for sharded
+clusters must fail as they are, and work with the listed change.
 """
 
 # [test]
@@ -12,25 +15,57 @@ Queues of tasks, caches, sessions, locks, limits and messages, in Python, Ruby a
 # seconds = 300
 # cores = 0.5
 # settings = ["io-threads", "cold"]
+#
+# [variant.sharded]
+# cores = 1
+# arguments.nightly = "--groups 4"
+# arguments.release = "--groups 4"
 
 import re
 import time
+from contextlib import ExitStack
 
 import _harness  # noqa: F401
 import environment
 import redis
 
-from cluster import Cluster, expect
+from across_groups import slot_mover
+from cluster import Cluster, expect, wait_until
 from script import run, say
+from sharded import Sharded
 from application_programs import FLOWS, Program, USES, interpreter
 
 PAGE = environment.REPOSITORY / "docs/reference/applications.md"
+#: The uses whose scripts need undeclared keys in other slots.
+NEED_CHANGE = {"bullmq", "channels_core", "dramatiq", "limits", "prefect", "python_redis_lock", "streaq"}
+MUST_RUN_UNCHANGED = {"Django", "RQ", "Celery", "Sidekiq"}
+#: The reset of `limits` finds nothing, instead of getting an error, if its script's group has none of the keys.
+SCRIPT_REFUSAL = re.compile(r"outside the slot|in a sharded cluster|assert storage\.reset")
 
 
-def tested_names():
+def application_names(uses):
     """The applications' names, from the first comment of each program."""
     first = r'^(?:"""|// |# )(?!SPDX)([^:\n]+): '
-    return {re.search(first, (FLOWS / command[0]).read_text(), re.MULTILINE)[1] for command in USES.values()}
+    return {re.search(first, (FLOWS / USES[name][0]).read_text(), re.MULTILINE)[1] for name in uses}
+
+
+def check_page():
+    sections = PAGE.read_text().split("## In a sharded cluster")
+    for section, uses in zip(sections, (USES, NEED_CHANGE), strict=True):
+        listed = set(re.findall(r"^\| (?!Application |-)(.+?) \|", section, re.MULTILINE))
+        differing = listed ^ application_names(uses)
+        expect(not differing, f"{PAGE.name} and the tests differ in {sorted(differing)}")
+    changed = MUST_RUN_UNCHANGED & application_names(NEED_CHANGE)
+    expect(not changed, f"{sorted(changed)} must run unchanged on a sharded cluster")
+
+
+def expect_refusal(name, program, limit):
+    """A worker may log the error and try again, so this does not wait for the program's end."""
+    def is_refused():
+        return SCRIPT_REFUSAL.search(program.output.read_text(errors="replace"))
+
+    wait_until(f"an error of {name}", lambda: is_refused() or program.process.poll() is not None, limit, 0.1)
+    expect(is_refused(), f"{PAGE.name} lists {name}, but none of its scripts was refused: {program.wait(0)[1]}")
 
 
 def body(options):
@@ -39,33 +74,46 @@ def body(options):
     expect(not unknown, f"no use is called {' or '.join(unknown)}; there are: {' '.join(USES)}")
     for name in chosen:
         interpreter(name)
-    listed = set(re.findall(r"^\| (?!Application |-)(.+?) \|", PAGE.read_text(), re.MULTILINE))
-    expect(listed == tested_names(), f"{PAGE.name} and the tests differ in {sorted(listed ^ tested_names())}")
+    check_page()
     failures = []
-    with Cluster() as cluster:
-        cluster.start()
-        port = cluster.followers()[0].client_port
+    is_sharded = options.groups > 1
+    adapted = NEED_CHANGE.intersection(chosen if is_sharded else [])
+    with Sharded(4, options.groups) if is_sharded else Cluster() as cluster, ExitStack() as stack:
+        follower = cluster.start().followers()[0]
+        port = cluster.proxy_port(follower) if is_sharded else follower.client_port
+        moves = stack.enter_context(slot_mover(cluster)) if is_sharded else None
         client = redis.Redis(port=port)
+        address = {"REDIS_PORT": str(port), "REDIS_URL": f"redis://127.0.0.1:{port}/0"}
         for name in chosen:
+            if name in adapted:
+                with Program(name, cluster.folder / f"{name}-unchanged", **address) as program:
+                    expect_refusal(name, program, options.limit)
+                client.flushall()
+            if moves:
+                moves.wait_steps(1)
             start = time.monotonic()
-            url = f"redis://127.0.0.1:{port}/0"
-            with Program(name, cluster.folder / name, REDIS_PORT=str(port), REDIS_URL=url) as program:
+            with Program(name, cluster.folder / name, ADAPTED=str(int(name in adapted)), **address) as program:
                 works, text = program.wait(options.limit)
             seconds = time.monotonic() - start
             if works:
-                say(f"{name:20} works, {seconds:.1f} s")
+                say(f"{name:20} works{' with the listed change' if name in adapted else ''}, {seconds:.1f} s")
             else:
                 say(f"{name:20} FAILS after {seconds:.0f} s: {text}")
                 failures.append(name)
             client.flushall()
             client.script_flush()
+        stack.close()
+        if moves:
+            say(f"slots moved {moves.count} times")
+            cluster.wait_replicas_equal()
         cluster.wait_equal()
     expect(not failures, f"{len(failures)} of {len(chosen)} do not work: {' '.join(failures)}")
-    say(f"all {len(chosen)} uses of applications work as they are")
+    say(f"{len(chosen) - len(adapted)} of {len(chosen)} uses of applications work as they are")
 
 
 def add_options(parser):
     parser.add_argument("names", nargs="*", help="celery_basic, for instance; all if none is named")
+    parser.add_argument("--groups", type=int, default=1, help="shard the cluster over this many groups")
     parser.add_argument("--limit", type=int, default=180, help="seconds that one may take")
 
 

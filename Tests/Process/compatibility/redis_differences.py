@@ -6,6 +6,9 @@ equal that of Valkey. The commands are the lines of redis_edge_cases.txt, and ra
 command_templates.py. Replies whose order Redis does not define are sorted first.
 
 With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read from disk.
+
+With --groups, the random commands go to the proxy port of a sharded cluster, also inside MULTI
+blocks and scripts. The keys have no hash tags, and slots move during the second half of the rounds.
 """
 
 # [test]
@@ -16,9 +19,17 @@ With KVD_RESIDENT_MEMORY=256mi KVD_VALUE_CACHE=0, nearly every value is read fro
 # settings = ["io-threads", "cold"]
 # arguments.nightly = "--seed {seed} --rounds 8"
 # arguments.release = "--seed {seed}"
+#
+# [variant.sharded]
+# seconds = 60
+# release_seconds = 240
+# arguments.nightly = "--groups 4 --seed {seed} --rounds 8 --commands 2000"
+# arguments.release = "--groups 4 --seed {seed}"
 
 import contextlib
+import json
 import os
+import re
 import shlex
 import subprocess
 import tempfile
@@ -27,10 +38,39 @@ from pathlib import Path
 import _harness  # noqa: F401
 import conda_tools
 import wire
+from across_groups import slot_mover
 from cluster import VALUE_CACHE, Cluster, Member, clean_environment, expect, free_ports, wait_until
 from command_templates import COMMON, REDIS_ONLY, VALKEY_ONLY, Generator
 from reply_comparison import Wire3, is_same, normal
 from script import run, say
+from sharded import Sharded
+
+KEY = re.compile(r"[dklshztpwy]\d|ordered")
+#: kvd refuses these in scripts.
+BLOCKING = re.compile(r"^B[LRZ]| BLOCK ")
+#: A sharded cluster runs the commands for all keys only on their own. The others have errors that
+#: only one of kvd and Redis finds while it queues them.
+UNBATCHED = {"KEYS *", "DBSIZE", "OBJECT FOO x", "GEORADIUS w 1 1 300 KM STORE w WITHDIST"}
+SCRIPT = """local replies = {}
+for i, command in ipairs(cjson.decode(ARGV[1])) do replies[i] = redis.pcall(unpack(command)) end
+return replies"""
+
+
+class Batch(list):
+    """The words of an EXEC or EVAL whose reply has one element for each of `commands`."""
+
+    def __init__(self, words, commands):
+        super().__init__(words)
+        self.commands = commands
+
+
+def differences(command, expected, found):
+    """Yields each command whose replies differ, with both replies."""
+    if isinstance(command, Batch) and isinstance(expected, list) and isinstance(found, list):
+        for part in zip(command.commands, expected, found, strict=True):
+            yield from differences(*part)
+    elif not is_same(expected := normal(command, expected), found := normal(command, found)):
+        yield command, expected, found
 
 
 class Comparison:
@@ -56,14 +96,16 @@ class Comparison:
         for server in servers:
             commands = [for_redis(it) if server is self.redis else it for _, it in cases]
             server.send_bytes(b"".join(wire.encode(*command) for command in commands))
-        replies = [[normal(command, it.receive()) for it in servers] for _, command in cases]
+        replies = [[it.receive() for it in servers] for _ in cases]
         for (template, command), (redis, tested, *valkey) in zip(cases, replies, strict=True):
             name, expected = ("Valkey", *valkey) if template in VALKEY_ONLY else ("Redis", redis)
             self.count += 1
-            if not is_same(expected, tested):
+            for part, wanted, found in differences(command, expected, tested):
                 self.differing.add(template)
-                say(f"  {shlex.join(command)}"[:300])
-                say(f"    {name}: {expected!r}"[:400] + f"\n    got: {tested!r}"[:400])
+                say(f"  {shlex.join(part)}"[:300])
+                if part is not command or isinstance(command, Batch):
+                    say(f"    in {command[0]} of {command.commands}"[:1500])
+                say(f"    {name}: {wanted!r}"[:400] + f"\n    got: {found!r}"[:400])
                 return True
         return False
 
@@ -83,6 +125,26 @@ def with_consumers(cases):
         yield template, command
 
 
+def with_batches(cases, draw):
+    """Puts about half of the commands into MULTI blocks and scripts."""
+    while cases:
+        size = draw.randint(1, 6)
+        part, cases = cases[:size], cases[size:]
+        commands = [command for _, command in part]
+        keys = [word for command in commands for word in command if KEY.fullmatch(word)]
+        draw.shuffle(keys)
+        is_possible = keys and not any(it in UNBATCHED or it in VALKEY_ONLY for it, _ in part)
+        if not is_possible or draw.random() < 0.4:
+            yield from part
+        elif draw.random() < 0.5 and not any(BLOCKING.search(it) for it, _ in part):
+            words = ["EVAL", SCRIPT, str(len(keys)), *keys, json.dumps(commands)]
+            yield "EVAL", Batch(words, commands)
+        else:
+            if draw.random() < 0.3:
+                yield "WATCH", ["WATCH", keys[0], "k0"]
+            yield from [("MULTI", ["MULTI"]), *part, ("EXEC", Batch(["EXEC"], commands))]
+
+
 def run_edge_cases(comparison):
     lines = Path(__file__).with_name("redis_edge_cases.txt").read_text().splitlines()
     for protocol in (2, 3):
@@ -93,7 +155,7 @@ def run_edge_cases(comparison):
                 comparison.first_difference([(line, command)], uses_valkey=False)
 
 
-def run_round(comparison, seed, count):
+def run_round(comparison, seed, count, has_batches=False):
     """Starts without keys, and starts again without a template whose reply differs."""
     protocol, uses_valkey = 2 + seed % 2, seed % 4 >= 2
     generator = Generator(seed)
@@ -104,7 +166,10 @@ def run_round(comparison, seed, count):
         drawn = generator.random.choices(templates, k=generator.random.randrange(1, 60))
         cases = [(it, generator.command(it)) for it in drawn if it not in comparison.differing]
         count -= len(drawn)
-        if comparison.first_difference(list(with_consumers(cases)), uses_valkey):
+        cases = list(with_consumers(cases))
+        if has_batches:
+            cases = list(with_batches(cases, generator.random))
+        if comparison.first_difference(cases, uses_valkey):
             say(f"    in the round with seed {seed}")
             comparison.reset(protocol)
 
@@ -142,9 +207,29 @@ def expect_cold_values(member: Member, replies: int) -> None:
     expect(loads >= replies / 10, f"only {loads:,} values were loaded for {replies:,} commands")
 
 
+def compare_sharded(ports, options):
+    with Sharded(4, options.groups) as cluster:
+        port = cluster.start().proxy_port(cluster.members[0])
+        comparison = Comparison([*ports, port], {word.upper() for word in options.without})
+        seeds = range(options.seed, options.seed + options.rounds)
+        for seed in seeds[: len(seeds) // 2]:
+            run_round(comparison, seed, options.commands, has_batches=True)
+        with slot_mover(cluster) as moves:
+            for seed in seeds[len(seeds) // 2 :]:
+                run_round(comparison, seed, options.commands, has_batches=True)
+        expect(not comparison.differing, f"{len(comparison.differing)} kinds of commands differ")
+        expect(moves.count, "no slot has moved")
+        cluster.wait_replicas_equal()
+    say(f"{comparison.count:,} replies equal those of Redis and Valkey, with {moves.count} moves")
+
+
 def body(options):
     with contextlib.ExitStack() as stack:
         ports = [stack.enter_context(reference(it)) for it in ("redis-server", "valkey-server")]
+        if options.groups > 1:
+            expect(options.test == "kvd", "--groups needs --test kvd")
+            compare_sharded(ports, options)
+            return
         if options.test == "kvd":
             cluster = stack.enter_context(Cluster())
             cluster.start()
@@ -167,6 +252,7 @@ def add_options(parser):
     parser.add_argument("--rounds", type=int, default=20, help="each round starts without keys")
     parser.add_argument("--commands", type=int, default=3000, help="in each round")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--groups", type=int, default=1, help="shard kvd over this many groups")
     parser.add_argument(
         "--without",
         nargs="+",
@@ -183,4 +269,4 @@ def add_options(parser):
 
 
 if __name__ == "__main__":
-    run(__doc__, body, add_options, limit=300)
+    run(__doc__, body, add_options, limit=1200)

@@ -27,6 +27,11 @@ See docs/internals/fault-testing.md. Needs root, for network namespaces.
 # [variant.sharded_cold]
 # arguments.nightly = "--groups 4 --cold --seed {seed} --minutes 1 --report {output}"
 # arguments.release = "--groups 4 --cold --seed {seed} --minutes 3 --report {output}"
+#
+# [variant.cross_group]
+# release_seconds = 1900
+# arguments.nightly = "--groups 4 --cross-group --seed {seed} --minutes 1 --report {output}"
+# arguments.release = "--groups 4 --cross-group --seed {seed} --minutes 30 --report {output}"
 
 import argparse
 import json
@@ -53,6 +58,7 @@ def complete(options: argparse.Namespace) -> None:
     expect(options.groups >= 1, f"--groups {options.groups} must be at least 1")
     expect(not is_redis or not (is_sharded or options.cold), "--groups and --cold need kvd")
     expect(is_sharded or "move" not in (options.faults or []), "--faults move needs --groups")
+    expect(is_sharded or not options.cross_group, "--cross-group needs --groups")
     kvd_faults = [name for name in FAULTS if is_sharded or name != "move"]
     applicable = {
         "workloads": [name for name in WORKLOADS if not (is_redis and name == "watchers")],
@@ -68,7 +74,7 @@ def complete(options: argparse.Namespace) -> None:
         options.upgrade_from = None
     elif options.upgrade_from:
         expect(shutil.which(options.upgrade_from), f"{options.upgrade_from} is not a program")
-    else:
+    elif not options.cross_group:  # The last release has no transactions across groups.
         options.upgrade_from = str(releases.older_program(releases.COMMITS[0]))
     binary("kvcli")
 
@@ -134,6 +140,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     add("--seed", type=int, default=random.randrange(1_000_000), help="default: a random one")
     add("--leases", choices=["on", "off"], default="off", help="leader leases (default: off)")
     add("--groups", type=int, default=1, help="shard the keys over this many groups (default: 1)")
+    add("--cross-group", action="store_true", help="use keys of several groups together")
     add("--cold", action="store_true", help="keep nearly every value on disk")
     add("--rate", type=positive, default=40.0, help="client steps per second (default: 40)")
     for option, known in (("--workloads", WORKLOADS), ("--faults", FAULTS)):

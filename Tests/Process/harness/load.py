@@ -105,7 +105,7 @@ class Ledger:
         keys = sorted(self.acknowledged | self.unknown | self.not_executed)
         for start in range(0, len(keys), 500):
             part = keys[start:start + 500]
-            # A sharded cluster refuses MGET of keys in different slots.
+            # Older releases refuse MGET of keys in different slots of a sharded cluster.
             reads = connection.pipeline(transaction=False)
             for key in part:
                 reads.get(key)

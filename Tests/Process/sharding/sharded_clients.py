@@ -94,13 +94,10 @@ def redirections(cluster: Sharded) -> None:
 
 
 def cross_slot(cluster: Sharded) -> None:
-    """Both ports refuse keys in different slots and other databases, and accept hash tags."""
+    """Only the client port refuses keys in different slots. Both refuse other databases."""
     leader = cluster.node(cluster.owner("{tag}").leader)
     for connection in (cluster.proxy(), leader.connect()):
         with connection:
-            for command in ("MSET a 1 b 2", "MGET a b", "RENAME a b", "WATCH a b", "BLPOP a b 1"):
-                expect_error(connection, command, "CROSSSLOT")
-            expect_error(connection, ["EVAL", "return 1", 2, "a", "b"], "CROSSSLOT")
             undeclared = ["EVAL", "return redis.call('SET', 'a', 1)", 1, "{tag}"]
             expect_error(connection, undeclared, "outside the slot")
             for command in ("SELECT 1", "MOVE {tag} 1", "SWAPDB 0 1", "COPY {tag}a {tag}b DB 1"):
@@ -108,10 +105,22 @@ def cross_slot(cluster: Sharded) -> None:
             expect_reply(connection, "MSET {tag}a 1 {tag}b 2", "OK")
             commands = [["MULTI"], ["INCR", "{tag}a"], ["INCR", "{tag}b"], ["EXEC"]]
             expect_equal(pipeline(connection, commands)[-1], [2, 3], "EXEC")
-            pipeline(connection, commands[:2])
-            expect_error(connection, "INCR a", "CROSSSLOT")
-            expect_error(connection, "EXEC", "EXECABORT")
-            expect_reply(connection, "MGET {tag}a {tag}b", [b"2", b"3"])
+    with cluster.proxy() as proxy, leader.connect() as connection:
+        for command, reply in {
+            "MSET a 1 b 2": "OK",
+            "MGET a b": [b"1", b"2"],
+            "RENAME a b": "OK",
+            "DEL a b": 1,
+            "WATCH a b": "OK",
+            "BLPOP a b 0.01": None,
+            "EVAL return(1) 2 a b": 1,
+        }.items():
+            expect_error(connection, command, "CROSSSLOT")
+            expect_reply(proxy, command, reply)
+        pipeline(connection, commands[:2])
+        expect_error(connection, "INCR a", "CROSSSLOT")
+        expect_error(connection, "EXEC", "EXECABORT")
+        expect_reply(connection, "MGET {tag}a {tag}b", [b"2", b"3"])
 
 
 def topology(cluster: Sharded) -> None:

@@ -35,7 +35,10 @@ def body(_):
             expect_reply(proxy, "KV.IDEM token JSON.NUMINCRBY large $.z 1", b"[2]")
             expect_reply(proxy, "JSON.TYPE large $.items[-1]", [b"object"])
             expect_error(proxy, "JSON.DEBUG MEMORY", "ERR wrong number")
-            expect_error(proxy, "JSON.MSET small1 $ 1 small2 $ 2", "CROSSSLOT")
+            names = [next(filter(g.owns, list(documents)[1:])) for g in cluster.groups()]
+            expect_reply(proxy, f"JSON.MSET {names[0]} $.a 7 {names[1]} $.a 8", "OK")
+            expect_reply(proxy, ["JSON.MGET", *names, "$.a"], [b"[7]", b"[8]"])
+            documents[names[0]]["a"], documents[names[1]]["a"] = 7, 8
         large["z"] = 2
         leader = cluster.node(cluster.move("large").leader)
         expect_documents(cluster, documents, "after the move")

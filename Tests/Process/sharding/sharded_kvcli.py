@@ -141,8 +141,11 @@ def commands_cover_all_groups(cluster: Cluster) -> None:
         cursor, *page = kvcli(cluster, f"scan {cursor or 0} count 1000").split()
         keys.update(page)
     expect(len(keys) == total, "SCAN misses a group")
-    refusal = kvcli(cluster, "", code=1, text="MULTI\nSET a 1\nSET b 1\nEXEC\n")
-    expect("CROSSSLOT" in refusal, f"a transaction over two slots: {refusal}")
+    names = list("abcdefgh")
+    kvcli(cluster, "", text="MULTI\n" + "".join(f"SET {n} {n}\n" for n in names) + "EXEC\n")
+    values = kvcli(cluster, f"mget {' '.join(names)}").split()
+    expect(values == names, f"the values after a transaction across groups: {values}")
+    expect(int(kvcli(cluster, f"del {' '.join(names)}")) == len(names), "DEL misses a group")
     kvcli(cluster, "flushall")
     expect(all(group["keys"] == 0 for group in groups(cluster)), "FLUSHALL misses a group")
 

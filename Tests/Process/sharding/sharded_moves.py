@@ -248,9 +248,6 @@ def random_commands(cluster: Sharded) -> None:
                 proxy.send_bytes(b"".join(wire.encode(*command) for command in commands))
                 for command in commands:
                     found = normal(command, proxy.receive())
-                    # A few templates name keys that have no hash tag.
-                    if str(found).startswith("-CROSSSLOT"):
-                        continue
                     wanted = normal(command, unsharded.call(*command))
                     # Of two errors that apply, a pipelined read may report the other one.
                     are_errors = all(str(reply).startswith("-ERR") for reply in (found, wanted))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A short test of sharding: one group grows to three, a slot moves, and a node is killed."""
+"""A short test of sharding: growth, transactions across groups, a move, and a killed node."""
 
 # [test]
 # topic = "sharding"
@@ -12,6 +12,7 @@
 import argparse
 
 import _harness  # noqa: F401
+from across_groups import key_per_group, transact
 from cluster import wait_until
 from script import run, say
 from sharded import (
@@ -27,6 +28,20 @@ from sharded import (
 KEYS = [f"key:{number}" for number in range(100)]
 
 
+def use_several_groups(cluster: Sharded) -> None:
+    a, b, c = key_per_group(cluster, "across")
+    with cluster.proxy() as proxy, cluster.proxy(cluster.members[1]) as waiter:
+        pipeline(proxy, [["MSET", a, 1, b, 2], ["RENAME", a, c], ["WATCH", a, b]])
+        expect_equal(transact(proxy, f"INCR {b}", f"INCR {c}"), [3, 2], "EXEC")
+        expect_reply(proxy, f"MGET {a} {b} {c}", [None, b"3", b"2"])
+        expect_reply(proxy, f"DEL {a} {b}", 1)
+        waiter.send("BRPOP", a, b, 0)
+        proxy.call("EVAL", "redis.call('RPUSH', KEYS[2], redis.call('GETDEL', KEYS[1]))", 2, c, b)
+        expect_equal(waiter.receive(), [b.encode(), b"2"], "BRPOP")
+    with cluster.members[0].connect() as connection:
+        expect_error(connection, f"MGET {a} {b}", "CROSSSLOT")
+
+
 def body(_: argparse.Namespace) -> None:
     with Sharded(groups=1, election_timeout=500) as cluster:
         cluster.start()
@@ -35,6 +50,7 @@ def body(_: argparse.Namespace) -> None:
             expect_reply(proxy, "KV.IDEM token INCR counter", 1)
         cluster.admin("ADD", 2, "CONFIRM")
         cluster.settle()
+        use_several_groups(cluster)
         with cluster.cluster_client(decode_responses=True) as client:
             expect_equal(client.mget_nonatomic(KEYS), KEYS, "the values after the growth")
             former = cluster.node(cluster.owner("counter").leader)

@@ -4,9 +4,10 @@ import asyncio
 
 from bullmq import Queue, Worker
 
-from common import PORT
+from common import IS_ADAPTED, PORT
 
 connection = {"host": "127.0.0.1", "port": PORT}
+options = {"connection": connection} | ({"prefix": "{bull}"} if IS_ADAPTED else {})
 
 
 async def main():
@@ -20,8 +21,8 @@ async def main():
         done.append(job.name)
         return {"ok": 1}
 
-    worker = Worker("q", process, {"connection": connection})
-    queue = Queue("q", {"connection": connection})
+    worker = Worker("q", process, dict(options))
+    queue = Queue("q", dict(options))
     await queue.add("plain", {"a": 1})
     await queue.add("later", {}, {"delay": 1500})
     await queue.add("flaky", {}, {"attempts": 3, "backoff": {"type": "fixed", "delay": 500}})

@@ -3,9 +3,9 @@
 import asyncio
 import sys
 
-from common import URL
+from common import IS_ADAPTED, URL
 
-if sys.argv[1] == "pubsub":
+if sys.argv[1] == "pubsub" or IS_ADAPTED:
     from channels_redis.pubsub import RedisPubSubChannelLayer as Layer
 else:
     from channels_redis.core import RedisChannelLayer as Layer

@@ -5,9 +5,9 @@ from dramatiq.brokers.redis import RedisBroker
 from dramatiq.results import Results
 from dramatiq.results.backends import RedisBackend
 
-from common import URL
+from common import IS_ADAPTED, URL
 
-broker = RedisBroker(url=URL)
+broker = RedisBroker(url=URL, namespace="{dramatiq}") if IS_ADAPTED else RedisBroker(url=URL)
 broker.add_middleware(Results(backend=RedisBackend(url=URL)))
 dramatiq.set_broker(broker)
 tries = 0

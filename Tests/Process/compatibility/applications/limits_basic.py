@@ -4,7 +4,7 @@ from limits import parse
 from limits.storage import storage_from_string
 from limits.strategies import FixedWindowRateLimiter, MovingWindowRateLimiter, SlidingWindowCounterRateLimiter
 
-from common import URL
+from common import IS_ADAPTED, URL
 
 storage = storage_from_string(URL)
 limit = parse("2/minute")
@@ -15,4 +15,5 @@ for strategy in FixedWindowRateLimiter, MovingWindowRateLimiter, SlidingWindowCo
     assert limiter.get_window_stats(limit, name).remaining == 0
     limiter.clear(limit, name)
     assert limiter.hit(limit, name)
-assert storage.reset()
+if not IS_ADAPTED:
+    assert storage.reset()

@@ -5,7 +5,7 @@ import os
 from datetime import datetime, timedelta, timezone
 from uuid import uuid4
 
-from common import PORT, URL
+from common import IS_ADAPTED, PORT, URL
 
 os.environ |= {"PREFECT_REDIS_MESSAGING_HOST": "127.0.0.1", "PREFECT_REDIS_MESSAGING_PORT": str(PORT),
                "PREFECT_HOME": os.getcwd()}
@@ -54,7 +54,7 @@ async def tasks():
     async def note(word: str):
         done.append(word)
 
-    async with Docket("tasks", URL) as docket, Worker(docket) as worker:
+    async with Docket("{tasks}" if IS_ADAPTED else "tasks", URL) as docket, Worker(docket) as worker:
         docket.register(note)
         await docket.add(note)("now")
         soon = datetime.now(timezone.utc) + timedelta(seconds=1)
@@ -66,5 +66,5 @@ async def tasks():
 
 
 locks()
-for part in messages, leases, tasks:
+for part in (messages, tasks) if IS_ADAPTED else (messages, leases, tasks):
     asyncio.run(part())

@@ -6,7 +6,7 @@ import time
 import redis
 import redis_lock
 
-from common import PORT
+from common import IS_ADAPTED, PORT
 
 client = redis.Redis(port=PORT)
 lock = redis_lock.Lock(client, "l", expire=30, auto_renewal=True)
@@ -19,5 +19,8 @@ with redis_lock.Lock(client, "l", expire=30) as other:
     other.extend(60)
     assert other.locked()
 redis_lock.Lock(client, "left", expire=30).acquire()
-redis_lock.reset_all(client)
+if IS_ADAPTED:
+    redis_lock.Lock(client, "left").reset()
+else:
+    redis_lock.reset_all(client)
 assert redis_lock.Lock(client, "left", expire=30).acquire(blocking=False)

@@ -2,9 +2,9 @@
 """The tasks of streaq_basic.py."""
 from streaq import Worker
 
-from common import URL
+from common import IS_ADAPTED, URL
 
-worker = Worker(redis_url=URL)
+worker = Worker(redis_url=URL, queue_name="{default}") if IS_ADAPTED else Worker(redis_url=URL)
 
 
 @worker.task

@@ -45,7 +45,8 @@ def check_transactions(history: list[Record], path: Path) -> Verdict:
     done = subprocess.run(command, check=False, capture_output=True, text=True)
     expect(done.stdout.startswith("{"), f"kvcli check history failed: {done.stderr}{done.stdout}")
     result = json.loads(done.stdout)
-    counts = {kind: len(select(history, kind)) for kind in ("multi", "watch", "script")}
+    kinds = ["multi", "watch", "script", *sorted({"mget", "mset"} & {r["kind"] for r in history})]
+    counts = {kind: len(select(history, kind)) for kind in kinds}
     violations = [f"{a['type']} ({a['count']:,}): {a['explanation']}" for a in result["anomalies"]]
     expect(bool(violations) == bool(done.returncode), f"kvcli exited with {done.returncode}")
     return Verdict(counts, violations, result["lost_writes"])

@@ -19,20 +19,26 @@ from namespaces import Network
 
 from . import faults, history
 from .client import Client
+from .cross_group import CROSS_GROUP_WORKLOADS
 from .history import FaultPeriod, Record
 from .kvd_system import Kvd
 from .redis_system import RedisWithSentinel
 from .sharded_nodes import ShardedNodes
 from .system import SIZE, System
-from .workloads import WORKLOADS, Role
+from .workloads import WORKLOADS, Role, Workload
 
 
 class Load:
     """The clients of all workloads, each on its own thread."""
 
-    def __init__(self, system: System, options: argparse.Namespace) -> None:
+    def __init__(
+        self,
+        system: System,
+        options: argparse.Namespace,
+        kinds: dict[str, type[Workload]] = WORKLOADS,
+    ) -> None:
         self.histories: dict[str, list[Record]] = {name: [] for name in options.workloads}
-        self._workloads = {name: WORKLOADS[name]() for name in options.workloads}
+        self._workloads = {name: kinds[name]() for name in options.workloads}
         self._system = system
         self._options = options
         self._numbers = itertools.count()
@@ -97,7 +103,7 @@ def record_run(options: argparse.Namespace, report: Path) -> None:
             system = ShardedNodes(network, folder, options)
         else:
             system = Kvd(network, Cluster(SIZE, folder), options)
-        load = Load(system, options)
+        load = Load(system, options, CROSS_GROUP_WORKLOADS if options.cross_group else WORKLOADS)
         periods: list[FaultPeriod] = []
         failure = final_state = None
         start = time.monotonic_ns()
@@ -141,6 +147,7 @@ def record_run(options: argparse.Namespace, report: Path) -> None:
             shutil.copy(log, report / "logs" / f"{log.stem}.log")
     settings = ("system", "seed", "minutes", "rate", "leases", "groups", "cold", "workloads")
     run = {name: getattr(options, name) for name in settings} | {
+        "cross_group": options.cross_group,
         "start": start,
         "end": time.monotonic_ns(),
         "cpu_seconds": sum(os.times()[:4]),

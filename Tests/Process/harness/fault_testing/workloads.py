@@ -2,6 +2,7 @@
 """What the clients do. checkers.py has a checker for each workload.
 
 Keys that are used together share a hash tag, so that the workloads also run on a sharded cluster.
+cross_group.py has variants that spread their keys over the groups.
 """
 
 import itertools
@@ -20,7 +21,7 @@ BLOCK_SECONDS = 1
 LOCK_TTL_MS = 1000
 WATCHED = "{watched}:"
 WATCHED_COUNTER = f"{WATCHED}count"
-LOCK, LOCK_TOKEN = "{lock}", "{lock}:token"
+LOCK = "{lock}"
 #: A key in the slot of each workload and counter. These slots move more often than the others.
 BUSY_KEYS = ["transactions", "queues", "stream", "lock", "watched", "counters"]
 
@@ -79,11 +80,12 @@ class Transactions(Workload):
             replies[i] = redis.call(command[1], KEYS[i], unpack(command, 2))
         end
         return replies"""
+    TAG = "{transactions}"
 
     def __init__(self) -> None:
         super().__init__()
-        self._lists = KeyPool("list{transactions}", size=5, uses=60)
-        self._registers = KeyPool("cell{transactions}", size=3, uses=60)
+        self._lists = KeyPool(f"list{self.TAG}", size=5, uses=60)
+        self._registers = KeyPool(f"cell{self.TAG}", size=3, uses=60)
 
     def roles(self) -> list[Role]:
         return [Role(self._transact, 6)]
@@ -281,6 +283,7 @@ class Streams(Workload):
 class Locks(Workload):
     """A lock with a TTL and fencing tokens. Some holders let the lock expire."""
 
+    TOKEN = "{lock}:token"
     ACQUIRE = """
         if redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then
             return redis.call('INCR', KEYS[2])
@@ -295,14 +298,14 @@ class Locks(Workload):
 
     def finish(self, client: Client) -> None:
         def read(record: Record) -> None:
-            record["token"] = int(client.call("GET", LOCK_TOKEN) or 0)
+            record["token"] = int(client.call("GET", self.TOKEN) or 0)
 
         client.insist("final", read)
 
     def _hold(self, client: Client) -> None:
         owner = next(self._values)
         with client.operation("acquire", owner=owner, ttl_ms=LOCK_TTL_MS) as record:
-            words = (self.ACQUIRE, 2, LOCK, LOCK_TOKEN, owner, LOCK_TTL_MS)
+            words = (self.ACQUIRE, 2, LOCK, self.TOKEN, owner, LOCK_TTL_MS)
             record["token"] = client.call("EVAL", *words)
         if record.get("token") and client.random.random() < 0.9:
             time.sleep(client.random.random() * 0.1)
