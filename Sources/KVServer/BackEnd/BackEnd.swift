@@ -24,6 +24,7 @@ package final class BackEnd {
     private let admin: AdminRequests
     private let exports: Exports
     private let runner: RequestRunner
+    private var notices: NoticeReceiver
     let admission: WriteAdmission
     let locks: LockQueue
     /// Set if the back end can serve slots of a sharded cluster.
@@ -63,6 +64,10 @@ package final class BackEnd {
         let info = InfoReport(
             member, memory, inFlight, dataLimit, pubSub, blocked, operations.saves)
         admin = AdminRequests(member, clients, reads, dataLimit, pubSub, blocked, info, operations)
+        notices = NoticeReceiver(
+            clients: clients, memory: memory, pubSub: pubSub, watchers: watchers, blocked: blocked,
+            tracking: tracking, operations: operations, admin: admin, exports: exports, locks: locks
+        )
         runner = RequestRunner(
             member, inFlight, reads, writes, admission, pubSub, watchers, blocked, admin, tracking,
             exports, locks)
@@ -83,7 +88,10 @@ package final class BackEnd {
     }
 
     /// Receives a line for each administrative command.
-    package var audit: ((String) -> Void)?
+    package var audit: ((String) -> Void)? {
+        get { notices.audit }
+        set { notices.audit = newValue }
+    }
 
     /// Starts to accept data commands. Call it when the node is ready.
     package func startServing() {
@@ -282,58 +290,14 @@ package final class BackEnd {
         switch message {
         case .request(let slot, let request, let details):
             unsafe runner.receive(request, details, payload, from: clients[frontEnd, slot])
-        case .notice(let slot, let notice): receive(notice, frontEnd, slot)
+        case .notice(let slot, let notice): notices.receive(notice, frontEnd, slot)
         case .surveyed(let number, let matches): admin.control.add(matches, toSurvey: number)
-        }
-    }
-
-    private func receive(_ notice: Notice, _ frontEnd: Int, _ slot: UInt32) {
-        var client: Client { clients[frontEnd, slot] }
-        switch notice {
-        case .connected(let generation, let clientID):
-            clients.add(ConnectionID(index: slot, generation: generation), clientID, at: frontEnd)
-        case .closing:
-            client.stopEvents()
-            blocked.cancel(client)
-            exports.cancel(client)
-        case .disconnected:
-            client.stopEvents()
-            blocked.cancel(client)
-            tracking.remove(client)
-            if client.outbox.isLink {
-                // A link can break before its front end has said what ends.
-                watchers.remove(client)
-                pubSub.removeFromShardChannels(client)
-            }
-            operations.monitors.remove(client)
-            pubSub.forwardingClients.remove(client.id)
-            exports.cancel(client)
-            memory.forget(client)
-            clients.remove(client)
-        case .backlog(let backlog): client.learn(backlog)
-        case .wantsMemory(let bytes): memory.reserveInput(bytes, for: client)
-        case .loanReturned(let loan): memory.loans.end(loan, of: client)
-        case .forwards: pubSub.forwardingClients.insert(client.id)
-        case .subscribed(let topic, let names): pubSub.list(client, in: topic, names)
-        case .unsubscribed(let topic, let names): pubSub.remove(client, from: topic, names)
-        case .stoppedWatching: watchers.remove(client)
-        case .tracking(let notice): tracking.receive(notice, from: client)
-        case .permissionsChanged(let user): client.recheckDeferred(as: user)
-        case .denied(let refusal, let context, let user, let description):
-            admin.logRefusal(refusal, context, user: user, client: description)
-        case .audit(let line): audit?(line)
-        case .monitored(let line): operations.monitors.send(line)
-        case .stoppedMonitoring: operations.monitors.remove(client)
-        case .chain: locks.beginChain(of: client)
-        case .operationEnded:
-            blocked.cancel(client)
-            locks.release(client)
         }
     }
 
     /// Disconnects the clients of a link, and forgets it.
     func closeLink(_ index: Int) {
-        for slot in clients.slots(of: index) { receive(.disconnected, index, slot) }
+        for slot in clients.slots(of: index) { notices.receive(.disconnected, index, slot) }
         clients.closeLink(index)
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSupport
 
 /// Keeps a connection's commands in order when one of them meets a lock or a frozen slot.
 ///

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Raft
-import SwiftRaftSupport
 
 /// Remembers the transactions that have ended in a group, so that their late steps do nothing.
 struct EndedTransactions {

@@ -158,15 +158,15 @@ package struct TransactionPlan {
         guard keys.count <= TransactionLimits.keyCount,
             keys.reduce(0, { $0 + $1.count }) <= TransactionLimits.keyBytes
         else { throw .transactionTooLarge }
-        var indexes: [GroupNumber: Int] = [:]
+        var byGroup: [GroupNumber: Int] = [:]
         for key in keys where owners[key] == nil {
             guard key.count <= KVStore.maximumKeyBytes else {
                 throw .tooLarge(limit: KVStore.maximumKeyBytes)
             }
             let group: GroupNumber = map[KeySlot.of(key)].group
-            let index: Int = indexes[group] ?? parts.count
+            let index: Int = byGroup[group] ?? parts.count
             if index == parts.count { parts.append(Part(group: group)) }
-            (indexes[group], owners[key]) = (index, index)
+            (byGroup[group], owners[key]) = (index, index)
             parts[index].keys.append(key)
         }
         for condition in conditions {

@@ -60,18 +60,20 @@ final class BackupCoordinator {
     }
 
     /// Lets the open transactions across groups end. A group that has a lock at its barrier fails the backup.
-private func drain() {
-guard ticket != nil else { return }
-let all: Countdown = Countdown { [self] in hold() }
-for (group, _, _) in sources {
-guard let leader = calls.table?[group]?.leader else { continue }
-all.enter()
-calls.ask(.drain, of: group, on: leader, timeout: LockQueue.drainMilliseconds) { _ in all.leave() }
-}
-all.leave()
-}
+    private func drain() {
+        guard ticket != nil else { return }
+        let all: Countdown = Countdown { [self] in hold() }
+        for (group, _, _) in sources {
+            guard let leader = calls.table?[group]?.leader else { continue }
+            all.enter()
+            calls.ask(.drain, of: group, on: leader, timeout: LockQueue.drainMilliseconds) { _ in
+                all.leave()
+            }
+        }
+        all.leave()
+    }
 
-private func hold() {
+    private func hold() {
         // A replica's timer starts later than this one. The margin allows for a clock that runs faster.
         let timeout: UInt64 = UInt64(barrier.milliseconds) * 4 / 5
         let deadline: UInt64 = member.now + timeout

@@ -15,8 +15,8 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case applied(UInt64)
     /// Logs a barrier, and answers with the index of a snapshot that has begun behind it.
     case snapshot(BackupBarrier)
-/// For a leader: turns new transactions across groups away until the next barrier has ended, and answers when no lock is left.
-case drain
+    /// For a leader: turns new transactions across groups away until the next barrier has ended, and answers when no lock is left.
+    case drain
     /// Has the replica send its keyspace events to the asking node for a few seconds.
     case keyEvents
     /// Saves a snapshot, also without a majority.

@@ -2,7 +2,6 @@
 
 import KVStateMachine
 import Raft
-import SwiftRaftSupport
 
 /// Owns the requests of one connection that wait for those in flight, in order.
 struct RequestBacklog {

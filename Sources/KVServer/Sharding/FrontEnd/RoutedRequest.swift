@@ -73,7 +73,7 @@ final class RoutedRequest {
     func findSlots() {
         let keys: CommandKeys = keys
         // A transaction has no keys left if all of its commands were invalid. Any group can answer it.
-if keys.refusal == nil { slots = keys.names.isEmpty ? [0] : keys.slots }
+        if keys.refusal == nil { slots = keys.names.isEmpty ? [0] : keys.slots }
     }
 
     var identity: RetryIdentity {

@@ -37,9 +37,9 @@ final class GroupResponder {
         case .applied(let index): awaitEntry(index, pause: 1, answer)
         case .snapshot(let barrier): beginSnapshot(behind: barrier, answer)
         case .drain:
-backEnd.locks.drainsUntil = member.now + LockQueue.drainMilliseconds
-awaitDrain(answer)
-case .save:
+            backEnd.locks.drainsUntil = member.now + LockQueue.drainMilliseconds
+            awaitDrain(answer)
+        case .save:
             member.node.takeSnapshot()
             awaitSave(of: member.appliedIndex, until: deadline, answer)
         case .capacity:
@@ -132,19 +132,21 @@ case .save:
     }
 
     private func awaitDrain(_ answer: @escaping Answer) {
-guard !backEnd.locks.isDrained, member.now < backEnd.locks.drainsUntil else { return answer(.ok) }
-calls.after(milliseconds: 1) { [weak self] in self?.awaitDrain(answer) }
-}
+        guard !backEnd.locks.isDrained, member.now < backEnd.locks.drainsUntil else {
+            return answer(.ok)
+        }
+        calls.after(milliseconds: 1) { [weak self] in self?.awaitDrain(answer) }
+    }
 
-private func beginSnapshot(behind barrier: BackupBarrier, _ answer: @escaping Answer) {
+    private func beginSnapshot(behind barrier: BackupBarrier, _ answer: @escaping Answer) {
         guard backEnd.hasCaughtUp, member.view.supports(StoreFeature.selfHealing.version) else {
             return answer(nil)
         }
         let deadline: UInt64 = member.now + UInt64(barrier.milliseconds)
         backEnd.writes.append(own: KVCommand(MoveStep.hold(barrier))) { [weak self] reply in
             guard let self, reply == .ok else { return answer(nil) }
-// Another group's snapshot could have the decision for a lock.
-guard backEnd.locks.table?.locks.isEmpty != false else { return answer(nil) }
+            // Another group's snapshot could have the decision for a lock.
+            guard backEnd.locks.table?.locks.isEmpty != false else { return answer(nil) }
             member.node.takeSnapshot()
             awaitSnapshot(from: member.appliedIndex, until: deadline, answer)
         }

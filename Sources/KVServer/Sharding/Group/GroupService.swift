@@ -225,8 +225,8 @@ final class GroupService {
             backEnd.locks.table = store.transactions
             backEnd.blocked.haveSlotsChanged = true
             let wasClosed: Bool = gate.isClosed
-gate.observe(store.slots?.barrier)
-if wasClosed, !gate.isClosed { backEnd.locks.drainsUntil = 0 }
+            gate.observe(store.slots?.barrier)
+            if wasClosed, !gate.isClosed { backEnd.locks.drainsUntil = 0 }
             let release: UInt64 = store.slots?.lastRelease ?? 0
             // Another group changes those keys from now on.
             if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }

@@ -39,8 +39,8 @@ final class LockQueue {
     var owners: SlotOwners?
     /// The numbers of chains start at random in each process.
     var lastChain: UInt64 = 0
-/// The time in milliseconds before which no new lock is taken, because a backup is about to begin.
-var drainsUntil: UInt64 = 0
+    /// The time in milliseconds before which no new lock is taken, because a backup is about to begin.
+    var drainsUntil: UInt64 = 0
     /// When ``resume()`` has to be called, in milliseconds.
     private(set) var nextCheck: UInt64 = .max
     private(set) var waitCount: UInt64 = 0
@@ -57,8 +57,8 @@ var drainsUntil: UInt64 = 0
 
     /// How long a request waits, in milliseconds.
     static var timeout: UInt64 { 2500 }
-/// Long enough for the ``TransactionResolver``, and shorter than a coordinator keeps trying.
-static var drainMilliseconds: UInt64 { 2000 }
+    /// Long enough for the ``TransactionResolver``, and shorter than a coordinator keeps trying.
+    static var drainMilliseconds: UInt64 { 2000 }
     /// A request that has waited so long for one lock does not keep transactions from its other keys.
     private static var stalledMilliseconds: UInt64 { 500 }
 
@@ -68,10 +68,13 @@ static var drainMilliseconds: UInt64 { 2000 }
 
     var waitingCount: Int { waiting.count }
 
-/// True if there is no lock, and no step that could take one is on its way through the log.
-var isDrained: Bool {
-table?.locks.isEmpty != false && !entries.contains { if case .step(true, _) = $0.kind { !$0.isWaiting } else { false } }
-}
+    /// True if there is no lock, and no step that could take one is on its way through the log.
+    var isDrained: Bool {
+        table?.locks.isEmpty != false
+            && !entries.contains {
+                if case .step(true, _) = $0.kind { !$0.isWaiting } else { false }
+            }
+    }
 
     /// Lets a client's requests run again after one was turned away.
     func beginChain(of client: Client) {
@@ -176,12 +179,12 @@ table?.locks.isEmpty != false && !entries.contains { if case .step(true, _) = $0
     }
 
     private func admit(_ entry: Entry) -> Step? {
-// Its coordinator then releases the locks in other groups, which drain at the same time.
-if case .step(takesLocks: true, _) = entry.kind, member.now < drainsUntil {
-if entry.hasWaited { remove(entry) }
-entry.ticket.redirect()
-return .done
-}
+        // Its coordinator then releases the locks in other groups, which drain at the same time.
+        if case .step(takesLocks: true, _) = entry.kind, member.now < drainsUntil {
+            if entry.hasWaited { remove(entry) }
+            entry.ticket.redirect()
+            return .done
+        }
         let lock: TransactionLock? = table?.locks.conflict(with: entry.keys)
         // A follower may never see the key unlocked. The store turns the request away, and it goes to the leader.
         let givesUp: Bool =
