@@ -43,6 +43,30 @@ import Testing
         }
     }
 
+    @Test(arguments: StoreFeature.crossGroupTransactions.version.rawValue...newest.rawValue)
+    func `give the same replies, states and snapshots with transactions across groups`(
+        number: UInt32
+    ) throws {
+        try Self.replay("version-\(number)-transactions", in: number) {
+            let bench = try TransactionBench(.none)
+            for (home, other) in [("a", "b"), ("b", "a")] {
+                try bench.run(.multi("RPUSH \(home) x y z", "RPUSH \(other) x"), as: .named(home))
+                try bench.run(.line("LMOVE \(home) \(other) LEFT LEFT"), as: .stamp(1))
+                try bench.run(.line("BLPOP {\(home)}none \(other) 0"))
+                try bench.run(
+                    .script("redis.call('INCR', '{\(other)}n')", keys: "\(home) \(other)"))
+                try bench.run(.multi("DEL \(home)", watching: [(other, UInt64(0))]))
+            }
+            try bench.one("PEXPIRE b 10")
+            var open = try bench.attempt(.line("MSET a 1 b 1"))
+            try open.prepare()
+            try bench["b"].apply(
+                KVCommand("DEL", "b").routed(bench["b"].route("b".slot).spanning, chain: 3))
+            try open.abort(1)
+            return Self.record(bench["b"].log)
+        }
+    }
+
     /// - Parameter record: Gives the contents of the file if the newest version has none yet.
     private static func replay(_ name: String, in number: UInt32, record: () throws -> [UInt8])
         throws

@@ -127,12 +127,31 @@ package final class News {
         by cause: Change.Cause = .time
     ) {
         guard unsafe isWatched else { return }
-        if unsafe changes.bytes.count >= Self.partBytes { beginPart() }
-        unsafe numbers = numbers.lowerBound..<numbers.upperBound + 1
+
         let value = entry.flatMap {
             $0.isString && $0.valueLength <= Change.mostValueBytes ? $0.value : nil
         }
         let deadline = entry.map { $0.hasDeadline ? $0.deadline : .max } ?? .max
+        append(kind, key, value, deadline, in: database, by: cause)
+    }
+
+    /// Notes a change that a transaction has made to the copy of a key.
+    func note(_ event: KeyResult.Event, of key: ByteView) {
+        guard unsafe isWatched else { return }
+        (event.value ?? []).withView {
+            append(
+                event.kind, key, event.value == nil ? nil : $0, event.deadline ?? .max, in: 0,
+                by: event.cause)
+        }
+    }
+
+    @inline(__always)
+    private func append(
+        _ kind: Change.Kind, _ key: ByteView?, _ value: ByteView?, _ deadline: Int64,
+        in database: UInt8, by cause: Change.Cause
+    ) {
+        if unsafe changes.bytes.count >= Self.partBytes { beginPart() }
+        unsafe numbers = numbers.lowerBound..<numbers.upperBound + 1
         let keyCount = key?.count ?? 0
         unsafe changes.write(upTo: Self.overhead + keyCount + (value?.count ?? 0)) { free in
             unsafe free.storeBytes(of: kind.rawValue, as: UInt8.self)

@@ -22,7 +22,7 @@ extension KVStore {
         let reply: KVReply = .error(.skipped)
         guard let sharding else { return reply }
         if let known = sharding.admit(&command, in: context.term, at: now) { return known }
-        if let step = command.withCall(at: now, { TransactionStep($0) }) {
+        if let step = TransactionStep(command) {
             StepApplier(sharding).skip(step, in: &self)
         }
         sharding.finish(with: reply, in: self)

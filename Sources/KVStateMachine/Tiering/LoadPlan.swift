@@ -23,6 +23,8 @@ struct LoadPlan: Sendable {
         /// The short strings among its sources, which watchers are sent.
         case metadata
         case transaction
+        /// The exports and the commands of a ``TransactionStep``.
+        case step
     }
 
     fileprivate let scope: Scope
@@ -35,6 +37,8 @@ struct LoadPlan: Sendable {
     static var nothing: LoadPlan { LoadPlan(scope: .nothing) }
     static var trial: LoadPlan { LoadPlan(scope: .trial) }
     static var transaction: LoadPlan { LoadPlan(scope: .transaction) }
+    /// A `prepare` also loads what its `commit` will need, so that a lost value stops the transaction before the decision.
+    static var step: LoadPlan { LoadPlan(scope: .step) }
     /// For a command that changes a key but not its value.
     static var metadata: LoadPlan { LoadPlan(scope: .metadata) }
 
@@ -108,6 +112,10 @@ struct LoadPlan: Sendable {
         case .nothing: break
         case .trial: store.databases.read(call.command.database) { $0.tryRead(call) }
         case .metadata: visitUsedKeys(of: call, in: store) { $0.requireAll() }
+        case .step:
+            guard case .prepare(let step) = TransactionStep(call) else { break }
+            step.visitExports(in: store.databases.first) { _, entry, _ in entry?.requireAll() }
+            step.part.commands.withCall(at: call.now) { probe($0, in: store) }
         case .sources, .keys, .script:
             store.databases.read(call.command.database) {
                 call.command.spec.loads.probe?(call, $0, cache)
@@ -133,6 +141,14 @@ struct LoadPlan: Sendable {
             switch call.command.spec.loads.scope {
             case .nothing: break
             case .trial, .script, .keys: keyspace.visitKeys(of: call, body)
+            case .step:
+                let step: TransactionStep? = TransactionStep(call)
+                if case .prepare(let step) = step {
+                    step.visitExports(in: keyspace) { _, entry, _ in entry.map(body) ?? () }
+                }
+                step?.part?.commands.withCall(at: call.now) {
+                    visitUsedKeys(of: $0, in: store, body)
+                }
             case .sources: keyspace.visitKeys(of: call, skippingTargets: true, body)
             case .metadata:
                 keyspace.visitKeys(of: call, skippingTargets: true) { entry in

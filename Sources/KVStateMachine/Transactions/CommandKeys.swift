@@ -44,6 +44,9 @@ package struct CommandKeys {
 
     package var slots: [UInt16] { names.map { KeySlot.of($0) } }
 
+    /// The slots in which it may use any key.
+    package var wholeSlots: [UInt16] { usesWholeSlots ? slots : [] }
+
     private mutating func add(_ call: CommandCall) {
         let arguments: [ByteView] = call.allArguments
         names += call.command.keyUses(in: arguments).map { arguments[$0.place - 1].bytes }
@@ -100,6 +103,13 @@ extension KVCommand {
     }
 
     package var id: CommandID { withCall(at: 0) { $0.command } }
+
+    /// The same script, which must not add data; nil for any other command. See ``CommandID/lacksRoom``.
+    package var withoutRoom: KVCommand? {
+        var id: CommandID = id
+        guard id.isWritingScript, !exchange(&id.lacksRoom, with: true) else { return nil }
+        return KVCommand(id, checked: arguments)
+    }
 
     /// The command as it stands in the log.
     package var encoded: [UInt8] { .wire(self) }

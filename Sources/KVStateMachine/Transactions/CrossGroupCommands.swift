@@ -15,12 +15,7 @@ package enum CrossGroupCommands: CommandFamily {
             guard let state = store.sharding else { return FinishedWork(reply: .redirect) }
             guard let step = TransactionStep(call) else { throw .syntax }
             return StepApplier(state).apply(step, to: &store)
-        }.loading(
-            .sources { call, keyspace, _ in
-                guard case .prepare(let step) = TransactionStep(call) else { return }
-                step.visitExports(in: keyspace) { _, entry, _ in entry?.requireAll() }
-            }
-        ).ofMembers,
+        }.loading(.step).ofMembers,
 
         .read(
             651, "kv.stamp", -2, [.admin, .noscript], .cluster, since: "1.0.0",
@@ -75,13 +70,7 @@ package enum CrossGroupCommands: CommandFamily {
 extension TransactionStep {
     /// True if one of the keys that it takes does not exist.
     func mayAddKeys(to store: borrowing KVStore) -> Bool {
-        let keys: [[UInt8]] =
-            switch self {
-            case .prepare(let step): step.part.keys
-            case .decide(let step): step.part.keys
-            case .commit, .abort, .finish: []
-            }
-        return keys.contains { key in
+        (part?.keys ?? []).contains { key in
             key.withView { store.databases.first.storedEntry(Key($0)) == nil }
         }
     }
@@ -93,7 +82,8 @@ extension TransactionStep {
             let bytes: Int = step.exports.reduce(0) { sum, key in
                 sum + (key.withView { store.databases.first.peek(Key($0)) }?.contentBytes ?? 0)
             }
-            return step.standInBytes == 0 ? 0 : min(bytes, TransactionLimits.shippedBytes)
+            return step.optionalBytes == 0 && step.wholeKeys.isEmpty
+                ? 0 : min(bytes, TransactionLimits.shippedBytes)
         case .decide(let step): return Self.replyBytes(of: step.part.commands, in: store)
         case .commit(let step):
             guard let lock = store.transactions?.locks[step.marker.id] else { return 0 }

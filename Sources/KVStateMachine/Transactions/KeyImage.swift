@@ -38,12 +38,18 @@ struct KeyResult {
     struct Event {
         let kind: Change.Kind
         let cause: Change.Cause
+        let value: [UInt8]?
+        let deadline: Int64?
+
+        var byteCount: Int { 16 + (value?.count ?? 0) }
     }
 
     let key: [UInt8]
     /// As in a ``KeyImage``.
     var bytes: [UInt8] = []
     let events: [Event]
+
+    var byteCount: Int { events.reduce(key.count + bytes.count) { $0 + $1.byteCount } }
 
     /// Moves the key from the keyspace of the ``Workspace`` into database 0, or deletes it there.
     func install(in store: inout KVStore) {
@@ -60,11 +66,7 @@ struct KeyResult {
             if let taken {
                 store.databases.first.adopt(taken.entry, as: key, deadline: taken.deadline)
             }
-            for event in events {
-                store.news.note(
-                    event.kind, name, event.kind == .set ? taken?.entry : nil, in: 0,
-                    by: event.cause)
-            }
+            for event in events { store.news.note(event, of: name) }
         }
     }
 }
@@ -100,8 +102,10 @@ extension KeyResult.Event: WireCodable {
         guard let kind = Change.Kind(rawValue: try reader.read()), kind.isOfKey,
             let cause = Change.Cause(logged: try reader.read())
         else { throw DecodingFailure("a change of a key", at: reader.position) }
-        self.init(kind: kind, cause: cause)
+        try self.init(kind: kind, cause: cause, value: reader.field(), deadline: reader.field())
     }
 
-    func write(to writer: inout ByteWriter) { writer.write(fields: kind.rawValue, cause.logged) }
+    func write(to writer: inout ByteWriter) {
+        writer.write(fields: kind.rawValue, cause.logged, value, deadline)
+    }
 }

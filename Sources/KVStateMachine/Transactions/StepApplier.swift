@@ -193,8 +193,14 @@ extension TransactionStep.Prepare {
         var byteCount: Int = 0
         for key in exports {
             let entry: Entry? = key.withView { keyspace.peek(Key($0)) }
-            let standIn: StandIn? = entry.flatMap {
-                $0.contentBytes > standInBytes && !whole.contains(key) ? StandIn($0) : nil
+            var standIn: StandIn?
+            if let entry, !whole.contains(key) {
+                let isLarge: Bool =
+                    entry.contentBytes > TransactionLimits.standInBytes
+                    && (optionalBytes < .max || entry.hasType(.list) || entry.hasType(.stream))
+                if isLarge || byteCount + entry.contentBytes > optionalBytes {
+                    standIn = StandIn(entry)
+                }
             }
             byteCount += key.count + (standIn == nil ? entry?.contentBytes ?? 0 : 0)
             guard byteCount <= TransactionLimits.shippedBytes else { break }

@@ -20,7 +20,7 @@ extension TransactionStep: WireCodable {
                 Prepare(
                     id: reader.field(), waits: reader.field(), part: reader.field(),
                     homeSlot: reader.read(), exports: reader.keys(), wholeKeys: reader.keys(),
-                    standInBytes: reader.read()))
+                    optionalBytes: reader.read()))
         case 2:
             self = try .decide(
                 Decide(
@@ -39,7 +39,7 @@ extension TransactionStep: WireCodable {
         case .prepare(let step):
             writer.write(
                 fields: UInt8(1), step.id, step.waits, step.part, step.homeSlot, step.exports,
-                step.wholeKeys, step.standInBytes)
+                step.wholeKeys, step.optionalBytes)
         case .decide(let step):
             writer.write(
                 fields: UInt8(2), step.id, step.waits, step.part, step.participants, step.layout,

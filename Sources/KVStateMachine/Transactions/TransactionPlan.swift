@@ -92,8 +92,9 @@ package struct TransactionPlan {
             TransactionStep.Prepare(
                 id: id, waits: waits,
                 part: index == 0 ? TransactionStep.Part(keys: part.keys) : part.logged,
-                homeSlot: parts[0].slot, exports: part.exports, wholeKeys: hints.wholeKeys,
-                standInBytes: standInBytes))
+                homeSlot: parts[0].slot, exports: part.exports,
+                wholeKeys: needsAllValues ? part.exports : hints.wholeKeys,
+                optionalBytes: optionalBytes))
     }
 
     /// - Parameter participants: In the order of the parts.
@@ -126,12 +127,15 @@ package struct TransactionPlan {
         if case .token = identity { command.digest } else { 0 }
     }
 
-    /// A single command either needs the values, or never does. For others, a few attempts find out which they need.
-    private var standInBytes: UInt32 {
-        guard !hasScripts, !command.isTransaction else {
-            return hints.wholeKeys.count < 4 ? UInt32(TransactionLimits.standInBytes) : .max
-        }
-        return hints.wholeKeys.isEmpty && StandIn.suffices(for: command) ? 0 : .max
+    private var isSingleCommand: Bool { !hasScripts && !command.isTransaction }
+
+    private var needsAllValues: Bool { isSingleCommand && !StandIn.suffices(for: command) }
+
+    /// Attempts find out which values are needed. After a few, it is cheaper to send all.
+    private var optionalBytes: UInt32 {
+        guard !isSingleCommand else { return 0 }
+        return hints.wholeKeys.count < 8
+            ? UInt32(TransactionLimits.shippedBytes / 4 / parts.count) : .max
     }
 
     // MARK: Dividing
@@ -233,7 +237,7 @@ package struct TransactionPlan {
         pieceBytes += piece.byteCount + 16
         guard pieceBytes <= TransactionLimits.commandBytes else { throw .transactionTooLarge }
         parts[index].pieces.append(piece)
-        if piece.id.makesDataGrow { parts[index].makesDataGrow = true }
+        if piece.id.makesDataGrow, !piece.id.lacksRoom { parts[index].makesDataGrow = true }
         if piece.id.expands { parts[index].expands = true }
         return UInt16(index)
     }

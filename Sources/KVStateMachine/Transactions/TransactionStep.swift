@@ -46,8 +46,9 @@ package enum TransactionStep: Sendable {
         let exports: [[UInt8]]
         /// Those of them for which a stand-in was not enough.
         let wholeKeys: [[UInt8]]
-        /// The size above which a ``StandIn`` replaces a value.
-        let standInBytes: UInt32
+        /// How many bytes of the other values are sent, if they are small. The rest get a ``StandIn``. With the maximum, only
+        /// large lists and streams do.
+        let optionalBytes: UInt32
     }
 
     package struct Decide: Sendable {
@@ -86,11 +87,25 @@ package enum TransactionStep: Sendable {
 
     package static var number: UInt16 { 650 }
 
+    /// What a `prepare` or a `decide` takes.
+    var part: Part? {
+        switch self {
+        case .prepare(let step): step.part
+        case .decide(let step): step.part
+        case .commit, .abort, .finish: nil
+        }
+    }
+
     /// Decodes the arguments of `KV.TRANSACTION`.
     package init?(_ arguments: UnsafeRawBufferPointer) {
         let bytes: [UInt8] = unsafe Array(arguments.dropFirst(CommandCall.lengthBytes))
         guard let step = try? bytes.fromWire(Self.self)
         else { return nil }
+        self = step
+    }
+
+    package init?(_ command: KVCommand) {
+        guard let step = command.withCall(at: 0, { TransactionStep($0) }) else { return nil }
         self = step
     }
 

@@ -18,7 +18,7 @@ package struct TransactionDecision {
     package var byteCount: Int {
         commits.reduce(128) { sum, commit in
             commit.results.reduce(sum + commit.replays.byteCount) {
-                $0 + $1.key.count + $1.bytes.count
+                $0 + $1.byteCount
             }
         }
     }

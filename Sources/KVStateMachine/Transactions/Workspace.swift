@@ -35,9 +35,10 @@ final class Workspace {
     private var running: (command: KVCommand, uses: [(copy: Copy, use: StandIn.Use)])?
     private var copiedBytes: Int = 0
     private var resultBytes: Int = 0
+    private var overwrittenBytes: Int = 0
 
-    /// Watchers and notifications get only the last changes of a key.
-    private static var eventsPerKey: Int { 16 }
+    /// Once the changes that later ones have overwritten take so many bytes, watchers get only a key's last change.
+    private static var maximumOverwrittenBytes: Int { 1 << 20 }
 
     init(_ state: ShardState, in store: inout KVStore) {
         self.state = state
@@ -191,8 +192,12 @@ final class Workspace {
                 guard change.kind.isOfKey,
                     let copy = copies[change.key]
                 else { return }
-                if copy.events.count == Self.eventsPerKey { copy.events.removeFirst() }
-                copy.events.append(KeyResult.Event(kind: change.kind, cause: change.cause))
+                overwrittenBytes += copy.events.last?.byteCount ?? 0
+                if overwrittenBytes > Self.maximumOverwrittenBytes { _ = copy.events.popLast() }
+                copy.events.append(
+                    KeyResult.Event(
+                        kind: change.kind, cause: change.cause, value: change.value,
+                        deadline: change.deadline))
             }
         }
     }

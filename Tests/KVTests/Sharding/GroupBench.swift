@@ -30,7 +30,7 @@ final class GroupBench {
     static let interval: Int64 = 7
 
     /// An unsharded store.
-    init() { (leader, follower) = (StoreBench(), StoreBench()) }
+    init(follower: StoreBench = StoreBench()) { (leader, self.follower) = (StoreBench(), follower) }
 
     init(restoring snapshot: [UInt8], at index: LogIndex) throws {
         leader = try StoreBench(restoring: snapshot)

@@ -17,6 +17,8 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case snapshot(BackupBarrier)
     /// For a leader: turns new transactions across groups away until the next barrier has ended, and answers when no lock is left.
     case drain
+    /// For a leader: a transaction's coordinator has gone, so the ``TransactionResolver`` need not wait. There is no answer.
+    case abandon(time: UInt64, nonce: UInt64)
     /// Has the replica send its keyspace events to the asking node for a few seconds.
     case keyEvents
     /// Saves a snapshot, also without a majority.

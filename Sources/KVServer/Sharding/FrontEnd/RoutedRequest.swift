@@ -125,6 +125,8 @@ final class RoutedRequest {
 
     /// - Parameter user: nil if the user has been deleted.
     func recheck(as user: User?) {
+        var body: Request.Body = body
+        if case .other(.blocking(let command, _, _, _)) = details { body = .log(command) }
         let request: Request = Request(
             reply: reply, version: version, bytes: bytes.indices, body: body)
         guard let user, unsafe bytes.withUnsafeBytes({ unsafe request.isPermitted(for: user, $0) })

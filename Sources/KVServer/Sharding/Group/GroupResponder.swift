@@ -36,6 +36,8 @@ final class GroupResponder {
         case .usage(let sizes): measure(sizes, SlotSurvey(), until: deadline, answer)
         case .applied(let index): awaitEntry(index, pause: 1, answer)
         case .snapshot(let barrier): beginSnapshot(behind: barrier, answer)
+        case .abandon(let time, let nonce):
+            backEnd.service?.resolver.abandon(TransactionID(time: time, nonce: nonce))
         case .drain:
             backEnd.locks.drainsUntil = member.now + LockQueue.drainMilliseconds
             awaitDrain(answer)

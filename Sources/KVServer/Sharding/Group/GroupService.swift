@@ -204,8 +204,9 @@ final class GroupService {
         guard backEnd.view.supports(StoreFeature.crossGroupTransactions.version) else {
             return finish(nil)
         }
+        guard id != .unanswered(from: id.node) else { return resolver.post(command) }
         backEnd.writes.append(own: command) { [weak self] reply in
-            guard let self, id != .unanswered(from: id.node) else { return }
+            guard let self else { return }
             if gate.isClosed { gate.postpone { finish(reply) } } else { finish(reply) }
         }
     }

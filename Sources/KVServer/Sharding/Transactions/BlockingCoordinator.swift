@@ -30,6 +30,8 @@ final class BlockingCoordinator {
     }
 
     func start() {
+        // A client that has ended its input still gets what is there.
+        guard !operation.router.connection.isClosing else { return run(isLast: true) }
         guard let choice = KeyChoice(command), choice.needsLastIDs,
             let owners = operation.table?.map.owners
         else { return wait() }
@@ -57,7 +59,7 @@ final class BlockingCoordinator {
             let all = try? BlockingRequest(
                 logged.id, Array(bytes.dropFirst(LogCommand.headerBytes)))
         else { return operation.end(with: [.short(.encoded(0..<0))]) }
-        guard operation.now < deadline else { return run(isLast: true) }
+        guard operation.now < deadline else { return timeOut() }
         let slots: [UInt16] = all.keys.map { KeySlot.of($0.name) }
         if let old = exchange(&owners, with: current),
             slots.contains(where: { old[$0].group != current[$0].group })
@@ -98,8 +100,7 @@ final class BlockingCoordinator {
         case .value where operation.router.connection.isClosing: wait()
         case .value(.ok): run(isLast: false)
         case .value where deadline == .max: retry(group, wait)
-        // All keys have to be empty and unlocked at one time.
-        case .value: run(isLast: true)
+        case .value: timeOut()
         case .refused(let text): operation.end(with: [.refused(text)])
         case .locked, .unavailable, .unknown: retry(group, wait)
         }
@@ -108,6 +109,19 @@ final class BlockingCoordinator {
     private func retry(_ group: GroupNumber, _ body: @escaping () -> Void) {
         operation.isOverdue
             ? operation.end(with: [operation.refusal(by: group)]) : operation.pause(body)
+    }
+
+    /// The keys have to be empty and unlocked at one time. A pop finds that out by a read, and a move needs one of its own.
+    private func timeOut() {
+        guard KeyChoice(command) == nil,
+            let exists = try? KVCommand(
+                [Array("EXISTS".utf8)] + CommandKeys(of: command).names.prefix(1))
+        else { return run(isLast: true) }
+        isBusy = true
+        operation.restartDeadline()
+        TransactionCoordinator(exists, in: operation) { [self] result in
+            result.reply.success == .integer(0) ? end(with: .output(.noArray)) : run(isLast: true)
+        }.start()
     }
 
     private func run(isLast: Bool) {

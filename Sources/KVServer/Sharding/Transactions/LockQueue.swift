@@ -24,6 +24,8 @@ final class LockQueue {
         var number: UInt64 = .max
         var isWaiting: Bool = true
         var hasWaited: Bool = false
+        /// True if it is only left in the lists until the next review.
+        var isRemoved: Bool = false
         /// When it began to wait or was started, in milliseconds.
         var since: UInt64
         /// The lock that it waits for.
@@ -50,6 +52,10 @@ final class LockQueue {
     private var entries: [Entry] = []
     private var byKey: [[UInt8]: [Entry]] = [:]
     private var ofAllKeys: [Entry] = []
+    /// The scripts, which wait for whole slots.
+    private var bySlot: [UInt16: [Entry]] = [:]
+    /// For each key, the step that is about to lock it.
+    private var claims: [[UInt8]: Entry] = [:]
     private var waiting: [UInt64: Entry] = [:]
     private var seenHistory: UInt64 = 0
     /// The locks for which a request has waited in vain. Later ones fail at once, so that a pipeline does not take minutes.
@@ -72,7 +78,7 @@ final class LockQueue {
     var isDrained: Bool {
         table?.locks.isEmpty != false
             && !entries.contains {
-                if case .step(true, _) = $0.kind { !$0.isWaiting } else { false }
+                if case .step(true, _) = $0.kind { !$0.isWaiting && !$0.isRemoved } else { false }
             }
     }
 
@@ -219,13 +225,17 @@ final class LockQueue {
     private func isBehindOthers(_ entry: Entry) -> Bool {
         func isBlocked(by others: [Entry]) -> Bool {
             others.contains {
-                $0.ticket.client !== entry.ticket.client
+                !$0.isRemoved && $0.ticket.client !== entry.ticket.client
                     && ($0.number < entry.number || !$0.isWaiting) && mustYield(entry, to: $0)
             }
         }
         guard !entry.keys.usesAllKeys else { return isBlocked(by: entries) }
+        guard case .step = entry.kind else {
+            return isBlocked(by: entry.keys.names.compactMap { claims[$0] })
+        }
         return isBlocked(by: ofAllKeys)
             || entry.keys.names.contains { isBlocked(by: byKey[$0] ?? []) }
+            || !bySlot.isEmpty && entry.keys.slots.contains { isBlocked(by: bySlot[$0] ?? []) }
     }
 
     private func mustYield(_ entry: Entry, to other: Entry) -> Bool {
@@ -240,6 +250,9 @@ final class LockQueue {
     private func start(_ entry: Entry) {
         if entry.hasWaited { waiting[entry.ticket.client.id] = nil }
         (entry.isWaiting, entry.since) = (false, member.now)
+        if case .step(takesLocks: true, _) = entry.kind {
+            for key in entry.keys.names { claims[key] = entry }
+        }
         switch entry.kind {
         case .write: if entry.hasWaited { remove(entry) }
         case .read: break
@@ -261,18 +274,27 @@ final class LockQueue {
     @inline(never)
     private func review() {
         for entry in entries where hasEnded(entry) { remove(entry) }
+        sweep()
         let history: UInt64 = table?.history ?? 0
         guard exchange(&seenHistory, with: history) != history || member.now >= nextCheck else {
             return
         }
         nextCheck = entries.isEmpty ? .max : member.now + Self.pollMilliseconds
-        for entry in entries where entry.isWaiting { entry.ticket.client.schedule() }
+        for entry in entries where entry.isWaiting {
+            let isStillLocked: Bool = entry.blocker.flatMap { table?.locks[$0.id] } != nil
+            if !isStillLocked || member.now >= entry.since + Self.timeout {
+                entry.ticket.client.schedule()
+            }
+        }
     }
 
     private func add(_ entry: Entry) {
         entry.number = (entries.last?.number ?? 0) + 1
         entries.append(entry)
         if entry.keys.usesAllKeys { ofAllKeys.append(entry) }
+        for slot in entry.keys.wholeSlots where bySlot[slot]?.last !== entry {
+            bySlot[slot, default: []].append(entry)
+        }
         for key in entry.keys.names where byKey[key]?.last !== entry {
             byKey[key, default: []].append(entry)
         }
@@ -280,14 +302,26 @@ final class LockQueue {
     }
 
     private func remove(_ entry: Entry) {
-        entries.removeAll { $0 === entry }
-        ofAllKeys.removeAll { $0 === entry }
         if waiting[entry.ticket.client.id] === entry { waiting[entry.ticket.client.id] = nil }
-        for key in entry.keys.names {
-            byKey[key]?.removeAll { $0 === entry }
-            if byKey[key]?.isEmpty == true { byKey[key] = nil }
+        (entry.isRemoved, nextCheck) = (true, 0)
+    }
+
+    /// Takes the removed entries out of the lists, with one pass over each.
+    private func sweep() {
+        func sweep<Key>(_ keys: [Key], in lists: inout [Key: [Entry]]) {
+            for key in Set(keys) {  // unordered: each list is changed by itself
+                lists[key]?.removeAll(where: \.isRemoved)
+                if lists[key]?.isEmpty == true { lists[key] = nil }
+            }
         }
-        nextCheck = 0
+        let removed: [Entry] = entries.filter(\.isRemoved)
+        guard !removed.isEmpty else { return }
+        entries.removeAll(where: \.isRemoved)
+        ofAllKeys.removeAll(where: \.isRemoved)
+        let keys: [[UInt8]] = removed.flatMap(\.keys.names)
+        for key in keys where claims[key]?.isRemoved == true { claims[key] = nil }
+        sweep(keys, in: &byKey)
+        sweep(removed.flatMap(\.keys.wholeSlots), in: &bySlot)
     }
 }
 

@@ -85,7 +85,7 @@ final class TransactionAttempt {
 
     /// The step is sent once. A link and a member each deliver it at most once, so a refusal is final.
     private func decide(_ step: TransactionStep, isEmpty: Bool = false) {
-        operation.onDisconnect = nil
+        operation.onDisconnect = { [self] in abandon() }
         send(step, for: plan.parts[0], isEmpty: isEmpty, hasScripts: plan.hasScripts && !isEmpty) {
             [self] answer in
             if case .unknown = answer {
@@ -154,7 +154,19 @@ final class TransactionAttempt {
         }
     }
 
+    private func abandon() {
+        let switchboard: Switchboard = operation.router.links.switchboard
+        for part in plan.parts {
+            guard let node = operation.link(to: part.group, toLeader: true)?.node else { continue }
+            switchboard.send(
+                .question(
+                    .unanswered(from: switchboard.node), part.group,
+                    .abandon(time: id.time, nonce: id.nonce)), to: node)
+        }
+    }
+
     private func finish(_ replies: [KVReply?], own: KVReply) {
+        operation.onDisconnect = nil
         post(
             identity.isSome ? .finishing(id, replies) : .finish(id, replies: nil),
             to: plan.parts[0].group)

@@ -23,7 +23,7 @@ final class TransactionCoordinator {
     var recordsEmptyPop: Bool = true
     /// True if the caller has another way to run the commands, so that a read takes no locks and no group is waited for.
     var isOptional: Bool = false
-    private let command: KVCommand
+    private var command: KVCommand
     private let operation: GroupOperation
     private let completion: (Result) -> Void
     private var hints: TransactionPlan.Hints = TransactionPlan.Hints()
@@ -118,7 +118,17 @@ final class TransactionCoordinator {
     private func retry(after answer: GroupOperation.Answer, from group: GroupNumber) {
         var pauses: Bool = false
         switch answer {
-        case .refused(let text): return refuse(text)
+        case .refused(let text):
+            guard text.starts(with: "OOM ".utf8) || text.starts(with: "NOSPACE ".utf8) else {
+                return refuse(text)
+            }
+            // As in ``WriteAdmission``: a script may be about to free memory.
+            guard !identity.isSome, let script = command.withoutRoom else {
+                return refuse(
+                    command.id.kind == .transaction
+                        ? ErrorText.transactionDiscarded(because: text) : text)
+            }
+            command = script
         case .locked: locksInOrder = true
         case .unavailable, .unknown: pauses = true
         case .value(let reply):

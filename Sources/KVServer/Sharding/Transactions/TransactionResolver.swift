@@ -32,10 +32,14 @@ final class TransactionResolver {
     /// When each open transaction is resolved. Only looked up.
     private var deadlines: [TransactionID: (time: UInt64, isDecided: Bool)] = [:]
     private var resolvedCount: UInt64 = 0
+    private var finishes: [KVCommand] = []
+    /// The transactions whose clients have disconnected, and since when. Only looked up.
+    private var abandoned: [TransactionID: UInt64] = [:]
 
     /// The time that a coordinator has for each phase. It gets as much again for each MiB.
     private static var graceMilliseconds: UInt64 { 1000 }
     private static var pollMilliseconds: UInt64 { 100 }
+    private static var batchMilliseconds: UInt64 { 20 }
     /// A call to a node that has died takes long to fail, so the next attempt does not wait for that.
     private static var retryMilliseconds: UInt64 { 300 }
 
@@ -56,6 +60,20 @@ final class TransactionResolver {
         return figures
     }
 
+    /// Proposes a step whose coordinator does not wait for it.
+    func post(_ command: KVCommand) {
+        // No client waits for a `finish` without a lock, so several can share one entry.
+        guard case .finish(let id, _) = TransactionStep(command), locks.table?.locks[id] == nil
+        else { return writes.append(own: command) }
+        finishes.append(command)
+        nextCheck = min(nextCheck, member.now + Self.batchMilliseconds)
+    }
+
+    func abandon(_ id: TransactionID) {
+        (abandoned[id], deadlines[id]) = (member.now, nil)
+        nextCheck = min(nextCheck, member.now + Self.batchMilliseconds)
+    }
+
     /// Call it after every entry.
     @inline(__always)
     func applied() {
@@ -65,6 +83,8 @@ final class TransactionResolver {
 
     /// Followers keep the deadlines too, so that a new leader does not start to wait again.
     func advance(mayAct: Bool) {
+        for command in exchange(&finishes, with: []) { writes.append(own: command) }
+        abandoned = abandoned.filter { member.now < $0.value + Self.graceMilliseconds }  // unordered: a dictionary
         let earlier: [TransactionID: (time: UInt64, isDecided: Bool)] = exchange(
             &deadlines, with: [:])
         guard let table = locks.table, table.hasOpenTransactions else { return nextCheck = .max }
@@ -74,7 +94,8 @@ final class TransactionResolver {
                 table.isDecided(id), UInt64(byteCount >> 10)
             )
             let known: UInt64? = earlier[id].flatMap { $0.isDecided == isDecided ? $0.time : nil }
-            let time: UInt64 = known ?? member.now + Self.graceMilliseconds + transfer
+            let time: UInt64 =
+                known ?? abandoned[id] ?? member.now + Self.graceMilliseconds + transfer
             let isDue: Bool = mayAct && member.now >= time
             deadlines[id] = (
                 isDue ? member.now + Self.retryMilliseconds + transfer : time, isDecided
