@@ -41,7 +41,10 @@ extension [[UInt8]] {
             return keys(to: first + number(at: first - 1))
         case "ZDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE": return [Int](3..<3 + number(at: 2))
         case "XREAD", "XREADGROUP": return keys(to: first + (count - first) / 2)
-        case "SORT": return indices.dropFirst(3).filter { word(at: $0 - 1) == "STORE" }
+        case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER":
+            return indices.dropFirst(3).filter {
+                ["STORE", "STOREDIST"].contains(word(at: $0 - 1))
+            }
         default: return []
         }
     }

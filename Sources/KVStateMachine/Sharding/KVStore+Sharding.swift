@@ -163,7 +163,8 @@ extension ShardState {
         guard command.id.database == 0 else { throw .onlyDatabase0 }
         let keys: CommandKeys = CommandKeys(of: command)
         if let error = keys.refusal { throw error }
-        guard !keys.usesAllKeys, keys.slots.allSatisfy(declared.contains) else {
+        guard !keys.usesAllKeys else { throw .allKeysInScript }
+        guard keys.slots.allSatisfy(declared.contains) else {
             throw .undeclaredKey
         }
         guard workspace != nil else { return }

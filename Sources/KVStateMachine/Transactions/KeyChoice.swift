@@ -58,7 +58,7 @@ package struct KeyChoice {
     package func survey() throws(KVError) -> KVCommand {
         guard 2 * splitBytes <= TransactionLimits.commandBytes,
             keys.count <= TransactionLimits.keyCount
-        else { throw .transactionTooLarge }
+        else { throw .tooManyTransactionKeys }
         let survey: CommandID = KVCommand(own: "kv.survey", []).id
         return KVCommand(
             atomically: keys.map { KVCommand(survey, checked: [$0, group].compactMap(\.self)) })

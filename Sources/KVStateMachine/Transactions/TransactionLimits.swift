@@ -19,12 +19,17 @@ package enum TransactionLimits {
 
 extension KVError {
     package static let shipsTooMuch: KVError = .acrossGroups(
-        "copy \(TransactionLimits.shippedBytes) bytes of values between them")
+        "copy at most \(TransactionLimits.shippedBytes) bytes of values between them")
     static let copiesTooMuch: KVError = .acrossGroups(
-        "use \(TransactionLimits.copiedBytes) bytes of strings in the group of its first key")
-    static let transactionTooLarge: KVError = .acrossGroups(
-        "have \(TransactionLimits.commandBytes) bytes, with \(TransactionLimits.keyCount) keys of \(TransactionLimits.keyBytes) bytes in total"
+        "use at most \(TransactionLimits.copiedBytes) bytes of strings in the group of its first key"
     )
+    static let transactionTooLarge: KVError = .acrossGroups(
+        "have at most \(TransactionLimits.commandBytes) bytes")
+    static let tooManyTransactionKeys: KVError = .acrossGroups(
+        "name at most \(TransactionLimits.keyCount) keys, of \(TransactionLimits.keyBytes) bytes in total"
+    )
+    static let allKeysInScript: KVError = KVError(
+        "ERR a script with keys in several slots cannot list, count or flush all keys")
     package static let tooManyUndeclaredKeys: KVError = KVError(
         "ERR the script uses more than \(TransactionLimits.undeclaredKeys) undeclared keys in other groups: declare them, or give all keys the same hash tag; not executed"
     )
@@ -43,7 +48,7 @@ extension KVError {
 
     private static func acrossGroups(_ limit: String) -> KVError {
         KVError(
-            "TOOLARGE a command across groups may \(limit): split it, or give its keys the same hash tag; not executed"
+            "TOOLARGE a command across groups may \(limit): give its keys the same hash tag, or use less data at once; not executed"
         )
     }
 }

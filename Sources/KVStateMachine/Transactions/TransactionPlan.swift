@@ -161,7 +161,7 @@ package struct TransactionPlan {
         guard !keys.isEmpty else { throw .syntax }
         guard keys.count <= TransactionLimits.keyCount,
             keys.reduce(0, { $0 + $1.count }) <= TransactionLimits.keyBytes
-        else { throw .transactionTooLarge }
+        else { throw .tooManyTransactionKeys }
         var byGroup: [GroupNumber: Int] = [:]
         for key in keys where owners[key] == nil {
             guard key.count <= KVStore.maximumKeyBytes else {
@@ -183,7 +183,9 @@ package struct TransactionPlan {
         // The keys of a command that cannot be split have to stay together.
         var neighbors: [[UInt8]: [[UInt8]]] = [:]
         for (item, names) in zip(items, names) where item.id.isScript || names.count > 1 {
-            guard !item.id.spec.keys.areIndependent, KeyChoice(item)?.isRead != true else {
+            guard !item.id.spec.keys.areIndependent, !Self.listsValues(item),
+                KeyChoice(item)?.isRead != true
+            else {
                 continue
             }
             if item.id.isScript || names.contains(where: { owners[$0] != owners[names[0]] }) {
@@ -197,6 +199,11 @@ package struct TransactionPlan {
         while let key = pending.popLast() {
             if shipped.insert(key).inserted { pending += neighbors[key] ?? [] }
         }
+    }
+
+    /// True if the reply has one element for each key, which depends only on that key.
+    private static func listsValues(_ item: KVCommand) -> Bool {
+        ["mget", "json.mget"].contains(item.id.name)
     }
 
     /// The index of the part that runs the commands for a key.
@@ -219,10 +226,13 @@ package struct TransactionPlan {
             order.append(UInt16(piece))
         }
         let added: [UInt16] = try pieces.map { piece throws(KVError) in
-            try add(KVCommand(item.id, checked: piece.arguments), to: piece.location)
+            try add(
+                KVCommand(
+                    item.id, checked: piece.arguments + arguments.dropFirst(names.count * step)),
+                to: piece.location)
         }
         layout.items.append(
-            ReplyLayout.Item(pieces: added, order: item.id.name == "mget" ? order : []))
+            ReplyLayout.Item(pieces: added, order: Self.listsValues(item) ? order : []))
     }
 
     private mutating func add(_ choice: KeyChoice, _ indexes: Range<Int>) throws(KVError) {

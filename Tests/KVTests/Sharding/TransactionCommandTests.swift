@@ -171,6 +171,15 @@ import Testing
         #expect(used == ["{b}shipped", "b"])
     }
 
+    @Test func `a read of several documents runs in their groups`() throws {
+        let (bench, read) = (
+            try TransactionBench(.none), try KVCommand.line("JSON.MGET b a f $[0]")
+        )
+        try bench.run(.line("JSON.MSET a $ [1] b $ [2]"))
+        #expect(try bench.attempt(read).plan.isPlainRead)
+        #expect(try bench.run(read) == .array([.text("[2]"), .text("[1]"), .null]))
+    }
+
     @Test func `a decision does not depend on the slices of its commands`() throws {
         let bench = try TransactionBench(.none)
         var attempt = try bench.attempt(

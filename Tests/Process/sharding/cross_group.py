@@ -308,6 +308,22 @@ def notifications(cluster: Sharded) -> None:
     expect_equal(found, wanted, "the events")
 
 
+def full_memory(_: Sharded) -> None:
+    """At the memory limit, a transaction that adds data is refused, and a script can delete."""
+    with Sharded(1, 2) as cluster, cluster.start().proxy() as proxy:
+        a, b = key_per_group(cluster, "full")
+        expect_reply(proxy, mset([a, b], "x" * 300_000), "OK")
+        expect_reply(proxy, "CONFIG SET maxmemory 200000", "OK")
+
+        def is_refused() -> bool:
+            proxy.send(*mset([f"{a}:new", f"{b}:new"], 1))
+            return str(proxy.receive()).startswith("OOM")
+
+        wait_until("the limit", is_refused, TIMEOUT)
+        expect_error(proxy, ["EVAL", TRANSFER, 2, f"{a}:n", f"{b}:n", 1], "OOM")
+        expect_reply(proxy, ["EVAL", "return redis.call('DEL', unpack(KEYS))", 2, a, b], 2)
+
+
 def lost_majority(cluster: Sharded) -> None:
     """The error names a group without a majority, and says whether the write can still happen."""
     healthy, lost = next(
@@ -358,6 +374,7 @@ CHECKS = [
     users,
     too_large,
     large_collections,
+    full_memory,
     lost_majority,
 ]
 

@@ -159,7 +159,30 @@ def consumer_groups(cluster: Sharded, proxy: wire.Wire) -> None:
     expect_reply(proxy, reads[0], list(map(entry, (a, b), added)))
 
 
-CHECKS = [priority, first_come, timeouts, list_moves, opposite_orders, streams, consumer_groups]
+def changed_user(cluster: Sharded, proxy: wire.Wire) -> None:
+    """A client keeps waiting through a change of its user that leaves it the permission."""
+    a, b, *_ = key_per_group(cluster, "user")
+    expect_reply(proxy, "ACL SETUSER worker on >old ~* +@list", "OK")
+    wait_blocked(cluster, 0)
+    with cluster.proxy() as client:
+        expect_reply(client, "AUTH worker old", "OK")
+        client.send("BLPOP", a, b, 0)
+        wait_blocked(cluster, 1)
+        expect_reply(proxy, "ACL SETUSER worker >new", "OK")
+        proxy.call("RPUSH", b, "x")
+        expect_equal(client.receive(), [b.encode(), b"x"], "the element")
+
+
+CHECKS = [
+    priority,
+    first_come,
+    timeouts,
+    list_moves,
+    opposite_orders,
+    streams,
+    consumer_groups,
+    changed_user,
+]
 
 
 def body(options: argparse.Namespace) -> None:
