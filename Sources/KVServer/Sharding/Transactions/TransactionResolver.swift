@@ -84,7 +84,8 @@ final class TransactionResolver {
     /// Followers keep the deadlines too, so that a new leader does not start to wait again.
     func advance(mayAct: Bool) {
         for command in exchange(&finishes, with: []) { writes.append(own: command) }
-        abandoned = abandoned.filter { member.now < $0.value + Self.graceMilliseconds }  // unordered: a dictionary
+        // unordered: the result is a dictionary
+        abandoned = abandoned.filter { member.now < $0.value + Self.graceMilliseconds }
         let earlier: [TransactionID: (time: UInt64, isDecided: Bool)] = exchange(
             &deadlines, with: [:])
         guard let table = locks.table, table.hasOpenTransactions else { return nextCheck = .max }
