@@ -50,7 +50,7 @@ extension KVStore {
         _ keys: () -> CommandKeys
     ) -> KVReply? {
         guard route.isRouted, let sharding,
-            route.spansSlots || !sharding.transactions.locks.isEmpty
+            route.spansSlots || sharding.transactions.hasLocks
         else { return nil }
         return sharding.obstacle(to: keys(), route, ignoresLocks: ignoresLocks())
     }
@@ -84,9 +84,9 @@ extension ShardState {
                 return turnAway(envelope.chain, with: .redirect, at: now)
             }
             command = KVCommand(checked: envelope.contents)
-            if envelope.route.spansSlots || !transactions.locks.isEmpty
-                || !transactions.chains.isEmpty,
-                let reply = obstacle(to: command, envelope.route, chain: envelope.chain, at: now)
+            if envelope.route.spansSlots || transactions.hasLocks
+                || transactions.chains.mayContain(envelope.chain),
+                let reply = obstacle(to: command, envelope.route, chain: envelope.chain)
             {
                 return turnAway(envelope.chain, with: reply, at: now)
             }
@@ -104,10 +104,10 @@ extension ShardState {
     }
 
     @inline(never)
-    private func obstacle(to command: KVCommand, _ route: SlotRoute, chain: UInt64, at now: Int64)
+    private func obstacle(to command: KVCommand, _ route: SlotRoute, chain: UInt64)
         -> KVReply?
     {
-        if transactions.chains.contains(chain, at: now) { return .redirect }
+        if transactions.chains.contains(chain) { return .redirect }
         guard route.spansSlots || !transactions.locks.isEmpty else { return nil }
         return obstacle(to: CommandKeys(of: command), route, ignoresLocks: false)
     }

@@ -23,6 +23,9 @@ package struct SlotEnvelope {
         _ route: SlotRoute, _ identity: RetryIdentity, chain: UInt64 = 0, commandBytes: Int,
         to writer: inout ByteWriter
     ) {
+        guard identity.isSome || chain == 0 else {
+            return writeUsualHead(route, chain, commandBytes, to: &writer)
+        }
         writer.write(number)
         let start: Int = writer.bytes.count
         writer.write(UInt32(0))
@@ -33,6 +36,28 @@ package struct SlotEnvelope {
         if chain != 0 { writer.write(chain) }
         writer.overwrite(UInt32(writer.bytes.count - start - CommandCall.lengthBytes), at: start)
         writer.write(UInt32(commandBytes))
+    }
+
+    /// Writes a head with a chain and without an identity in one step.
+    private static func writeUsualHead(
+        _ route: SlotRoute, _ chain: UInt64, _ commandBytes: Int, to writer: inout ByteWriter
+    ) {
+        unsafe writer.write(upTo: 27) { free in
+            var end: Int = 0
+            func store<Number: FixedWidthInteger & BitwiseCopyable>(_ number: Number) {
+                unsafe free.storeBytes(of: number.littleEndian, toByteOffset: end, as: Number.self)
+                end += MemoryLayout<Number>.size
+            }
+            store(number)
+            store(UInt32(17))
+            store(route.code)
+            store(route.epoch)
+            store(UInt8(0))
+            store(route.definitions.rawValue)
+            store(chain)
+            store(UInt32(commandBytes))
+            return end
+        }
     }
 
     /// - Parameter reader: Positioned after the command's number.

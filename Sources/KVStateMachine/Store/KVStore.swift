@@ -111,6 +111,7 @@ public struct KVStore: StateMachine, ~Copyable {
     public mutating func advance(to now: ClusterTime) {
         clock.time = max(clock.time, now)
         databases.purge()
+        sharding?.transactions.chains.removeExpired(at: self.now)
     }
 
     /// When the next key or hash field expires; now, if more were due than one call purges.

@@ -8,24 +8,32 @@ import Raft
 /// away, it turns the later ones away too. The connection sends all of them again, with a new number.
 struct BrokenChains {
     private var chains: Set<UInt64> = []
+    /// A cache, which is not part of the state.
+    private var lastIntact: UInt64 = 0
     private var order: Queue<(chain: UInt64, time: Int64)> = Queue()
 
     /// Ten times as long as a command can be in flight before its client is told that it is in doubt.
     private static var milliseconds: Int64 { 30_000 }
     private static var capacity: Int { 1 << 16 }
 
+    /// False if the chain is known to be intact, which costs less than ``contains(_:)``.
     @inline(__always)
-    var isEmpty: Bool { chains.isEmpty }
+    func mayContain(_ chain: UInt64) -> Bool { !chains.isEmpty && chain != lastIntact }
 
-    mutating func contains(_ chain: UInt64, at now: Int64) -> Bool {
-        // Two at a time outpace the additions.
-        for _ in 0..<2 where now - (order.first?.time ?? now) > Self.milliseconds { removeOldest() }
-        return chains.contains(chain)
+    mutating func contains(_ chain: UInt64) -> Bool {
+        guard !chains.contains(chain) else { return true }
+        lastIntact = chain
+        return false
+    }
+
+    mutating func removeExpired(at now: Int64) {
+        while let oldest = order.first, now - oldest.time > Self.milliseconds { removeOldest() }
     }
 
     mutating func add(_ chain: UInt64, at now: Int64) {
         guard chains.insert(chain).inserted else { return }
         order.append((chain, now))
+        lastIntact = 0
         if order.count > Self.capacity { removeOldest() }
     }
 

@@ -48,6 +48,10 @@ package struct CommandKeys {
     package var wholeSlots: [UInt16] { usesWholeSlots ? slots : [] }
 
     private mutating func add(_ call: CommandCall) {
+        if call.command.isOfOneKey, call.position == 0, !call.isEmpty {
+            var rest: CommandCall = call
+            return names.append(rest.next().bytes)
+        }
         let arguments: [ByteView] = call.allArguments
         names += call.command.keyUses(in: arguments).map { arguments[$0.place - 1].bytes }
         if call.command.isScript { hasScripts = true }

@@ -59,7 +59,8 @@ extension TransactionStep.Part: WireCodable {
     }
 
     package func write(to writer: inout ByteWriter) {
-        writer.write(fields: keys, conditions)
+        writer.write(keys: keys)
+        writer.write(fields: conditions)
         writer.write(command: commands)
     }
 }

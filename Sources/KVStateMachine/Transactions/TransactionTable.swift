@@ -26,7 +26,11 @@ package struct TransactionDecision {
 
 /// Owns a group's replicated state for transactions across groups.
 package final class TransactionTable {
-    package internal(set) var locks: LockTable = LockTable()
+    package internal(set) var locks: LockTable = LockTable() {
+        didSet { hasLocks = !locks.isEmpty }
+    }
+    /// Checked for every command. Looking at the locks themselves would copy them.
+    package private(set) var hasLocks: Bool = false
     var ended: EndedTransactions = EndedTransactions()
     var chains: BrokenChains = BrokenChains()
     /// The number of prepares and decisions so far.

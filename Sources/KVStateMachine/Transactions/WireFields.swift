@@ -7,6 +7,12 @@ extension ByteWriter {
         repeat (each values).write(to: &self)
     }
 
+    /// The same bytes as those of the array, without its dynamic casts.
+    mutating func write(keys: [[UInt8]]) {
+        write(UInt32(keys.count))
+        for key in keys { write(counted: key) }
+    }
+
     mutating func write(command: KVCommand) { write(counted: command.encoded) }
 }
 

@@ -120,7 +120,7 @@ final class LockQueue {
         if nextCheck != .max { review() }
     }
 
-    private var isQuiet: Bool { entries.isEmpty && table?.locks.isEmpty != false }
+    private var isQuiet: Bool { entries.isEmpty && table?.hasLocks != true }
 
     @inline(never)
     private func examine(
