@@ -250,8 +250,15 @@ def grow_and_shrink(
         join(cluster, member)
     operator.change("grow to 6 nodes and 8 groups", lambda: add_up_to(GROUPS))
     operator.change("rebalance", lambda: [["REBALANCE"]])
-    groups = cluster.groups()
-    expect_equal(sum(bool(group.keys) for group in groups), GROUPS, "the groups with keys")
+
+    # A replica that is recovering from the last fault reports no count.
+    def counted_groups() -> list | None:
+        found = cluster.groups()
+        return found if all(group.keys is not None for group in found) else None
+
+    groups = wait_until("every group reports its keys", counted_groups, TIMEOUT)
+    counts = [group.keys for group in groups]
+    expect_equal(sum(map(bool, counts)), GROUPS, f"the groups with keys in {counts}")
     replicas = Counter(node for group in groups for node in group.members)
     expect_equal(replicas, dict.fromkeys(range(1, NODES + 1), 4), "the replicas of each node")
     for _ in range(shuffles):
