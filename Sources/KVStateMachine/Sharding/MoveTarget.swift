@@ -59,6 +59,10 @@ struct MoveTarget {
         }
         var retries: ByteReader = ByteReader(state.incomingRetries)
         try? state.retries.merge(from: &retries)
+        if retries.remaining > 0, store.semantics.has(.crossGroupTransactions) {
+            try? state.transactions.ended.merge(from: &retries)
+            state.transactions.record(UInt64(id))
+        }
         state.incomingRetries = []
         store.news.noteArrival(from: handover.source, releasedAt: handover.logIndex)
         return SlotAdoption(slots: handover.slots[...])

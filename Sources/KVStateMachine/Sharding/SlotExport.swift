@@ -14,7 +14,7 @@ package final class SlotExport {
         case key = 1
         /// A slot in 2 bytes and a position of the ``SlotIndex`` in 8. The keys there are removed.
         case removal = 2
-        /// See ``RetryRecords/write(_:to:)``.
+        /// See ``RetryRecords/write(_:to:)``, and then ``EndedTransactions/write(_:to:)``.
         case retries = 3
         /// See ``CollectionCopy/writeEdit(byteCount:to:)``.
         case edit = 4
@@ -171,7 +171,12 @@ package final class SlotExport {
             return next = Location(slot: slots.upperBound, position: .max)
         }
         while let gone = previous.popFirst() { remove(gone.location, gone.digest) }
-        if isFinal { record(.retries) { store.sharding?.retries.write(slots, to: &$0) } }
+        if isFinal {
+            record(.retries) {
+                store.sharding?.retries.write(slots, to: &$0)
+                store.transactions?.ended.write(slots, to: &$0)
+            }
+        }
         next = nil
     }
 

@@ -38,7 +38,7 @@ struct CommitWork: StoreWork {
         let isKept: Bool =
             step.isRecovery
             ? reply.valueBytes <= Self.recoveredReplyBytes : RetryRecords.mayKeep(reply)
-        table.ended.add(lock.id, reply: isKept ? .wire(reply) : [])
+        table.ended.add(lock.id, reply: isKept ? .wire(reply) : [], in: step.slot)
         return StepOutcome.committed(reply).reply
     }
 

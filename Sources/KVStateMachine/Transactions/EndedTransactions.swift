@@ -4,10 +4,12 @@ import Raft
 
 /// Remembers the transactions that have ended in a group, so that their late steps do nothing.
 struct EndedTransactions {
+    /// The encoded reply of a `commit`. It moves with its slot, so a group can have those of several participants.
+    private typealias KeptReply = (slot: UInt16, bytes: [UInt8])
+
     /// No forgotten id has a later time.
     private(set) var floor: UInt64 = 0
-    /// The encoded reply of each one's `commit`; empty if there is none.
-    private var replies: [TransactionID: [UInt8]] = [:]
+    private var replies: [TransactionID: [KeptReply]] = [:]
     private var order: Queue<TransactionID> = Queue()
     private var byteCount: Int = 0
 
@@ -17,18 +19,57 @@ struct EndedTransactions {
     /// True if the transaction may have ended.
     func mayContain(_ id: TransactionID) -> Bool { id.time <= floor || replies[id] != nil }
 
-    func reply(of id: TransactionID) -> KVReply? { try? replies[id]?.fromWire(KVReply.self) }
+    func reply(of id: TransactionID, in slot: UInt16) -> KVReply? {
+        try? replies[id]?.first { $0.slot == slot }?.bytes.fromWire(KVReply.self)
+    }
 
-    mutating func add(_ id: TransactionID, reply: [UInt8] = []) {
-        guard replies[id] == nil else { return }
-        replies[id] = reply
-        order.append(id)
-        byteCount += reply.count
+    /// - Parameter reply: Empty if there is none to keep.
+    mutating func add(_ id: TransactionID, reply: [UInt8] = [], in slot: UInt16 = 0) {
+        if replies[id] == nil {
+            replies[id] = []
+            order.append(id)
+        }
+        if !reply.isEmpty, replies[id]?.contains(where: { $0.slot == slot }) == false {
+            replies[id]?.append((slot, reply))
+            byteCount += reply.count
+        }
         while order.count > Self.capacity || byteCount > Self.maximumBytes,
             let oldest = order.popFirst()
         {
-            byteCount -= replies.removeValue(forKey: oldest)?.count ?? 0
+            for kept in replies.removeValue(forKey: oldest) ?? [] { byteCount -= kept.bytes.count }
             floor = max(floor, oldest.time)
+        }
+    }
+
+    /// Writes the replies for some slots, or nothing if there are none.
+    func write(_ slots: SlotRange, to writer: inout ByteWriter) {
+        let moving: [(TransactionID, KeptReply)] = records.filter {
+            !$1.bytes.isEmpty && slots.contains($1.slot)
+        }
+        if !moving.isEmpty { Self.write(moving, to: &writer) }
+    }
+
+    /// Adds what ``write(_:to:)`` has written.
+    mutating func merge(from reader: inout ByteReader) throws(DecodingFailure) {
+        for _ in 0..<(try reader.read(UInt32.self)) {
+            try add(reader.field(), reply: reader.readCounted(), in: reader.read())
+        }
+    }
+
+    private var records: [(TransactionID, KeptReply)] {
+        (0..<order.count).flatMap { index -> [(TransactionID, KeptReply)] in
+            let kept: [KeptReply] = replies[order[index]] ?? []
+            return kept.isEmpty ? [(order[index], (0, []))] : kept.map { (order[index], $0) }
+        }
+    }
+
+    private static func write(_ records: [(TransactionID, KeptReply)], to writer: inout ByteWriter)
+    {
+        writer.write(UInt32(records.count))
+        for (id, kept) in records {
+            id.write(to: &writer)
+            writer.write(counted: kept.bytes)
+            writer.write(kept.slot)
         }
     }
 }
@@ -36,16 +77,11 @@ struct EndedTransactions {
 extension EndedTransactions: WireCodable {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         floor = UInt64(try reader.time())
-        for _ in 0..<(try reader.read(UInt32.self)) {
-            try add(reader.field(), reply: reader.readCounted())
-        }
+        try merge(from: &reader)
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(fields: floor, UInt32(order.count))
-        for index in 0..<order.count {
-            writer.write(fields: order[index])
-            writer.write(counted: replies[order[index]] ?? [])
-        }
+        writer.write(floor)
+        Self.write(records, to: &writer)
     }
 }

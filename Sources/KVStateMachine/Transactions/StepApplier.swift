@@ -19,11 +19,12 @@ struct StepApplier {
             return DecisionWork(step, state, in: &store)
         case .commit(let step):
             guard state.slots.serves(step.slot) else { return FinishedWork(reply: .redirect) }
-            guard !table.isDecided(step.marker.id),
-                let lock = table.unlock(step.marker.id, in: &store.databases.first)
+            guard let lock = unlock(for: step, in: &store)
             else {
                 return FinishedWork(
-                    reply: StepOutcome.committed(table.ended.reply(of: step.marker.id)).reply)
+                    reply: StepOutcome.committed(
+                        table.ended.reply(of: step.marker.id, in: step.slot)
+                    ).reply)
             }
             step.marker.note(.transactionBegan, in: store.news)
             return CommitWork(step, lock, table)
@@ -37,12 +38,20 @@ struct StepApplier {
     /// Unlocks the keys of a `commit` that crashes members, so that the home does not send it forever.
     func skip(_ step: TransactionStep, in store: inout KVStore) {
         guard case .commit(let step) = step,
-            table.unlock(step.marker.id, in: &store.databases.first) != nil
+            unlock(for: step, in: &store) != nil
         else { return }
-        table.ended.add(step.marker.id, reply: .wire(KVReply.error(.partlySkipped)))
+        table.ended.add(step.marker.id, reply: .wire(KVReply.error(.partlySkipped)), in: step.slot)
         table.record(store.index.rawValue)
         step.marker.note(.transactionBegan, in: store.news)
         step.marker.note(.transactionEnded, in: store.news)
+    }
+
+    /// A repeated `commit` follows its slot, which may have moved to the home or to another participant that still has its lock.
+    private func unlock(for step: TransactionStep.Commit, in store: inout KVStore)
+        -> TransactionLock?
+    {
+        guard table.locks[step.marker.id]?.slot == step.slot else { return nil }
+        return table.unlock(step.marker.id, in: &store.databases.first)
     }
 
     /// Why a transaction cannot take some keys; nil if it can.

@@ -59,7 +59,7 @@ import Testing
         for time in UInt64(1)...5000 {
             ended.add(TransactionID(time: time, nonce: 0), reply: .wire(KVReply.ok))
         }
-        #expect(ended.reply(of: TransactionID(time: 9, nonce: 0)) == nil)
+        #expect(ended.reply(of: TransactionID(time: 9, nonce: 0), in: 0) == nil)
         #expect(ended.mayContain(TransactionID(time: 9, nonce: 0)))
         #expect(!ended.mayContain(TransactionID(time: 4999, nonce: 1)))
     }
@@ -186,6 +186,23 @@ import Testing
         try attempt.complete()
         try move.finish()
         #expect(try bench["c"].run("GET \(key)") == .text(key == "a" ? "-1" : "1"))
+    }
+
+    @Test(arguments: ["a", "c"])
+    func `a repeated commit follows its slot into another group of the transaction`(target: String)
+        throws
+    {
+        let command = try KVCommand.multi(
+            "SET a 5", "COPY a b", "COPY a c", "INCRBY {b}n 2", "INCRBY {c}n 3")
+        var attempt = try bench.attempt(command, as: .named("t"))
+        try attempt.prepare()
+        try attempt.decide()
+        try bench["b"].apply(KVCommand(TransactionStep.commit(attempt.commits[0])))
+        try MoveBench("b".slots, from: bench["b"], to: bench[target]).finish()
+        bench.owners.assign("b".slots, to: bench.owners[target.slot].group, epoch: 3)
+        try bench.one("SET b 6")
+        #expect(try attempt.complete() == .array([.ok] + [1, 1, 2, 3].map(KVReply.integer)))
+        #expect(try bench.run(.line("MGET b c")) == .array([.text("6"), .text("5")]))
     }
 
     @Test func `a command for several slots needs all of them in the group`() throws {

@@ -15,7 +15,7 @@ from contextlib import ExitStack, contextmanager
 
 import _harness  # noqa: F401
 import wire
-from across_groups import Repeater, key_per_group, transact
+from across_groups import Repeater, key_per_group, slot_mover, transact
 from cluster import wait_until
 from script import run
 from sharded import (
@@ -159,6 +159,15 @@ def consumer_groups(cluster: Sharded, proxy: wire.Wire) -> None:
     expect_reply(proxy, reads[0], list(map(entry, (a, b), added)))
 
 
+def moving_timeouts(cluster: Sharded, proxy: wire.Wire) -> None:
+    """A wait times out although its slot keeps moving."""
+    proxy.call("FLUSHALL")
+    proxy.call("SET", "{moving}", 1)
+    with slot_mover(cluster):
+        expect_reply(proxy, "BLPOP {moving}list 4", None)
+        expect_reply(proxy, "BLPOP {moving}list other 4", None)
+
+
 def changed_user(cluster: Sharded, proxy: wire.Wire) -> None:
     """A client keeps waiting through a change of its user that leaves it the permission."""
     a, b, *_ = key_per_group(cluster, "user")
@@ -182,6 +191,7 @@ CHECKS = [
     streams,
     consumer_groups,
     changed_user,
+    moving_timeouts,
 ]
 
 

@@ -196,7 +196,7 @@ final class BlockedClients {
         haveSlotsChanged = false
         member.node.withStore { store in
             for blocked in timeouts {
-                // A redirection starts the timeout again. The users are checked when the command wakes.
+                // A redirection costs the command its position. The users are checked when the command wakes.
                 var route: SlotRoute = blocked.ticket.route
                 route.definitions = .none
                 let hasMoved: Bool =

@@ -121,9 +121,11 @@ extension Request {
             var extra: LogDetails?
             if case .log(let details) = details { extra = details }
             command.write(extra, to: &writer)
-        case (.other, .other(.blocking(let command, let details, _, let isStale))):
+        case (.other, .other(.blocking(let command, let details, let wait, let isStale))):
             writer.write(tag: 3, isStale)
             command.write(details, to: &writer)
+            // Only node protocol 2 has stamps, and what is left of the timeout.
+            if route.definitions != .none { writer.write(wait.timeout) }
         case (.other, .other(.revisions(_, let keys, let consistency))):
             writer.write(tag: 4, keys)
             writer.write(consistency)
@@ -173,7 +175,8 @@ extension Request {
             let isStale: Bool = try reader.next()
             let (command, extra) = try LogCommand.read(
                 from: &reader, ByteReader(payload, in: range))
-            let wait: BlockingRequest = try command.blockingRequest(payload[range], reader)
+            var wait: BlockingRequest = try command.blockingRequest(payload[range], reader)
+            if isStamped { wait.timeout = max(0, try reader.read(Int64.self)) }
             details = .other(.blocking(command, extra, wait, isStale: isStale))
         case 4:
             details = .other(

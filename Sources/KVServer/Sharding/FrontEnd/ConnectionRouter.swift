@@ -180,6 +180,13 @@ final class ConnectionRouter {
         let number: UInt32 = (firstNumber &+ UInt32(inFlight.count)) & Self.numberMask
         var route: SlotRoute = route
         route.definitions = links.stamp
+        if request.isWaiting {
+            request.updateTimeout(at: connection.context.now)
+            // The move that has redirected it is over, however soon the next one follows.
+            if exchange(&request.epoch, with: route.epoch) != route.epoch {
+                request.deadline = .max
+            }
+        }
         attachments.prepare(link, isWrite: request.isWrite, usesChains: links.stamp != .none)
         tracking?.prepare(request, number: number, on: link)
         request.link = link

@@ -30,6 +30,10 @@ final class RoutedRequest {
     var deadline: UInt64 = .max
     /// When it was last sent again.
     var sentAt: UInt64 = 0
+    /// When a blocking command times out, in milliseconds; nil if it never does, or has not been sent.
+    private var timesOutAt: UInt64?
+    /// The epoch of a blocking command's last route.
+    var epoch: UInt32 = 0
     /// True once it has met a lock. It then waits in the ``LockQueue`` of the group's leader.
     var goesToLeader: Bool = false
     /// True once it has failed as a part of a pipeline's transaction.
@@ -146,6 +150,16 @@ final class RoutedRequest {
     /// True if the request is a blocking command.
     var isWaiting: Bool {
         if case .other(.blocking) = details { true } else { false }
+    }
+
+    /// Shortens the timeout of a blocking command by the time since it was first sent. Otherwise every move would restart it.
+    func updateTimeout(at now: UInt64) {
+        guard case .other(.blocking(let command, let extra, var wait, let isStale)) = details,
+            wait.timeout > 0
+        else { return }
+        guard let end = timesOutAt else { return timesOutAt = now + UInt64(wait.timeout) }
+        wait.timeout = Int64(clamping: end > now ? end - now : 1)
+        details = .other(.blocking(command, extra, wait, isStale: isStale))
     }
 
     /// Takes an `XREAD` whose `$` the first group has resolved. The client would send `$` again, and miss entries.

@@ -65,6 +65,7 @@ final class BlockingCoordinator {
             slots.contains(where: { old[$0].group != current[$0].group })
         {
             operation.releaseHolders()
+            operation.restartDeadline()
             (waitingGroups, generation) = ([], generation + 1)
         }
         for slot in slots where !isBusy && waitingGroups.insert(current[slot].group).inserted {

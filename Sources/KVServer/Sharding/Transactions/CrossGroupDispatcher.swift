@@ -17,6 +17,7 @@ enum CrossGroupDispatcher {
         guard let command = request.command else {
             return operation.end(with: [.output(.error(.tooLarge(limit: KVStore.maximumKeyBytes)))])
         }
+        request.updateTimeout(at: operation.now)
         if case .other(.blocking(let logged, _, let wait, _)) = request.details {
             return BlockingCoordinator(command, logged, timeout: wait.timeout, in: operation)
                 .start()

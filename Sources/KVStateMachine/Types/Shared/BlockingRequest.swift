@@ -19,7 +19,7 @@ package struct BlockingRequest {
     /// Of which type they have to be.
     package let type: DataType
     /// For how many milliseconds; 0: for ever.
-    package let timeout: Int64
+    package var timeout: Int64
     /// How much of what there is the client may take from others.
     package let share: Int
 }
