@@ -65,6 +65,7 @@
 #define VALUE_BEFORE_STAMP 41          /* CONSISTENT_READ */
 #define ROUNDS_OVERLAP 42              /* CONSISTENT_READ */
 #define CHANGED_STAMP_IGNORED 43       /* CONSISTENT_READ */
+#define COMMIT_TAKES_OTHER_LOCK 44     /* EXACTLY_ONCE */
 
 /* Both are read from the environment, so that one verifier serves for all flaws. 0 means no flaw, and all properties. */
 byte flaw, property;

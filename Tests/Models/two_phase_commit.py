@@ -38,6 +38,7 @@ class Bounds(NamedTuple):
 QUICK = [
     Bounds(groups=2, slots=2, attempts=1, moves=2, readers=1),
     Bounds(groups=2, slots=2, attempts=2, moves=1, readers=0),
+    Bounds(groups=3, slots=3, attempts=1, moves=1, readers=0),
 ]
 LARGER = [
     Bounds(groups=2, slots=2, attempts=2, moves=2, readers=0),

@@ -188,12 +188,13 @@ inline decide(g, version) {
     fi
 }
 
-/* Sets `ok` if the group acknowledges. The home gets this step if a participant's slot has moved there after its commit. */
+/* Sets `ok` if the group acknowledges. Any group gets this step if a committed slot has moved there. */
 inline commit(g, s) {
     ok = true;
     if
     :: has(groups[g].ended, id) && flaw == FLOOR_HIDES_LOCK
-    :: has(groups[g].prepared, id) -> install(g); unlock(g); leaveTombstone(g, COMMIT_LEAVES_NO_TOMBSTONE)
+    :: has(groups[g].prepared, id) && (ROUTES.owner[s] == g || flaw == COMMIT_TAKES_OTHER_LOCK) ->
+        install(ROUTES.owner[s]); unlock(g); leaveTombstone(g, COMMIT_LEAVES_NO_TOMBSTONE)
     :: has(groups[g].decisions, id) && flaw == COMMIT_UNLOCKS_HOME -> unlock(g)
     :: else -> ok = has(groups[g].ended, id) || flaw != COMMIT_REFUSES_UNKNOWN_ID
     fi;
