@@ -59,7 +59,8 @@ struct MoveTarget {
         }
         var retries: ByteReader = ByteReader(state.incomingRetries)
         try? state.retries.merge(from: &retries)
-        if retries.remaining > 0, store.semantics.has(.crossGroupTransactions) {
+        // A new group may not have the machine version of transactions yet. If the source has used them, all nodes support it.
+        if retries.remaining > 0 {
             try? state.transactions.ended.merge(from: &retries)
             state.transactions.record(UInt64(id))
         }

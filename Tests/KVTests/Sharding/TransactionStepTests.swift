@@ -198,7 +198,12 @@ import Testing
         try attempt.prepare()
         try attempt.decide()
         try bench["b"].apply(KVCommand(TransactionStep.commit(attempt.commits[0])))
+        // A new group can get slots before its machine version has been raised.
+        let replicas = [bench[target].leader, bench[target].follower]
+        bench[target].disturbance = .none
+        for replica in replicas { replica.version = StoreFeature.sharding.version }
         try MoveBench("b".slots, from: bench["b"], to: bench[target]).finish()
+        for replica in replicas { replica.version = KVStore.machineVersions.upperBound }
         bench.owners.assign("b".slots, to: bench.owners[target.slot].group, epoch: 3)
         try bench.one("SET b 6")
         #expect(try attempt.complete() == .array([.ok] + [1, 1, 2, 3].map(KVReply.integer)))
