@@ -101,6 +101,15 @@ let package = Package(
         // The line editor of kvcli's prompt. It knows nothing of Redis or the store.
         .target(name: "SwiftRaftLineEditor", path: "Sources/LineEditor", swiftSettings: strict),
 
+        // A blocking HTTP client, and objects in a directory or in S3. They know nothing of Raft or the store.
+        .target(
+            name: "SwiftRaftHTTPClient", dependencies: ["SwiftRaftPlatform"],
+            path: "Sources/HTTPClient", swiftSettings: strict),
+        .target(
+            name: "SwiftRaftObjectStore",
+            dependencies: ["CSwiftRaftChecksum", "SwiftRaftHTTPClient", "SwiftRaftPlatform"],
+            path: "Sources/ObjectStore", swiftSettings: strict),
+
         // The key-value store. It uses only the framework's public API; see .ci/lint-public-api.
         .systemLibrary(name: "CSwiftRaftPages", path: "Sources/CPages"),
         .target(
@@ -183,7 +192,10 @@ let package = Package(
             name: "Fuzzing", dependencies: ["SwiftRaftPlatform"], path: "Tests/Fuzzing",
             swiftSettings: common),
         .testTarget(
-            name: "PlatformTests", dependencies: ["Certificates", "SwiftRaftPlatform"],
+            name: "PlatformTests",
+            dependencies: [
+                "Certificates", "SwiftRaftHTTPClient", "SwiftRaftObjectStore", "SwiftRaftPlatform",
+            ],
             swiftSettings: common),
         .testTarget(
             name: "RaftTests",

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftHTTPClient
+
+/// The server, bucket and key prefix of an S3 store.
+struct S3Location {
+    let endpoint: HTTPEndpoint
+    let region: String
+    let bucket: String
+    /// The start of every key. It is empty or ends with `/`.
+    let prefix: String
+    private let isVirtualHosted: Bool
+
+    init(url: String, settings: ObjectStoreSettings) throws(ObjectStoreError) {
+        // The messages omit invalid URLs, which could contain a password.
+        let rest: Substring = url.dropFirst("s3://".count)
+        bucket = String(rest.prefix { $0 != "/" })
+        guard Self.isName(bucket, punctuation: ".-_"), bucket.first != ".", !rest.contains("?")
+        else {
+            throw .configuration(
+                "invalid S3 URL: expected s3://BUCKET/PREFIX, without credentials, a port or a query"
+            )
+        }
+        prefix = rest.split(separator: "/").dropFirst().map { "\($0)/" }.joined()
+        try ObjectKey.check(prefix: prefix)
+
+        let custom: String? =
+            settings.endpoint ?? settings.variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
+        let named: String? =
+            settings.region ?? settings.variable("AWS_REGION", "AWS_DEFAULT_REGION")
+        guard custom != nil || named != nil else {
+            throw .configuration(
+                "no endpoint or region for s3://\(bucket); set the region (AWS_REGION) for AWS, "
+                    + "or the endpoint (AWS_ENDPOINT_URL) for another server")
+        }
+        region = named ?? "us-east-1"
+        guard Self.isName(region, punctuation: "-_") else {
+            throw .configuration(
+                "invalid region '\(region.sanitized)': expected a name such as eu-west-1")
+        }
+        // The wildcard certificate of AWS does not match a bucket name with dots.
+        isVirtualHosted =
+            custom == nil && Self.isName(bucket, punctuation: "-") && bucket == bucket.lowercased()
+        let domain: String = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
+        let host: String = (isVirtualHosted ? "\(bucket)." : "") + "s3.\(region).\(domain)"
+        guard let endpoint = HTTPEndpoint(url: custom ?? "https://\(host)") else {
+            throw .configuration(
+                "invalid S3 endpoint: expected https://HOST[:PORT] or http://HOST[:PORT], without credentials or a path"
+            )
+        }
+        self.endpoint = endpoint
+    }
+
+    var url: String { String("s3://\(bucket)/\(prefix)".dropLast()) }
+
+    /// The request path of an object, or of the bucket for nil.
+    func path(of key: String?) -> String {
+        let parts: [String?] = [isVirtualHosted ? nil : bucket, key.map { prefix + $0 }]
+        return "/" + parts.compactMap { $0 }.joined(separator: "/")
+    }
+
+    /// Removes the prefix from a key of the bucket. Returns nil for a key outside the store.
+    func relativeKey(_ key: String) -> String? {
+        guard key.utf8.starts(with: prefix.utf8) else { return nil }
+        return String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
+    }
+
+    private static func isName(_ text: String, punctuation: String) -> Bool {
+        !text.isEmpty
+            && text.allSatisfy {
+                $0.isASCII && ($0.isLetter || $0.isNumber || punctuation.contains($0))
+            }
+    }
+}

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Glibc
+
+extension Thread {
+    /// Blocks the current thread. A signal handler can end the pause early.
+    package static func pause(milliseconds: Int) {
+        _ = poll(nil, 0, Int32(clamping: max(0, milliseconds)))
+    }
+}
