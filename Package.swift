@@ -122,8 +122,9 @@ let package = Package(
             swiftSettings: strict + unchecked),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
         .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
-        .target(
-            name: "KVServer", dependencies: ["Raft", "RESP", "KVStateMachine", "SwiftRaftSlots"],
+        .target(name: "KVShipping", dependencies: ["KVStateMachine", "Raft"], swiftSettings: strict),
+.target(
+            name: "KVServer", dependencies: ["KVShipping","Raft", "RESP", "KVStateMachine", "SwiftRaftSlots"],
             swiftSettings: strict + unchecked),
         .target(
             name: "KVWeb",
@@ -156,14 +157,14 @@ let package = Package(
         .executableTarget(
             name: "kvd",
             dependencies: [
-                "KVBackup", "KVServer", "KVWeb", "KVStateMachine", "RESP", "Raft", "RaftTransport",
+                "KVBackup", "KVServer", "KVWeb", "KVShipping", "KVCLISupport", "KVStateMachine", "RESP", "Raft", "RaftTransport",
                 "SwiftRaftPlatform",
             ],
             swiftSettings: common + unchecked),
         .executableTarget(
             name: "kvcli",
             dependencies: [
-                "KVBackup", "KVClient", "KVStateMachine", "Linearizability", "RESP", "Raft",
+                "KVBackup", "KVClient", "KVShipping", "KVStateMachine", "Linearizability", "RESP", "Raft",
                 "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
                 "SwiftRaftJSON", "SwiftRaftSlots",
             ],

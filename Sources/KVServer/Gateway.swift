@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVShipping
 package import KVStateMachine
 package import Raft
 
@@ -76,6 +77,21 @@ package final class Gateway {
     package var isCreatingGroups: Bool {
         guard let agent, !backEnd.isServing else { return false }
         return agent.awaitsInitialGroups || agent.awaitsRestoredGroups
+    }
+
+    /// nil unless the cluster is, or has been, one of a pair of regions.
+    package var regionStatus: RegionStatus? { agent?.regions.status }
+
+    /// Answers a request of `KV.SHIP` for a receiver in this process. An iteration has to follow.
+    /// - Parameter answer: Gets bytes or an error.
+    package func ship(
+        _ request: ShipRequest, now: MonotonicTime, _ answer: @escaping (KVReply) -> Void
+    ) {
+        backEnd.member.advanceTime(to: now)
+        guard let agent, backEnd.isServing else {
+            return answer(.error(KVError(backEnd.view.unavailableError)))
+        }
+        agent.regions.ship(request, answer)
     }
 
     /// Has this node's replicas of data groups hand over their leadership, before the process shuts down.

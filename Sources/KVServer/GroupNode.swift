@@ -35,6 +35,10 @@ package protocol GroupNode: AnyObject {
     func takeSnapshot()
 
     func scrub()
+    var standby: StandbyState { get }
+    func submit(_ step: StandbyStep, after stepCount: UInt64)
+    func ship(
+        _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void)
 
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int,
@@ -65,6 +69,15 @@ package struct NodeRead {
 extension GroupNode {
     package var writeTimes: DurationHistogram { DurationHistogram() }
     package var readTimes: DurationHistogram { DurationHistogram() }
+
+    // A node without log shipping.
+    package var standby: StandbyState { StandbyState() }
+    package func submit(_ step: StandbyStep, after stepCount: UInt64) {}
+    package func ship(
+        _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void
+    ) {
+        status { _ in completion(.failure(.unavailable)) }
+    }
 
     /// Refuses, as a node does that records no crashes.
     package func skipCommand(

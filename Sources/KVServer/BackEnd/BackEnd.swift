@@ -107,7 +107,7 @@ package final class BackEnd {
     /// Accepts data commands, unless a new cluster is still creating its groups.
     func serveIfReady() {
         guard hasCaughtUp, !hasServed, agent?.awaitsInitialGroups != true,
-            agent?.awaitsRestoredGroups != true
+            agent?.awaitsRestoredGroups != true, member.regions?.awaitsRole != true
         else { return }
         hasServed = true
         member.changeView { $0.isServing = $0.diversion == nil }
@@ -170,6 +170,7 @@ package final class BackEnd {
     /// So a client that gets a message can read what was written before it from this member.
     package func applied(_ store: borrowing KVStore, at index: LogIndex) {
         if member.isHalted { member.setHaltError(nil, hasServed: hasServed) }
+        if member.isStandby != store.isStandby { changeRole() }
         member.learnUsers(of: store)
         dataLimit.learn(from: store)
         if dataLimit.policy.usesRecency { store.recordReads(true) }
@@ -199,6 +200,15 @@ package final class BackEnd {
         // Fewer keys are waited for than have changed.
         if isInParts { blocked.checkAllKeys(of: store) }
         pubSub.publish(messages)
+    }
+
+    @inline(never)
+    private func changeRole() {
+        member.isStandby.toggle()
+        refreshStatus()
+        guard member.isStandby else { return }
+        blocked.refuseWaiting()
+        tracking.flushAll()
     }
 
     func logScriptRefusal(_ refusal: Refusal, of user: [UInt8]) {

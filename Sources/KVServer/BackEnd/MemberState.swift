@@ -15,6 +15,9 @@ final class MemberState {
     var locate: (() -> [MemberPlace])?
     /// Set in the directory's back end, if the cluster can be sharded.
     weak var groups: GroupAdmin?
+    weak var regions: RegionService?
+    /// True while the group follows another cluster, or has stopped taking writes in order to.
+    var isStandby: Bool = false
 
     /// The latest status of the node; nil before the first.
     private(set) var status: NodeStatus?

@@ -72,6 +72,10 @@ final class RequestRunner {
             ticket.refuse(error)
             return .done
         }
+        if member.isStandby, let error = request.refusal(onStandby: member, details) {
+            ticket.refuse(error)
+            return .done
+        }
         // Until the group is upgraded, its log has no stamps. A write must not pass where an earlier read was redirected.
         if request.route.definitions != .none,
             !member.view.supports(StoreFeature.selfHealing.version),

@@ -27,6 +27,8 @@ package final class RoutingTable: Sendable {
     package let supportsHealing: Bool
     /// False until the node's directory has caught up after its start. The map may then be of any age.
     let isCurrent: Bool
+    /// True while the cluster follows another one, whose log then decides the slots.
+    let isStandby: Bool
     /// The groups whose local replicas know a leader.
     private let ledGroups: [GroupNumber]
     /// The index in `groups` for each group number.
@@ -35,9 +37,11 @@ package final class RoutingTable: Sendable {
     /// - Parameter reports: From the replicas on this node, the directory's included.
     init(
         node: MemberID, map: ClusterMap, places: [MemberPlace], reports: [GroupReport],
-        supportsHealing: Bool = false, isCurrent: Bool = true
+        supportsHealing: Bool = false, isCurrent: Bool = true, isStandby: Bool = false
     ) {
-        (self.supportsHealing, self.isCurrent) = (supportsHealing, isCurrent)
+        (self.supportsHealing, self.isCurrent, self.isStandby) = (
+            supportsHealing, isCurrent, isStandby
+        )
         ledGroups = reports.filter { $0.leader != nil }.map(\.group)
         self.node = node
         self.map = map

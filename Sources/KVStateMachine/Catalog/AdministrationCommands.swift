@@ -74,6 +74,19 @@ extension CommandSpec {
             "Start to verify and repair this member's files, or show the results",
             syntax: "[STATUS]"),
         gateway(
+            .region, "kv.region", -2, [.noscript, .admin], .server, since: "1.0.0",
+            "Show or change whether the cluster is a primary or a standby",
+            syntax: """
+                STATUS
+                PROMOTE
+                YIELD cluster-id address [address ...]
+                FOLLOW cluster-id address [address ...]
+                """,
+            complexity: subcommand),
+        gateway(
+            .ship, "kv.ship", 2, [.noscript, .admin], .server, since: "1.0.0",
+            "Read a snapshot or the log, for a standby", syntax: "request"),
+        gateway(
             .moveLeader, "kv.moveleader", -1, [.noscript, .admin], .server, since: "1.0.0",
             "Transfer leadership and return the id of the new leader", syntax: "[member]"),
         gateway(

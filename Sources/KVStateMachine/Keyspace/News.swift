@@ -25,6 +25,9 @@ package final class News {
     package let operations = OperatorNews()
 
     private var messages: [Message] = []
+    /// Those of earlier entries. A standby applies many of its source's entries in one of its own.
+    private var earlierMessages: [Message] = []
+    private var earlierBytes: Int = 0
     /// Whose messages they are.
     private var index = LogIndex.zero
     private var messageBytes = 0
@@ -69,11 +72,15 @@ package final class News {
         return trace
     }
 
-    /// Adds a message, and forgets those of earlier entries that nobody has taken.
+    /// Adds a message. Unless the store is watched, it forgets those of earlier entries.
     /// - Returns: How many the entry had before; nil if it has too many, which is the same on all members.
     func add(_ channel: ByteView, _ text: ByteView, isSharded: Bool, of index: LogIndex) -> UInt32?
     {
         if index != self.index {
+            if unsafe isWatched, !messages.isEmpty, earlierBytes < Self.mostMessageBytes {
+                earlierMessages += messages
+                earlierBytes += messageBytes
+            }
             messages.removeAll()
             self.index = index
             messageBytes = 0
@@ -94,9 +101,9 @@ package final class News {
 
     /// Takes the messages of the entry that was applied last.
     package func takeMessages() -> [Message] {
-        guard !messages.isEmpty else { return [] }
-        defer { messages = [] }
-        return messages
+        guard !messages.isEmpty || !earlierMessages.isEmpty else { return [] }
+        defer { (messages, earlierMessages, earlierBytes) = ([], [], 0) }
+        return earlierMessages.isEmpty ? messages : earlierMessages + messages
     }
 
     func note(_ refusal: Refusal, of user: User) {

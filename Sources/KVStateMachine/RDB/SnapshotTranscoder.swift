@@ -160,7 +160,10 @@ struct SnapshotTranscoder {
             try readKey(from: &reader, to: &output)
             section = .keys(count - 1)
         case .databaseCount:
-            let left: UInt8 = if let databasesLeft { databasesLeft } else { try reader.read() }
+            let left: UInt8 =
+                if let databasesLeft { databasesLeft } else {
+                    try reader.read() & ~SnapshotCodec.regionInDatabaseCount
+                }
             (section, databasesLeft) = left > 0 ? (.database(nil), left - 1) : (.scriptCount, 0)
         case .scriptCount:
             section = .scripts(try count(of: SnapshotCodec.scriptsInFormat, in: &reader))

@@ -95,6 +95,7 @@ struct ScriptEngine {
             semantics.has(.redis8Commands)
         case .gateway(.group), .gateway(.forward): semantics.has(.sharding)
         case .gateway(.scrub): semantics.has(.selfHealing)
+        case .gateway(.region), .gateway(.ship): semantics.has(.regions)
         case .gateway, .read, .storeRead, .write, .longWrite, .storeWrite, .longStoreWrite,
             .transaction:
             command.spec.version <= max(clock.version, StoreFeature.scripts.version)

@@ -358,7 +358,8 @@ struct ScriptRun: StoreWork {
             .replconf, .sync, .psync,
             .auth,
             .client, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .hash, .age,
-            .snapshot, .scrub, .moveLeader, .member, .acl, .subscribe, .unsubscribe, .psubscribe,
+            .snapshot, .scrub, .region, .ship, .moveLeader, .member, .acl, .subscribe, .unsubscribe,
+            .psubscribe,
             .punsubscribe, .ssubscribe, .sunsubscribe,
             .pubsub, .follow, .sentinel, .cluster, .role, .operations, .browser, .group, .forward:
             throw .notInScript

@@ -29,6 +29,8 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
     case replicaVotes(group: GroupNumber, member: MemberID, term: UInt64, plan: UInt64)
     case nodeOffline(MemberID, Bool)
     case repair(RepairPlan)
+    /// For a standby: creates the groups into which it is about to copy those of its primary.
+    case prepareCopy([GroupNumber])
 
     /// The first machine version that has the change.
     var version: MachineVersion {
@@ -37,6 +39,7 @@ package enum DirectoryChange: Codable, Equatable, Sendable {
             .replicaRemoved, .leader, .groupRemoved, .startMove, .finishMove, .pause:
             StoreFeature.sharding.version
         case .replicaVotes, .nodeOffline, .repair: StoreFeature.selfHealing.version
+        case .prepareCopy: StoreFeature.regions.version
         }
     }
 }
@@ -84,7 +87,7 @@ extension ClusterMap {
     /// - Returns: False if the change does not apply. The map is then unchanged.
     package mutating func apply(_ change: DirectoryChange) -> Bool {
         switch change {
-        case .enable: return false
+        case .enable, .prepareCopy: return false
         case .restore(let id): return restore(in: id)
         case .node(let id, let zone):
             var node: Node = node(id) ?? Node(id: id, zone: zone)

@@ -8,7 +8,9 @@ extension KVStore {
     package var slots: GroupSlots? { sharding?.slots }
 
     /// The map; nil unless this is the directory of a sharded cluster.
-    package var clusterMap: ClusterMap? { sharding?.map }
+    package var clusterMap: ClusterMap? {
+        sharding?.map.map { region.standby?.map(following: $0) ?? $0 }
+    }
 
     package var isSharded: Bool { sharding != nil }
 

@@ -4,6 +4,8 @@ internal import Raft
 
 /// The log commands of a sharded cluster. Their first argument is a value in CBOR.
 enum ShardCommands: CommandFamily {
+    static var directoryNumber: UInt16 { 561 }
+
     static let all: [CommandSpec] = [
         .storeWrite(
             SlotEnvelope.number, "kv.slot", 3, [.admin, .noscript], .cluster, since: "1.0.0",
@@ -14,7 +16,7 @@ enum ShardCommands: CommandFamily {
             .redirect
         }.ofMembers,
         .longStoreWrite(
-            561, "kv.directory", 2, [.admin, .noscript], .cluster, since: "1.0.0",
+            directoryNumber, "kv.directory", 2, [.admin, .noscript], .cluster, since: "1.0.0",
             "Change the cluster map", syntax: "", keys: .none,
             complexity: "O(N) where N is the size of the map.", from: .sharding
         ) { store, call throws(KVError) in
@@ -92,7 +94,7 @@ extension KVError {
 }
 
 extension ShardCommands {
-    private static func apply(_ change: DirectoryChange, to store: inout KVStore) throws(KVError)
+    static func apply(_ change: DirectoryChange, to store: inout KVStore) throws(KVError)
         -> any StoreWork
     {
         guard change.version <= max(store.version, StoreFeature.sharding.version) else {

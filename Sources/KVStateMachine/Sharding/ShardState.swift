@@ -84,7 +84,7 @@ package struct Handover: Codable, Equatable, Sendable {
     /// The source's latest revision, above which the target's revisions must be.
     let revision: UInt64
     /// The entry of the source's log that released the slots.
-    package let logIndex: UInt64
+    package internal(set) var logIndex: UInt64
 }
 
 /// Everything that a store has in addition once it is part of a sharded cluster.

@@ -30,12 +30,14 @@ public struct KVStore: StateMachine, ~Copyable {
     public typealias Environment = Void
 
     var databases: Databases
-    /// What is added to log indexes, so that revisions are above those of the keys that have arrived from other groups.
+    /// What is added to log indexes, so that revisions are above those of the keys that have arrived from other groups,
+    /// or from the cluster that this one has followed.
     var revisionOffset: UInt64 = 0
     var scripting: ScriptEngine
     /// The ACL users.
     package internal(set) var users: UserTable = .empty
     var limits: DataLimits = DataLimits()
+    var region: RegionState = RegionState()
     let search: SearchIndexes = SearchIndexes()
 
     // The rest is not part of the state.

@@ -16,6 +16,8 @@ enum SnapshotCodec {
     static var memberLimitsInFormat: UInt8 { 32 }
     static var shardingInFormat: UInt8 { 64 }
     static var indexesInFormat: UInt8 { 128 }
+    /// The first byte has no flag left, so this one is added to the number of further databases.
+    static var regionInDatabaseCount: UInt8 { 128 }
     /// What a key takes at least: a flag, a revision and two lengths.
     private static var leastBytesPerKey: Int { 13 }
 
@@ -68,6 +70,8 @@ enum SnapshotCodec {
             (limits.data != 0, limitInFormat), (!limits.members.isEmpty, memberLimitsInFormat),
             (store.isSharded, shardingInFormat), (!store.search.catalog.isEmpty, indexesInFormat),
         ]
+        let hasRegion: Bool =
+            store.region.stamp != 0 || !store.isSharded && store.revisionOffset != 0
         var outline: [[UInt8]] = []
         var writer: ByteWriter = ByteWriter()
         writer.write(sections.filter(\.isPresent).reduce(format) { $0 &+ $1.flag })
@@ -82,7 +86,9 @@ enum SnapshotCodec {
             }
             outline.append(writer.bytes)
             writer = ByteWriter()
-            if position == 0 { writer.write(UInt8(positions.count - 1)) }
+            if position == 0 {
+                writer.write(UInt8(positions.count - 1) | (hasRegion ? regionInDatabaseCount : 0))
+            }
         }
         if !scripts.isEmpty { scripts.write(to: &writer) }
         if !store.users.isEmpty { store.users.write(to: &writer) }
@@ -94,6 +100,10 @@ enum SnapshotCodec {
             sharding.write(to: &writer)
         }
         if !store.search.catalog.isEmpty { writer.write(raw: store.search.catalog.encoded) }
+        if hasRegion {
+            writer.write(store.revisionOffset)
+            writer.write(store.region.stamp)
+        }
         writer.write(store.stateHash ?? 0)
         return outline + [writer.bytes]
     }
@@ -105,7 +115,8 @@ enum SnapshotCodec {
         let parts: UInt8 = try restoreHeader(of: &store, from: &reader)
         try restoreKeys(of: &store.databases.first, from: &reader, isManifest: isManifest)
         var last: UInt8 = 0
-        for _ in 0..<(try reader.read(UInt8.self)) {
+        let others: UInt8 = try reader.read()
+        for _ in 0..<others & ~regionInDatabaseCount {
             let (start, number): (Int, UInt8) = (reader.position, try reader.read())
             guard number > last, number < KVStore.databaseCount else {
                 throw DecodingFailure("a further database, not \(number)", at: start)
@@ -138,6 +149,9 @@ enum SnapshotCodec {
             let catalog: IndexCatalog = try IndexCatalog(
                 restoring: &reader, reusing: IndexCatalog())
             store.search.replaceCatalog(by: catalog, in: store.databases.first)
+        }
+        if others & regionInDatabaseCount != 0 {
+            (store.revisionOffset, store.region.stamp) = (try reader.read(), try reader.read())
         }
         // A restored store assumes that the version of its definitions is current.
         if let state = store.sharding {
@@ -283,7 +297,7 @@ extension KVStore {
     /// | 8 | the newest entry with a command |
     /// | 8 | what the places depend on, if there is such a secret (``PlaceSecret``) |
     /// | … | the keys of database 0 |
-    /// | 1 | how many others there are |
+    /// | 1 | how many others there are, and 128 more if an order stamp follows below |
     /// | … | for each its number in 1 and its keys |
     /// | … | the scripts, if there are any (``ScriptCache/write(to:)``) |
     /// | … | the users, if there are any (``UserTable/write(to:)``) |
@@ -292,6 +306,7 @@ extension KVStore {
     /// | … | the members' limits, if there are any (``MemberLimits/write(to:)``) |
     /// | … | in a sharded store, the revision offset in 8 and the rest (``ShardState/write(to:)``) |
     /// | … | the definitions and aliases of the indexes, if there are any |
+    /// | 16 | the revision offset and the order stamp, if there is a stamp, or an offset in an unsharded store |
     /// | 8 | the state's hash |
     ///
     /// The keys of a database are 8 bytes that say when they came from another one, their number in 8, and then for each, in the

@@ -63,6 +63,8 @@ package enum StoreFeature: Sendable {
     case search
     /// Transactions across groups, routes for several slots, and the chains that keep a connection's order.
     case crossGroupTransactions
+    /// Log shipping, standbys, and the order stamps of a sharded cluster.
+    case regions
 
     /// The machine versions that this program can run.
     static var supportedVersions: ClosedRange<MachineVersion> { .first...release3Commands.version }
@@ -88,7 +90,8 @@ package enum StoreFeature: Sendable {
         case .sharding: 12
         case .keyLimit: 13
         case .boundaryFixes, .boundedCompilation: 14
-        case .selfHealing, .valueRepair, .release3Commands, .json, .search, .crossGroupTransactions:
+        case .selfHealing, .valueRepair, .release3Commands, .json, .search, .crossGroupTransactions,
+            .regions:
             15
         }
     }

@@ -9,7 +9,7 @@
 /// | --- | --- | --- |
 /// | 0 | 4 | CRC32C of everything after it |
 /// | 4 | 4 | length of the whole record |
-/// | 8 | 1 | format: 1, or 2 for a decision to skip a command |
+/// | 8 | 1 | format: 1, 2 for a decision to skip a command, or 3 for a tick with a ``StandbyStep`` |
 /// | 9 | 1 | kind |
 /// | 10 | 2 | zero |
 /// | 12 | 4 | number of commands |
@@ -61,6 +61,7 @@ public struct LogEntry: Sendable, Equatable {
 
     static let format: UInt8 = 1
     private static let decisionFormat: UInt8 = 2
+    private static let standbyFormat: UInt8 = 3
 
     /// Encodes an entry.
     /// - Parameters:
@@ -86,6 +87,12 @@ public struct LogEntry: Sendable, Equatable {
         var writer: ByteWriter = ByteWriter()
         writer.write(position: command)
         self.init(Self.decisionFormat, .tick, group, term, index, time, 0, [writer.bytes[...]])
+    }
+
+    package init(
+        _ step: StandbyStep, group: GroupID, term: Term, index: LogIndex, time: ClusterTime
+    ) {
+        self.init(Self.standbyFormat, .tick, group, term, index, time, 0, step.encoded)
     }
 
     private init(
@@ -137,8 +144,8 @@ public struct LogEntry: Sendable, Equatable {
         }
         var header = ByteReader(bytes, in: 8..<Self.headerLength)
         let format = try header.read(UInt8.self)
-        guard format == Self.format || format == Self.decisionFormat else {
-            throw DecodingFailure("record format 1 or 2, not \(format)", at: start + 8)
+        guard format >= Self.format, format <= Self.standbyFormat else {
+            throw DecodingFailure("record format 1 to 3, not \(format)", at: start + 8)
         }
         let kindNumber = try header.read(UInt8.self)
         guard let kind = Kind(rawValue: kindNumber) else {
@@ -155,9 +162,22 @@ public struct LogEntry: Sendable, Equatable {
         term = Term(try header.read())
         index = LogIndex(try header.read())
         time = ClusterTime(milliseconds: try header.read())
-        guard format == Self.format || skippedCommand != nil else {
-            throw DecodingFailure("a decision about an earlier entry", at: start)
+        guard format == Self.format || skippedCommand != nil || standbyAction != nil else {
+            throw DecodingFailure(
+                "a decision about an earlier entry, or a standby's step", at: start)
         }
+    }
+
+    /// The bytes after the header.
+    var payload: ByteReader { ByteReader(bytes, in: Self.headerLength..<bytes.count) }
+
+    /// What the entry's ``StandbyStep`` does; nil if it has none.
+    @inline(__always)
+    package var standbyAction: StandbyStep.Action? {
+        guard kind == .tick, bytes[8] == Self.standbyFormat, bytes.count > Self.headerLength else {
+            return nil
+        }
+        return StandbyStep.Action(rawValue: bytes[Self.headerLength])
     }
 
     /// The command that this entry decides to skip; nil if it is no decision.

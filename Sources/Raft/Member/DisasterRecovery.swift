@@ -126,15 +126,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         var skips: RecoverySkips = try RecoverySkips(
             log, after: base.last, in: source.fileSystem, CommandInspector(Machine.self))
         let last = try log.replay(after: base.last) { entry throws(RaftError) in
-            // Nobody waits for the outputs.
-            var applied = try applier.apply(
-                entry, awaiting: StreamID(rawValue: 0), skips.precautions(for: entry))
-            while applied == nil {
-                try applier.settleValues()
-                applied = try applier.proceed()
-            }
-            try applier.settleValues()
-            while applier.clearLeftovers() {}
+            try applier.applyAtOnce(entry, skips.precautions(for: entry))
             if entry.kind == .configuration, let configuration = try? entry.configuration() {
                 members = .init(index: entry.index, configuration: configuration)
             }
@@ -183,22 +175,7 @@ public struct DisasterRecovery<Machine: StateMachine & ~Copyable>: ~Copyable {
         isFinished = true
         let (source, identity) = (source, identity)
         defer { source.unlock() }
-        var need = Replica.SnapshotNeed.begin
-        try Backup.write(origin, of: identity, in: source.fileSystem) {
-            () throws(RaftError) -> [UInt8]? in
-            guard need != .nothing else { return nil }
-            try applier.settleValues()
-            guard let part = applier.capture(need, until: { $0 >= 1 << 20 }),
-                part.progress != .overrun
-            else {
-                throw applier.stateFailure
-                    ?? RaftError(.inputOutput, "the state machine could not write a snapshot")
-            }
-            need = part.progress == .done ? .nothing : .part
-            do throws(EncodingFailure) { return try part.bytes() } catch {
-                throw RaftError(.inputOutput, "\(NodeEvent.stateNotEncoded): \(error)")
-            }
-        }
+        try applier.writeBackup(at: origin, of: identity, in: source.fileSystem)
         let archive = RecoveryArchive(in: source.fileSystem)
         return try reporting { () throws(FileError) in try archive.move(of: identity.cluster) }
     }

@@ -64,12 +64,14 @@ extension Member {
             adopted(snapshot, error)
         case .snapshotAppended: replica?.snapshotPartWritten()
         case .snapshotFinished(let snapshot, let state):
+            if replica?.isCopy(snapshot) == true { return beginAnew() }
             if let state { actions.append(.rest(on: state)) }
             replica?.snapshotFinished(snapshot, at: now)
             noteForReplacement(finished: snapshot, at: now.monotonic)
             actions.append(.tell(.snapshotTaken(through: snapshot.last.index, snapshot.byteCount)))
         case .snapshotFailed(let error):
             replica?.giveUpSnapshot()
+            replica?.retryCopy(at: now)
             if error.reason == .noSpace { _ = replica?.makeRoom(at: now) }
             actions.append(.tell(.diskTrouble("cannot take a snapshot: \(error)")))
         case .stateNotEncoded(let failure):

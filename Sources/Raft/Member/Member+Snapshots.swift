@@ -62,7 +62,7 @@ extension Member {
     }
 
     /// Leaves everything behind and begins as a start would.
-    private mutating func beginAnew() {
+    mutating func beginAnew() {
         guard case .serving = phase, let founding else { return }
         damage.completedIndex = max(
             damage.completedIndex ?? .zero, replica?.glance().applied ?? .zero)

@@ -106,7 +106,7 @@ extension Applier where Machine: ~Copyable {
 
     private mutating func beginCapture() {
         var capturing = Capturing()
-        sessions.write(to: &capturing.written)
+        savedSessions.write(to: &capturing.written)
         capturing.preamble = capturing.written.bytes.count
         let isIncremental: Bool = machine.beginCapture()
         values?.beginSnapshot(isIncremental: isIncremental)
@@ -140,7 +140,7 @@ package final class Restored<Machine: StateMachine & ~Copyable>: RestoredState, 
     package let skipped: [CommandPosition]
 
     init(_ applier: consuming Applier<Machine>) {
-        deadline = applier.machine.nextDeadline
+        deadline = applier.standby.isStandby ? nil : applier.machine.nextDeadline
         skipped = applier.sessions.skipped
         self.applier = consume applier
     }
@@ -179,7 +179,7 @@ extension Applier where Machine: ~Copyable {
         _ environment: Machine.Environment, sessions limits: SessionLimits
     ) throws(DecodingFailure) -> Applier {
         var writer = ByteWriter()
-        sessions.write(to: &writer)
+        savedSessions.write(to: &writer)
         Machine.write(machine.capture(), to: &writer)
         if let failure = writer.failure {
             throw DecodingFailure(

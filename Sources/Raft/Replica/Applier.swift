@@ -7,25 +7,27 @@
 package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// What clients have had carried out.
     package var sessions: SessionTable { holder.table }
-    private let holder: SessionHolder
+    let holder: SessionHolder
     /// What is in force.
-    package private(set) var versions = Versions()
+    package internal(set) var versions = Versions()
     /// What this program can run.
     package let abilities: Abilities
     /// The last entry applied.
-    package private(set) var index: LogIndex = .zero
+    package internal(set) var index: LogIndex = .zero
     /// The cluster time of the last entry applied.
-    package private(set) var now: ClusterTime = .zero
+    package internal(set) var now: ClusterTime = .zero
     /// Made once: generic code has to look types up to make an array.
     private let noOutputs: [AppliedCommand<Machine.Output>] = []
     /// After how many steps applying an entry pauses, see ``ApplyContext/steps``.
     let steps: Int
     /// An entry of which a part is applied.
-    private var begun: Begun?
+    var begun: Begun?
+    /// A standby's step of which a part is applied.
+    var standbyWork: StandbyApplier<Machine>?
     /// Whether a part of the entry after ``index`` is applied: the machine shows what no index stands for.
     ///
     /// It is stored, because generic code would copy ``begun`` to look at it.
-    package private(set) var isHalfway: Bool = false
+    package internal(set) var isHalfway: Bool = false
     /// A snapshot of the state on its way out.
     var capturing: Capturing?
     /// What the machine can do if it stays on disk.
@@ -50,7 +52,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// The state machine. It comes last, so that generic code knows where the other properties are.
     package var machine: Machine
 
-    private struct Begun {
+    struct Begun {
         let entry: LogEntry
         var batch: ApplyBatch<Machine>
     }
@@ -135,6 +137,8 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         versions = origin.versions
         index = origin.last.index
         now = origin.time
+        guard holder.table.standby.isStandby else { return }
+        Machine._standby?.restore(&machine, exchange(&holder.table.standby.localState, with: []))
     }
 
     /// A hash of all that is replicated: the machine's state, the version, and the sessions; nil if the machine has
@@ -177,6 +181,17 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     ) throws(RaftError) -> Applied? {
         precondition(entry.index == index.next, "entry \(entry.index) after \(index)")
         precondition(!isHalfway, "entry \(entry.index) is begun already")
+        guard !holder.table.standby.isStandby, entry.standbyAction == nil else {
+            return try StandbyApplier(entry, holder).begin(&self, awaiting: stream)
+        }
+        return try execute(entry, awaiting: stream, precautions)
+    }
+
+    /// Applies an entry to the sessions and the state machine, or begins to.
+    @inline(__always)
+    mutating func execute(
+        _ entry: LogEntry, awaiting stream: StreamID?, _ precautions: Precautions?
+    ) throws(RaftError) -> Applied? {
         let risen = try risenVersions(entry)
         holder.table.begin(entry.kind, at: entry.time)
         if let precautions {
@@ -221,6 +236,11 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
     /// - Returns: nil if there is still more to do.
     /// - Throws: As ``apply(_:awaiting:)`` does.
     package mutating func proceed() throws(RaftError) -> Applied? {
+        if let standbyWork { return try standbyWork.proceed(&self) }
+        return try proceedWithEntry()
+    }
+
+    mutating func proceedWithEntry() throws(RaftError) -> Applied? {
         guard var begun = begun.take() else {
             preconditionFailure("no entry after \(index) is begun")
         }
@@ -304,7 +324,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         }
     }
 
-    private mutating func finish(
+    mutating func finish(
         _ entry: LogEntry, _ outputs: [AppliedCommand<Machine.Output>],
         through lastSequence: UInt64?, hasSessions: Bool,
         recorded: RecordedEntry? = nil
@@ -319,13 +339,13 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
         if let state = awaited.take() { rest(on: state) }
         return Applied(
             outputs: outputs, lastSequence: lastSequence, hasSessions: hasSessions,
-            deadline: machine.nextDeadline,
+            deadline: holder.table.standby.isStandby ? nil : machine.nextDeadline,
             version: versions.machine, wantsSnapshot: disk?.wantsSnapshot(machine) ?? false,
             recorded: recorded)
     }
 
     /// What is in force after an entry.
-    private func risenVersions(_ entry: LogEntry) throws(RaftError) -> Versions {
+    func risenVersions(_ entry: LogEntry) throws(RaftError) -> Versions {
         guard entry.kind == .versions else { return versions }
         let risen: Versions
         do throws(DecodingFailure) {
@@ -346,7 +366,7 @@ package struct Applier<Machine: StateMachine & ~Copyable>: ~Copyable {
                 + "the other members run")
     }
 
-    private static func undecodable(_ entry: LogEntry, _ why: String) -> RaftError {
+    static func undecodable(_ entry: LogEntry, _ why: String) -> RaftError {
         RaftError(
             .undecodableEntry,
             "committed entry \(entry.index) of term \(entry.term) cannot be applied: \(why); "

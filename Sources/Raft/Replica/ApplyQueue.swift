@@ -18,6 +18,8 @@ struct ApplyQueue: Sendable {
     private(set) var machineDeadline: ClusterTime?
     /// True while reads and new snapshots wait for the state machine, see ``Replica/holdReads()``.
     var holdsReads: Bool = false
+    /// True once an entry that installs a standby's copy has been handed out. The later entries are for the new state.
+    var awaitsCopy: Bool = false
     /// The last entry that was handed out.
     private(set) var dispatched: LogIndex
     /// The entries after `dispatched` that were read from disk.
@@ -51,7 +53,7 @@ struct ApplyQueue: Sendable {
     /// Whether an entry up to `limit` can be handed out, or needs a read that has not started.
     @inline(__always)
     func hasEntries(through limit: LogIndex) -> Bool {
-        dispatched < limit && (!readBack.isEmpty || !isReadingBack)
+        dispatched < limit && !awaitsCopy && (!readBack.isEmpty || !isReadingBack)
     }
 
     /// Hands out about `maximumBytes` of committed entries, all of them before `gate`.
@@ -61,7 +63,7 @@ struct ApplyQueue: Sendable {
     ) -> (entries: [LogEntry], obstacle: Obstacle?) {
         var taken: [LogEntry] = []
         var byteCount: Int = 0
-        while byteCount < maximumBytes, dispatched < min(commit, gate) {
+        while byteCount < maximumBytes, dispatched < min(commit, gate), !awaitsCopy {
             guard let entry = readBack.first ?? window.entry(at: dispatched.next) else {
                 if isReadingBack { break }
                 isReadingBack = true
@@ -72,6 +74,7 @@ struct ApplyQueue: Sendable {
             dispatched = entry.index
             byteCount += entry.bytes.count
             taken.append(entry)
+            if entry.standbyAction == .install { awaitsCopy = true }
         }
         return (taken, nil)
     }

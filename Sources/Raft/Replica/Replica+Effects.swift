@@ -126,6 +126,7 @@ extension Replica {
         if entry.kind == .configuration { membership.peers.invalidate() }
         if entry.kind == .tick {
             containment.gate.decisions.note(entry)
+            shipper.decisions.note(entry)
             gating = containment.summary
         }
         announcer.entryAppended()
@@ -142,6 +143,7 @@ extension Replica {
                 output.logJobs.append(job)
             }
             containment.gate.decisions.truncate(from: index)
+            shipper.decisions.truncate(from: index)
             membership.peers.invalidate()
             if let next = containment.scan?.next { containment.scan?.next = min(next, index) }
         }

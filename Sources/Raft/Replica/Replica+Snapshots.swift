@@ -18,10 +18,16 @@ extension Replica {
     package mutating func glanceAtSnapshot() -> SnapshotNeed {
         if let step = snapshots.local.nextStep { return step }
         guard !applyQueue.holdsReads else { return .nothing }
+        guard !standby.isCopying else { return .nothing }
         if snapshots.local.isRequested { return .begin }
         guard applyQueue.applied > snapshotIndex else { return .nothing }
-        let isDue = snapshots.local.isDue(isSending: snapshots.sender.isSending, rank: rank)
-        return isDue ? .begin : .nothing
+        return snapshots.local.isDue(isSending: isLogInUse, rank: rank) ? .begin : .nothing
+    }
+
+    /// True while a follower or the receiver of a shipment needs entries that the next snapshot would delete.
+    private var isLogInUse: Bool {
+        snapshots.sender.isSending
+            || shipper.needsLog(before: snapshotIndex, base: core.log.base.index)
     }
 
     /// This member's position in the configuration.
@@ -50,18 +56,23 @@ extension Replica {
         snapshots.local.requestIfConvenient(isSending: snapshots.sender.isSending, rank: rank)
     }
 
-    /// Begins a snapshot of the state machine as it is.
-    private mutating func beginSnapshot(with part: CapturedPart) {
+    /// The snapshot metadata at the applied index.
+    var appliedOrigin: Origin {
         guard case .term(let term) = core.log.term(at: applyQueue.applied) else {
             preconditionFailure("entry \(applyQueue.applied) was applied and is not in the log")
         }
         let last = LogEnd(term: term, index: applyQueue.applied)
-        snapshots.local.begin(
-            through: last, laterLogBytes: core.sizes.byteCount(after: applyQueue.applied))
         let step = core.configurations.step(at: applyQueue.applied)
-        let origin = Origin(
+        return Origin(
             last: last, time: applyQueue.appliedTime, configuration: step.configuration,
             configuredAt: step.index, versions: versions.active)
+    }
+
+    /// Begins a snapshot of the state machine as it is.
+    private mutating func beginSnapshot(with part: CapturedPart) {
+        let origin: Origin = appliedOrigin
+        snapshots.local.begin(
+            through: origin.last, laterLogBytes: core.sizes.byteCount(after: applyQueue.applied))
         let begin: LogReader.SnapshotStep =
             part.marks == nil ? .begin(origin, preamble: part.preamble) : .beginManifest(origin)
         output.readerJobs.append(.snapshot(.write(begin)))
@@ -112,6 +123,7 @@ extension Replica {
             case .term(let term) = core.log.term(at: cut.last)
         else { return }
         step(.compacted(LogEnd(term: term, index: cut.last)), at: now)
+        shipper.decisions.remove(through: cut.last)
         output.readerJobs.append(log.removeSegments(before: cut.segment))
     }
 }

@@ -44,6 +44,8 @@ package struct Replica: Sendable {
     var snapshots: SnapshotState
     var disks: MemberDisks = MemberDisks()
     var marks: StateMarks
+    var shipper: LogShipper
+    var standby: StandbyDuties = StandbyDuties()
     /// What other members have sent about values, until the member takes the news.
     var valueMessages: [(peer: MemberID, message: ValueMessage)] = []
 
@@ -94,6 +96,7 @@ package struct Replica: Sendable {
         reads = PendingReads(boot: recovered.boot)
         timekeeper = Timekeeper(lastStamp: recovered.time)
         log = ReplicaLog(recovered)
+        shipper = LogShipper(decisions: recovered.decisions)
         core = RaftCore(
             id: identity.member, configurations: recovered.configurations, options: options.core,
             hardState: recovered.hardState,
@@ -148,6 +151,7 @@ package struct Replica: Sendable {
             timekeeper.checkClocks(core, options, at: now, events: &output.clockEvents)
         }
         appendTickIfDue(at: now)
+        if applyQueue.awaitsCopy { installCopyIfDue(at: now) }
         raiseVersionIfAllCan(at: now)
         if outbox.hasWithdrawals(at: now.monotonic) { giveUpCommands(at: now) }
         flushCommands(at: now)
@@ -177,6 +181,7 @@ package struct Replica: Sendable {
         if let other = snapshots.sender.deadline { deadline = min(deadline, other) }
         if let other = membership.calls.deadline { deadline = min(deadline, other) }
         if gating.isHalted, let other = containment.deadline { deadline = min(deadline, other) }
+        if let other = standby.installAt { deadline = min(deadline, other) }
         for call in transfers { deadline = min(deadline, call.deadline) }
         return deadline
     }

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A request of a backup for a part of a snapshot file.
+/// A request of a backup or a shipment for a part of a file.
 struct SnapshotRead: Sendable {
-    let index: LogIndex
-    let offset: Int
-    let count: Int
+    let job: LogReader.SnapshotJob
     let completion: @Sendable ([UInt8]?) -> Void
 }
 
@@ -93,8 +91,7 @@ final class DiskWorkers {
 
     private func startSnapshotRead(isServing: Bool) {
         while let read = snapshotReads.first {
-            let job: LogReader.SnapshotJob = .lend(read.index, from: read.offset, count: read.count)
-            if isServing, reader?.submit(.snapshot(job)) == true { return }
+            if isServing, reader?.submit(.snapshot(read.job)) == true { return }
             snapshotReads.removeFirst(1)
             read.completion(nil)
         }

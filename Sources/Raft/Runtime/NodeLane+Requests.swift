@@ -68,6 +68,11 @@ extension NodeLane where Machine: ~Copyable {
             containment.awaitSkip(completion)
         case .snapshot: member.replica?.wantSnapshot()
         case .scrub: member.requestScrub()
+        case .ship(let request, let completion): ship(request, completion, at: now)
+        case .step(let step, let count):
+            if member.takesPart {
+                member.replica?.append(step, after: count, to: applier.standby, at: now)
+            }
         case .readSnapshot(let read): disk.submit(read, isServing: member.takesPart)
         case .transfer(let successor, let completion):
             transfer(to: successor, completion, at: now)
@@ -88,7 +93,7 @@ extension NodeLane where Machine: ~Copyable {
             early.withdraw(call)
             return take(request, at: now)
         case .read(.stale, _, _), .status, .watch, .unwatch, .recordCommands, .snapshot, .scrub,
-            .readSnapshot, .transfer, .skipCommand,
+            .readSnapshot, .ship, .step, .transfer, .skipCommand,
             .changeMembers:
             return take(request, at: now)
         }

@@ -262,6 +262,9 @@ extension NodeLane where Machine: ~Copyable {
         member.applied(
             entry, own: result.lastSequence, deadline: result.deadline,
             digest: { self.applier.digest(mayTakeLong: $0) }, at: now)
+        if let action = entry.standbyAction {
+            member.replica?.applied(action, applier.standby, applier.completedCopy, at: now)
+        }
         if let recorded = result.recorded { history.append(recorded) }
         if !containment.hidesEntry, let notify = observers.notify { look(notify) }
         if let last = result.lastSequence {

@@ -36,6 +36,8 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case snapshot
         case scrub
         case readSnapshot(SnapshotRead)
+        case ship(ShippingRequest, @Sendable (ShippingWork.Answer) -> Void)
+        case step(StandbyStep, after: UInt64)
         case transfer(MemberID?, TransferCompletion)
         case changeMembers([MembershipChange], after: LogIndex?, MembershipCompletion)
         case skipCommand(CommandPosition, ContainmentDriver.Completion)
@@ -143,7 +145,9 @@ final class NodeLane<Machine: StateMachine & ~Copyable>: TurnTaker, @unchecked S
         case .operate(_, _, let completion): completion(.failure(.rejected(rejection)))
         case .read(_, _, let reader): reader.failure(error)
         // All that had begun has been told.
-        case .withdrawProposal, .withdrawRead, .snapshot, .scrub, .unwatch, .recordCommands: break
+        case .withdrawProposal, .withdrawRead, .snapshot, .scrub, .unwatch, .recordCommands, .step:
+            break
+        case .ship(_, let completion): completion(.failure(.unavailable))
         case .watch(let watcher): watcher.onStop()
         case .status(let body): body(lastStatus.withLock { $0 })
         case .readSnapshot(let read): read.completion(nil)

@@ -348,7 +348,8 @@ public final class RaftNode<Machine: StateMachine & ~Copyable>: Sendable {
     ) {
         lane.request(
             .readSnapshot(
-                SnapshotRead(index: index, offset: offset, count: count, completion: completion)))
+                SnapshotRead(job: .lend(index, from: offset, count: count), completion: completion))
+        )
     }
 
     /// Transfers leadership to another member (§3.10).

@@ -238,6 +238,9 @@ public protocol StateMachine: ~Copyable, SendableMetatype {
     /// Support for ``TieredStateMachine``, or `nil` for other types. Do not implement this property.
     static var _tiering: _TieringSupport<Self>? { get }
 
+    /// Support for ``StandbyStateMachine``, or `nil` for other types. Do not implement this property.
+    static var _standby: _StandbySupport<Self>? { get }
+
     /// Rewrites a command when a log of segment format 1 is migrated. Do not implement this method.
     /// - Throws: If the command can no longer be represented. The data directory is then left
     ///   unchanged.

@@ -34,6 +34,7 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
     /// The snapshot metadata.
     package let origin: Origin
     package let snapshot: Snapshot
+    let group: GroupID
     /// Where in the file the state begins.
     private let start: Int
 
@@ -75,6 +76,7 @@ public struct Backup: Hashable, Sendable, CustomStringConvertible {
         try head.check(name)
         start = reader.position
         cluster = head.cluster
+        group = head.group
         origin = head.origin
         snapshot = Snapshot(
             last: origin.last, byteCount: read.length, checksum: read.checksum)

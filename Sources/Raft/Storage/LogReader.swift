@@ -41,6 +41,7 @@ package struct LogReader: Sendable {
         case keepOnly(Snapshot)
         case find(FallbackSearch)
         indirect case difference(DifferenceJob)
+        indirect case shipping(ShippingJob)
     }
 
     /// What makes a snapshot, one after the other.
@@ -179,6 +180,7 @@ package struct LogReader: Sendable {
             if bytes == nil, snapshots.awaitsRepair { return nil }
             return .snapshotRead(snapshot, from: offset, bytes ?? [], for: member)
         case .difference(let job): return job.run(on: &snapshots)
+        case .shipping(let job): return job.run(on: &snapshots)
         case .close(let index):
             snapshots.close(index)
             return nil

@@ -28,7 +28,7 @@ package struct RecoveredLog: Sendable {
     package var state: (snapshot: Snapshot, restored: any RestoredState)?
     /// What was damaged and does not keep the member from starting, and what became of it.
     package var damage: [String] = []
-    /// The decisions to skip a command that follow the origin.
+    /// The decisions to skip a command, including those before the origin.
     var decisions: SkipDecisions = SkipDecisions()
 
     /// Whether nothing is left of the state that the log follows.
@@ -133,9 +133,9 @@ struct LogReplay {
         }
         terms.append(entry.term)
         window.append(entry)
+        decisions.note(entry)
         guard entry.index > origin else { return }
         byteCount += entry.bytes.count
-        decisions.note(entry)
         if entry.kind == .configuration {
             configurations.append(try entry.configuration(), at: entry.index)
         }

@@ -42,7 +42,7 @@ struct Maintenance {
         case .receive(_, let offset): oneIn = offset == 0 ? 4 : 64
         case .write(.finish): oneIn = 64
         case .difference: oneIn = 32
-        case .write, .read, .close, .lend, .verify, .find: return nil
+        case .write, .read, .close, .lend, .verify, .find, .shipping: return nil
         }
         guard remainingFaults > 0, random.below(oneIn) == 0 else { return nil }
         let allowed = Self.interruptions(of: member, &random).filter { kinds.contains($0.kind) }

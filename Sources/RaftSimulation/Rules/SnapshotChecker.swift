@@ -54,7 +54,7 @@ struct SnapshotChecker {
                 found: "\(id) installs the snapshot at \(snapshot.last.index)",
                 expected: "at least \(neededIndex)")
         case .write(.abandon): abandoned()
-        case .write, .read, .close, .lend, .verify, .keepOnly, .find, .difference: break
+        case .write, .read, .close, .lend, .verify, .keepOnly, .find, .difference, .shipping: break
         }
     }
 

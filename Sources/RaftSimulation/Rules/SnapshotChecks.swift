@@ -44,7 +44,7 @@ final class SnapshotChecks: GroupPart {
         guard case .snapshot(let snapshotJob) = job else { return member.reader?.run(job) }
         switch snapshotJob {
         case .write(.finish), .adopt, .keepOnly, .verify: break
-        case .write, .read, .close, .lend, .receive, .find, .difference:
+        case .write, .read, .close, .lend, .receive, .find, .difference, .shipping:
             return member.reader?.run(job)
         }
         let files = SnapshotFiles(disk: member.disk)

@@ -88,7 +88,9 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
             node: node, seed: SystemRandom.uint64(), wakeGateway: { [loop] in loop.wake() },
             wakeFrontEnd: threads.wake)
         settings.zone = options.sharding.zone
-        settings.initialGroupCount = options.sharding.groupCount
+        // A standby gets the groups of its primary.
+        settings.initialGroupCount =
+            options.standby.primary.isEmpty ? options.sharding.groupCount : 1
         settings.replicaCount = options.sharding.replicaCount
         settings.mayCreateGroups = mayCreateGroups
         settings.replaceAfter = options.sharding.replaceAfter

@@ -133,6 +133,16 @@ enum Help {
           --snapshot-log BYTES        Take a snapshot when the log exceeds both this
                                       size and the last snapshot (default: 32mb).
 
+        Another region:
+          --standby-of LIST           Make a new cluster a standby of the primary with
+                                      these client addresses: HOST:PORT,...
+          --standby-user NAME         The user for the other cluster. It needs only
+                                      +kv.ship (default: default).
+          --standby-password-file FILE
+                                      That user's password.
+          --standby-ca-cert-file FILE The other cluster's CA (default: this member's
+                                      own TLS files).
+
         Other options:
           --scrub-interval DURATION   Verify and repair all files this often; off does
                                       so only for kvcli check disk (default: 7d).

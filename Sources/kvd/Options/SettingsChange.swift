@@ -48,6 +48,7 @@ struct SettingsChange {
         wait("client-memory", \.clientMemory)
         wait("io-threads", \.ioThreads)
         wait("snapshot-log", \.snapshotLogBytes)
+        wait("standby-of", \.standby)
         wait("scrub-interval", \.scrub.interval)
         wait("scrub-rate", \.scrub.bytesPerSecond)
         wait("evict-at-key-limit", \.residentMemory?.evictsKeys)

@@ -39,7 +39,7 @@ final class Server: @unchecked Sendable {
     private var settingsCalls = 0
 
     /// Descriptors that clients can't have: files, members, the loop's own.
-    private static let reservedDescriptors = 128
+    static let reservedDescriptors = 128
 
     /// Runs a member until its process ends.
     static func run(_ options: ServerOptions) -> Never {
@@ -215,45 +215,7 @@ final class Server: @unchecked Sendable {
     }
 
     private func makeGatewayOptions() -> GatewayOptions {
-        var gateway = GatewayOptions()
-        let descriptors = Descriptors.raiseLimit()
-        // Clients, browsers and members may be agreeing on TLS.
-        let guests = encryption == nil ? 0 : 4 * TLSReception.capacity
-        gateway.maximumClients = max(
-            1, min(options.maximumClients, descriptors - Self.reservedDescriptors - guests))
-        if gateway.maximumClients < options.maximumClients {
-            log.write(
-                .warning,
-                "lowered max-clients to fit the open file limit; raise the limit with ulimit -n",
-                [
-                    "max_clients": gateway.maximumClients, "requested": options.maximumClients,
-                    "open_file_limit": descriptors,
-                ])
-        }
-        gateway.clientMemory = options.clientMemory
-        gateway.dataset.maximumBytes = options.maximumMemory
-        gateway.dataset.evictionPolicy = options.evictionPolicy
-        options.residentMemory?.fit(&gateway)
-        gateway.process.residentMemory = memoryWatch?.memory
-        gateway.process.residentMemory?.spooler = options.residentMemory?.spooler(
-            in: options.dataDirectory)
-        gateway.password = options.password.map { PasswordHash(of: $0.literal) }
-        gateway.passwordAlias = options.password?.spellings.dropFirst().first.map {
-            PasswordHash(of: $0)
-        }
-        gateway.process.version = KVD.version
-        gateway.process.id = Process.processID
-        gateway.process.port = ports.client.address.port
-        gateway.process.sentinelPort = ports.sentinel?.listener.address.port ?? 0
-        gateway.process.ioThreads = threads.count
-        gateway.process.downAfter = max(
-            gateway.process.downAfter,
-            Interval(nanoseconds: 3 * options.electionTimeout.nanoseconds))
-        gateway.process.runID = SystemRandom.hexadecimal(byteCount: 20)
-        gateway.process.services = .system
-        gateway.process.residentBytes = { ProcessMemory.residentBytes }
-        gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
-        return gateway
+        options.gatewayOptions(ports, ioThreads: threads.count, memory: memoryWatch?.memory)
     }
 
     /// Writes a line about the member, after one that says what has started.

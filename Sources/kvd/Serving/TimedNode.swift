@@ -66,6 +66,19 @@ final class TimedNode: GroupNode, @unchecked Sendable {
 
     func scrub() { node.scrub() }
 
+    var standby: StandbyState { node.standby }
+
+    func submit(_ step: StandbyStep, after stepCount: UInt64) {
+        node.submit(step, after: stepCount)
+    }
+
+    func ship(
+        _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void
+    ) {
+        nonisolated(unsafe) let completion = completion
+        node.ship(request) { completion($0) }
+    }
+
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void
     ) {

@@ -54,6 +54,11 @@ final class AdminRequests {
                 return ticket.refuse("ERR this server cannot be sharded")
             }
             groups.start(request, ticket)
+        case .region(let request):
+            guard let regions = member.regions else {
+                return ticket.refuse("ERR this server cannot ship its log")
+            }
+            regions.start(request, ticket)
         case .changeMembers(let changes):
             if let groups = member.groups, groups.map != nil {
                 return NodeChange(changes: changes, ticket: ticket).start(groups)

@@ -206,6 +206,14 @@ final class BlockedClients {
         }
     }
 
+    /// Ends the waits, because the writes that they wait for go to another cluster from now on.
+    func refuseWaiting() {
+        for blocked in timeouts {
+            end(blocked)
+            blocked.ticket.refuse(ErrorText.standbyWrite)
+        }
+    }
+
     private func redirect(_ blocked: BlockedCommand) {
         end(blocked)
         blocked.ticket.redirect(blocked.isRead ? blocked.bytes : [])

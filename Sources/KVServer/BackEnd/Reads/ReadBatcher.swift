@@ -242,6 +242,12 @@ final class ReadBatcher {
     }
 
     private func answer(_ batch: Batch, from store: borrowing KVStore) {
+        // The group has stopped since the reads arrived, and another region may have acknowledged writes.
+        if member.isStandby, batch.consistency != .stale,
+            batch.queries.contains(where: { if case .command = $0 { true } else { false } })
+        {
+            return fail(batch, .unavailable)
+        }
         let lookups = store.lookups.count
         unsafe batch.arguments.withUnsafeBytes { all in
             let queries: [Query] = batch.queries

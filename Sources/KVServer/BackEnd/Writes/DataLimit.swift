@@ -154,7 +154,7 @@ final class DataLimit {
     /// Keeps the limits in the log current, also while no client writes.
     func reconcile(_ status: NodeStatus) {
         member.node.withStore { learn(from: $0) }
-        guard member.view.isServing, !member.isHalted, !member.view.isRetiring,
+        guard member.view.isServing, !member.isHalted, !member.isStandby, !member.view.isRetiring,
             status.leader != nil,
             let id = recordingMember
         else { return }

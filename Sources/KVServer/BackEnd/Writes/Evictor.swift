@@ -25,7 +25,8 @@ final class Evictor {
     }
 
     var isEnabled: Bool {
-        dataLimit.policy != .noEviction && member.view.supports(StoreFeature.redis8Commands.version)
+        dataLimit.policy != .noEviction && !member.isStandby
+            && member.view.supports(StoreFeature.redis8Commands.version)
     }
 
     /// Proposes an eviction, unless one is in flight or the command fits with some space to spare.

@@ -36,6 +36,7 @@ final class WriteBatcher {
     /// Gets each command of a client with the index of its log entry, or nil if it has failed, before the reply is sent.
     var observeOutcome: ((Ticket, LogIndex?) -> Void)?
     var scripts = ScriptLimit()
+    var stamper: BatchStamper = BatchStamper()
     /// Whether a small batch may wait for more commands; see ``GroupCommit``.
     var delaysSmallBatches = true
     /// The number of commands longer than ``GatewayOptions/assuredBytes`` that have no outcome yet.
@@ -99,6 +100,7 @@ final class WriteBatcher {
     ) {
         // The log adds a header, and a session stamp or a token.
         let overhead = details == nil ? 24 : 96
+        if stamper.stampsAll || command.id.spec.number == TransactionStep.number { stamp() }
         if ticket.route.isRouted {
             unsafe encode(
                 bytes, header: header, as: details?.identity, for: ticket.route,
@@ -187,6 +189,16 @@ final class WriteBatcher {
     /// Adds a command of the member itself.
     /// - Parameter completion: Gets the reply; nil if the command failed or its outcome is unknown.
     func append(own command: KVCommand, completion: ((KVReply?) -> Void)? = nil) {
+        stamp()
+        append(unstamped: command, completion: completion)
+    }
+
+    @inline(never)
+    private func stamp() {
+        if let stamp = stamper.next() { append(unstamped: stamp, completion: nil) }
+    }
+
+    func append(unstamped command: KVCommand, completion: ((KVReply?) -> Void)?) {
         batch.append(command)
         round.completions[round.commands.count] = completion
         round.commands.append(Command(ticket: nil))
@@ -195,14 +207,14 @@ final class WriteBatcher {
     /// Proposes an operation on a session, ahead of the current batch.
     func submit(_ operation: SessionOperation, _ ticket: Ticket) {
         ticket.client.writes.count += 1
-        member.node.submit(operation) { result in
+        member.node.submit(operation) { [member] result in
             ticket.client.writes.count -= 1
             ticket.client.scheduleIfWaiting()
             switch result {
             case .success(let session):
                 let opens = if case .open = operation { true } else { false }
                 ticket.send(.output(opens ? .integer(Int64(bitPattern: session.rawValue)) : .ok))
-            case .failure(let error): ticket.send(.failed(error))
+            case .failure(let error): ticket.fail(error, on: member)
             }
         }
     }
@@ -224,6 +236,7 @@ final class WriteBatcher {
             member.node.withStore { $0.answerRoom.bytes = room }
         }
         submittedCount += 1
+        stamper.beginBatch()
         member.statistics.writeRounds += 1
         groupCommit.take(commands.commands.count)
         // The next batch will be about as large.
@@ -287,7 +300,7 @@ final class WriteBatcher {
             }
             ticket.send(
                 output: pubSub.countingReceivers(in: applied), byteCount: command.answerBytes)
-        case .failure(let error): ticket.send(.failed(error))
+        case .failure(let error): ticket.fail(error, on: member)
         }
     }
 }

@@ -194,6 +194,8 @@ enum Dispatcher {
         case .age: return connection.ask(.stateAge)
         case .role: return connection.ask(.role(connection.info.view))
         case .scrub: return MemberCommands.scrub(arguments, on: connection)
+        case .region: return RegionCommands.region(arguments, on: connection)
+        case .ship: return RegionCommands.ship(arguments, on: connection)
         case .snapshot: return MemberCommands.snapshot(arguments, on: connection)
         case .moveLeader: return MemberCommands.moveLeader(id, arguments, on: connection)
         case .member: return MemberCommands.member(arguments, on: connection)

@@ -106,7 +106,7 @@ enum MemberCommands {
     }
 
     /// True for `HOST:PORT` with a plausible host.
-    private static func isAddress(_ text: String) -> Bool {
+    static func isAddress(_ text: String) -> Bool {
         guard text.utf8.count <= 255, let colon = text.lastIndex(of: ":"), colon > text.startIndex
         else { return false }
         var host = text[..<colon]

@@ -50,6 +50,11 @@ final class GroupAdmin {
     }
 
     func start(_ request: GroupRequest, _ ticket: Ticket) {
+        guard !member.isStandby || request.isForStandby else {
+            return ticket.refuse(
+                "READONLY this cluster is a standby, and follows the primary's groups and slots; not executed"
+            )
+        }
         switch request {
         case .list: refresh { admin, _ in admin.report.list(ticket) }
         case .status:
@@ -174,7 +179,7 @@ final class GroupAdmin {
             case .add(let count): try planner.addGroups(count)
             case .remove(let group): try planner.remove(group)
             case .move(let slots, let group): try planner.move(slots, to: group)
-            case .rebalance: try planner.rebalance()
+            case .rebalance: try planner.rebalance(movesSlots: !member.isStandby)
             case .drain(let node, let isDraining): try planner.drain(node, isDraining)
             case .cancel: planner.cancel()
             }
@@ -302,4 +307,14 @@ final class GroupAdmin {
 
     /// For `CONFIG RESETSTAT`.
     func resetStatistics() { switchboard.resetLookups() }
+}
+
+extension GroupRequest {
+    /// True if it changes only where the replicas run.
+    fileprivate var isForStandby: Bool {
+        switch self {
+        case .list, .status, .publish, .change(.drain, _), .change(.rebalance, _): true
+        case .change, .pause, .snapshot, .repair, .upload: false
+        }
+    }
 }

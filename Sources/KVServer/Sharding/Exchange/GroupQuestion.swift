@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVShipping
 internal import KVStateMachine
 internal import Raft
 
@@ -27,6 +28,12 @@ enum GroupQuestion: Codable, Equatable, Sendable {
     case capacity
     /// The answer is the replica's ``TransactionStatistics``.
     case transactions
+    /// The answer is a ``GroupShipment``.
+    indirect case ship(GroupRead)
+    /// For a leader. The answer is a ``StandbyProgress``.
+    indirect case standby(StandbyOrder)
+    /// For the directory's leader. Without a change, the answer is a ``RegionStatus``.
+    indirect case region(RegionChange?)
 }
 
 /// What a replica knows about itself, also without a majority. The names are part of node protocol 2.

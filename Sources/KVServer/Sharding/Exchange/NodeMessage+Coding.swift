@@ -26,8 +26,17 @@ extension NodeMessage {
         }
     }
 
-    init(_ bytes: [UInt8]) throws(DecodingFailure) {
+    /// Precedes a reading of the sender's ``OrderClock``, and then the message.
+    static var clockTag: UInt8 { 9 }
+
+    init(_ bytes: [UInt8], clock: OrderClock? = nil) throws(DecodingFailure) {
         var reader: ByteReader = ByteReader(bytes)
+        if bytes.first == Self.clockTag {
+            _ = try reader.skip(1)
+            let time: Int64 = try reader.read()
+            guard time < 1 << 52 else { throw reader.invalid("time") }
+            clock?.raise(to: time)
+        }
         switch try reader.read(UInt8.self) {
         case 1: self = .requests(try reader.next(), try reader.next(), try .read(from: &reader))
         case 2: self = .close(try reader.next(), try reader.next())

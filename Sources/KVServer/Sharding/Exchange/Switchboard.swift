@@ -39,6 +39,7 @@ final class Switchboard: Sendable {
     /// True while some of them want those of all groups.
     let wantsAllKeyEvents: Atomic<Bool> = Atomic(false)
     let memory: NodeMemory = NodeMemory()
+    let clock: OrderClock = OrderClock()
     /// The latest ``LedSlots/lastReturn`` for which a flush has been refused.
     let reportedReturn: Atomic<UInt32> = Atomic(0)
     /// The earliest ``LedSlots/generation`` from which a cluster client has begun a scan.
@@ -121,6 +122,7 @@ final class Switchboard: Sendable {
     func send(_ message: NodeMessage, to node: MemberID) {
         guard node != self.node else { return deliver(message) }
         var writer: ByteWriter = ByteWriter()
+        if clock.time > 0 { writer.write(tag: NodeMessage.clockTag, clock.time) }
         message.write(to: &writer)
         agent.add(.transmit(writer.bytes, to: node))
     }

@@ -139,7 +139,8 @@ private struct Command {
         case .once, .idem, .session, .multi, .discard, .watch, .unwatch, .ping, .echo, .hello,
             .auth,
             .client, .select, .readonly, .readwrite, .reset, .quit, .command, .config, .info, .time,
-            .member, .operations, .group, .forward, .acl, .subscribe, .unsubscribe, .psubscribe,
+            .member, .operations, .group, .region, .ship, .forward, .acl, .subscribe, .unsubscribe,
+            .psubscribe,
             .punsubscribe,
             .ssubscribe, .sunsubscribe, .pubsub, .follow, .cluster, .role, .replconf, .psync,
             .browser:

@@ -50,6 +50,8 @@ final class GroupCalls {
         timeout: UInt64 = GroupCalls.timeout,
         completion: @escaping (KVReply?) -> Void
     ) {
+        // The caller may have seen an entry that is not completely applied.
+        switchboard.clock.observe(member.node.inspect { $0.orderTime })
         // The local node refuses a group that it lacks.
         let node: MemberID = node ?? self.node(of: group) ?? switchboard.node
         switchboard.send(.call(add(to: node, timeout, completion), group, command), to: node)
@@ -75,6 +77,14 @@ final class GroupCalls {
 
     func after(milliseconds: UInt64, _ body: @escaping () -> Void) {
         _ = add(to: nil, milliseconds) { _ in body() }
+    }
+
+    /// Returns a closure that any thread can call to complete the call.
+    func awaitReply(timeout: UInt64, _ completion: @escaping (KVReply?) -> Void)
+        -> @Sendable (KVReply) -> Void
+    {
+        let id: GroupCallID = add(to: nil, timeout, completion)
+        return { [switchboard] in switchboard.deliver(.result(id, $0)) }
     }
 
     /// The numbers start at random in each process.

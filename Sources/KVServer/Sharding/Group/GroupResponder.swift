@@ -15,6 +15,7 @@ final class GroupResponder {
     private let member: MemberState
     private unowned let calls: GroupCalls
     private let switchboard: Switchboard
+    private let shipments: ShipmentSource
     /// The nodes that want the keyspace events, and until when in milliseconds.
     private var listeners: [(node: MemberID, until: UInt64)] = []
 
@@ -26,6 +27,7 @@ final class GroupResponder {
         (self.group, self.backEnd, member) = (group, backEnd, backEnd.member)
         self.calls = calls
         self.switchboard = switchboard
+        shipments = ShipmentSource(backEnd, calls, switchboard)
     }
 
     func answer(_ question: GroupQuestion, _ id: GroupCallID) {
@@ -50,6 +52,15 @@ final class GroupResponder {
             // A replica that replays its log would report transactions that have ended.
             guard backEnd.hasCaughtUp, let service = backEnd.service else { return answer(nil) }
             answer(.bytes(.encoding(service.resolver.statistics)))
+        case .ship(let read):
+            if backEnd.hasCaughtUp { shipments.answer(read, answer) } else { answer(nil) }
+        case .region(let change): member.regions?.lead(change, answer)
+        case .standby(let order):
+            guard backEnd.hasCaughtUp, member.view.isLeader,
+                let follower = backEnd.service?.follower
+            else { return answer(nil) }
+            follower.take(order)
+            answer(follower.progress(of: order).map { .bytes(.encoding($0)) })
         case .keyEvents:
             listeners = listeners.filter { $0.node != id.node } + [(id.node, deadline)]
             answer(.ok)

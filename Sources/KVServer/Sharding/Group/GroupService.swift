@@ -16,6 +16,7 @@ final class GroupService {
     private let inbox: Inbox<GroupMessage>
     private let mover: SlotMover
     let resolver: TransactionResolver
+    let follower: LogFollower
     private var steward: GroupSteward
     private var gate: ReplyGate
     private var presence: MemberPresence = MemberPresence()
@@ -47,6 +48,7 @@ final class GroupService {
         calls = GroupCalls(from: group, backEnd.member, switchboard, seed: seed)
         mover = SlotMover(group, backEnd, calls)
         resolver = TransactionResolver(backEnd, calls)
+        follower = LogFollower(group, backEnd.member, calls)
         backEnd.locks.lastChain = seed
         steward = GroupSteward(group, backEnd, calls, switchboard)
         report = GroupReport(group: group)
@@ -58,7 +60,8 @@ final class GroupService {
 
     var nextDeadline: MonotonicTime? {
         let next: UInt64 = min(
-            nextCheck, calls.nextTimeout, min(mover.nextCheck, resolver.nextCheck), gate.nextCheck,
+            nextCheck, calls.nextTimeout, min(mover.nextCheck, resolver.nextCheck),
+            follower.nextCheck, gate.nextCheck,
             backEnd.admission.definitions?.nextCheck ?? .max)
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
@@ -79,11 +82,13 @@ final class GroupService {
     func resume() {
         let now: UInt64 = backEnd.member.now
         if now >= calls.nextTimeout { calls.expire() }
+        if follower.nextCheck != .max { follower.resume { backEnd.member.regions?.stepEnded() } }
         if now >= mover.nextCheck { mover.advance() }
         // A backup must not have a step without the earlier step in another group that has caused it.
         if now >= resolver.nextCheck {
             resolver.advance(
-                mayAct: backEnd.view.isLeader && backEnd.hasCaughtUp && isListed && !gate.isClosed)
+                mayAct: backEnd.view.isLeader && backEnd.hasCaughtUp && isListed && !gate.isClosed
+                    && !backEnd.member.isStandby)
         }
         backEnd.admission.definitions?.resume()
         guard now >= nextCheck else { return }
@@ -129,7 +134,9 @@ final class GroupService {
         case .requests(let id, let batch): receive(batch, on: id)
         case .close(let id): closeLinks { $0 == id }
         case .call(let id, let command): answer(id, command)
-        case .question(let id, let question): responder.answer(question, id)
+        case .question(let id, let question):
+            if id.node != switchboard.node { backEnd.agent?.expectAnswer() }
+            responder.answer(question, id)
         case .result(let id, let reply): calls.finish(id, with: reply)
         case .nodeLost(let node):
             closeLinks { $0.node == node }
@@ -233,6 +240,7 @@ final class GroupService {
             if release != backEnd.watchers.lastRelease { backEnd.tracking.flushAll() }
             backEnd.watchers.lastRelease = release
         }
+        backEnd.writes.stamper.observe(store, on: switchboard.clock)
         resolver.applied()
         // Subscribers listen in the directory. Only one member ever passes an entry's messages on: its term's leader.
         guard !messages.isEmpty, group != .directory, store.commandTerm == ledTerm else { return }
@@ -276,6 +284,7 @@ final class GroupService {
         report.readTimes = backEnd.member.node.readTimes
         switchboard.publish(report)
         if hasChanged { switchboard.agent.add(.replicaChanged) }
+        backEnd.member.regions?.observe()
         guard let table = calls.table else { return }
         if isLeader, backEnd.hasCaughtUp, isListed { mover.advance() }
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }

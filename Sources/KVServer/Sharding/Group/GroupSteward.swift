@@ -42,6 +42,16 @@ struct GroupSteward {
             return false
         }
         leadsSince = leadsSince ?? member.now
+        let roster: Roster = Roster(
+            record, status, table, downAfter: member.options.process.downAfter)
+        if table.isStandby || member.isStandby {
+            // The primary's log decides everything but the members and the leader.
+            guard record.term < status.term.rawValue else {
+                return reviewMembers(roster, record, status, table)
+            }
+            changes.propose(.leader(group: group, node: table.node, term: status.term.rawValue))
+            return true
+        }
         guard let slots = member.node.inspect({ $0.slots }) else {
             if let secret = switchboard.definitions.withLock({ $0?.secret }) {
                 propose(.initialize(group: group, secret: secret))
@@ -54,8 +64,6 @@ struct GroupSteward {
             return true
         }
         let isUpdating: Bool = updateDefinitions()
-        let roster: Roster = Roster(
-            record, status, table, downAfter: member.options.process.downAfter)
         // The first report opens the group for clients, whose writes must not have a single copy.
         let mayOpen: Bool =
             !isUpdating
@@ -71,8 +79,14 @@ struct GroupSteward {
             propose(.discard(id: incoming.id))
             return true
         }
+        return reviewMembers(roster, record, status, table) || isUpdating
+    }
+
+    private mutating func reviewMembers(
+        _ roster: Roster, _ record: ClusterMap.Group, _ status: NodeStatus, _ table: RoutingTable
+    ) -> Bool {
         switch replicas.review(roster) {
-        case .nothing: return reviewLeader(record, status, table) || isUpdating
+        case .nothing: return reviewLeader(record, status, table)
         case .time: return true
         case .successor(let candidates):
             transfer(to: candidates, status)

@@ -48,7 +48,7 @@ final class SlotMover {
         nextCheck = .max
         guard let move = calls.table?.map.move(involving: group), move.source == group,
             move.id > reportedMove, calls.table?.map.group(group)?.repair == nil,
-            member.view.isLeader || copy != nil
+            member.view.isLeader || copy != nil, !member.isStandby, calls.table?.isStandby == false
         else { return copy = nil }
         guard !isBusy else { return }
         isBusy = true

@@ -14,6 +14,10 @@ final class NodeAgent {
     private let backEnd: BackEnd
     private let options: NodeOptions
     private let admin: GroupAdmin
+    let regions: RegionService
+    private var clock: OrderClockDriver = OrderClockDriver()
+    /// Until when a node of an unsharded cluster may have an answer to transmit, in milliseconds.
+    private var answersUntil: UInt64 = 0
     private let changes: RecentChanges
     private let replicas: ReplicaManager
     private var coordinator: MapCoordinator
@@ -57,6 +61,8 @@ final class NodeAgent {
         admin = GroupAdmin(backEnd.member, service.calls, switchboard, health, options)
         keyEvents = KeyEventRelay(backEnd.pubSub, service.calls, switchboard)
         nextReview = options.initialGroupCount > 1 ? 0 : .max
+        regions = RegionService(backEnd, service, services, options)
+        backEnd.member.regions = regions
         backEnd.member.groups = admin
         backEnd.agent = self
         replicas.onChange = { [weak self] in self?.nextReview = 0 }
@@ -68,11 +74,15 @@ final class NodeAgent {
     @inline(__always)
     var isActive: Bool {
         nextReview != .max || service.calls.nextTimeout != .max || nextTransmission != .max
+            || answersUntil != 0
     }
+
+    /// Keeps the agent active while the directory answers another node's question.
+    func expectAnswer() { answersUntil = backEnd.member.now + GroupCalls.timeout }
 
     /// True while a new cluster has yet to create its initial groups and give them their slots.
     var awaitsInitialGroups: Bool {
-        guard options.initialGroupCount > 1, options.mayCreateGroups,
+        guard options.initialGroupCount > 1, options.mayCreateGroups, !backEnd.member.isStandby,
             backEnd.member.node.inspect({ $0.statistics.keys }) == 0
         else {
             return false
@@ -136,6 +146,10 @@ final class NodeAgent {
     /// Continues the work whose time has come. Call it before the replies are sent.
     func resume() {
         for message in switchboard.agent.take() { receive(message) }
+        if backEnd.member.now >= answersUntil { answersUntil = 0 }
+        if map != nil, backEnd.view.supports(StoreFeature.regions.version) {
+            clock.advance(switchboard.clock, backEnd.member)
+        }
         if backEnd.member.now >= nextReview { review() }
         if isOutdated { publishTable() }
         service.resume()
@@ -175,6 +189,7 @@ final class NodeAgent {
         let supportsHealing: Bool = backEnd.view.supports(StoreFeature.selfHealing.version)
         if backEnd.view.routing?.supportsHealing != supportsHealing { isOutdated = true }
         if backEnd.view.routing?.isCurrent != backEnd.hasCaughtUp { isOutdated = true }
+        if backEnd.view.routing?.isStandby != backEnd.member.isStandby { isOutdated = true }
         shareLimits(map)
         if let cluster = backEnd.member.status?.cluster, map.isFromOtherCluster(than: cluster) {
             if backEnd.hasCaughtUp, backEnd.view.isLeader {
@@ -223,7 +238,7 @@ final class NodeAgent {
         let table: RoutingTable = RoutingTable(
             node: options.node, map: map, places: places, reports: switchboard.reports,
             supportsHealing: backEnd.view.supports(StoreFeature.selfHealing.version),
-            isCurrent: backEnd.hasCaughtUp)
+            isCurrent: backEnd.hasCaughtUp, isStandby: backEnd.member.isStandby)
         let now: UInt64 = backEnd.member.now
         backEnd.member.changeView { view in
             view.ledSlots.update(from: view.routing, to: table, at: now)
@@ -305,7 +320,7 @@ final class NodeAgent {
         if output.wasReset { switchboard.announceLoss(of: node) }
         for bytes in output.messages {
             do throws(DecodingFailure) {
-                switchboard.deliver(try NodeMessage(bytes))
+                switchboard.deliver(try NodeMessage(bytes, clock: switchboard.clock))
             } catch {
                 services.log(
                     "received a damaged message", isWarning: true,

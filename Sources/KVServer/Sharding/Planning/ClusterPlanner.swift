@@ -75,9 +75,9 @@ package struct ClusterPlanner {
     }
 
     /// Spreads the replicas and leaders over the nodes, and the slots over the groups.
-    package mutating func rebalance() throws(KVError) {
+    package mutating func rebalance(movesSlots: Bool = true) throws(KVError) {
         try requireNodes()
-        balanceSlots()
+        if movesSlots { balanceSlots() }
         try fill()
         balanceReplicas(mayEvict: true)
     }

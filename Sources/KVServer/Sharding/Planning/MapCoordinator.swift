@@ -23,8 +23,8 @@ struct MapCoordinator {
     private static var maximumMoves: Int { 8 }
     /// How long the first plan waits for all nodes to report their zones.
     private static var zoneTimeout: UInt64 { 3000 }
-    /// Watchers read the last changes of a group within this time.
-    private static var removalDelay: UInt64 { 1000 }
+    /// Watchers, and the receivers of the log if there are any, read the last changes of a group within this time.
+    private var removalDelay: UInt64 { member.node.inspect { $0.isShipped } ? 10_000 : 1000 }
 
     init(
         _ member: MemberState, _ calls: GroupCalls, _ changes: RecentChanges, _ health: NodeHealth,
@@ -61,6 +61,7 @@ struct MapCoordinator {
             changes.propose(.plan(planner.plan))
             return
         }
+        guard !member.isStandby else { return heal(map, status) }
         planner.acceptFinishedMoves()
         if planner.hasChanges { changes.propose(.plan(planner.plan)) }
         heal(map, status)
@@ -104,7 +105,7 @@ struct MapCoordinator {
         for group in map.groups where group.placement.isRetiring && map.canRemove(group.id) {
             let since: UInt64 = emptySince[group.id] ?? member.now
             empty[group.id] = since
-            if member.now >= since + Self.removalDelay { changes.propose(.groupRemoved(group.id)) }
+            if member.now >= since + removalDelay { changes.propose(.groupRemoved(group.id)) }
         }
         emptySince = empty
     }

@@ -98,10 +98,10 @@ extension LocalSnapshots {
     /// - Parameters:
     ///   - isSending: Whether a follower is being sent a snapshot.
     ///   - rank: This member's position in the configuration. Thresholds grow with it, so that members take turns.
-    func isDue(isSending: Bool, rank: Int) -> Bool {
+    func isDue(isSending: @autoclosure () -> Bool, rank: Int) -> Bool {
         let isLong = logBytes >= minimumLogBytes && logBytes >= logThreshold(rank)
         guard isLong || applyTime >= replayThreshold(rank) else { return false }
-        return mayReplaceNewest(isSending: isSending, rank: rank)
+        return mayReplaceNewest(isSending: isSending(), rank: rank)
     }
 
     /// Requests a snapshot that is useful but not necessary, unless one is in progress or has just failed.

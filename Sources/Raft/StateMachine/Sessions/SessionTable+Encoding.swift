@@ -2,35 +2,14 @@
 
 // The table as bytes; equal tables give equal bytes.
 extension SessionTable {
-    private static var format: UInt8 { 2 }
-    /// The format of a table with ``skipped`` commands. Their number in 4 bytes and their positions follow this byte.
-    private static var formatWithSkips: UInt8 { 3 }
-
-    /// Reads the format, and returns the skipped commands.
-    private static func readFormat(
-        from reader: inout ByteReader
-    ) throws(DecodingFailure) -> [CommandPosition] {
-        let found: UInt8 = try reader.read()
-        if found == format { return [] }
-        guard found == formatWithSkips else {
-            throw DecodingFailure(
-                "sessions in format 2 or 3, not \(found)", at: reader.position - 1)
-        }
-        var skipped: [CommandPosition] = []
-        for _ in 0..<(try reader.read(UInt32.self)) { skipped.append(try reader.readPosition()) }
-        return skipped
-    }
 
     /// Writes everything a member that has not seen the log needs to go on as the others do.
     package func write(to writer: inout ByteWriter) {
-        writer.write(skipped.isEmpty ? Self.format : Self.formatWithSkips)
-        if !skipped.isEmpty { writer.write(UInt32(skipped.count)) }
-        for command in skipped { writer.write(position: command) }
-        writer.write(nextSession)
-        writer.write(graceEnd.milliseconds)
-        writer.write(lastSweep.milliseconds)
-        writer.write(time.milliseconds)
-        streams.write(to: &writer)
+        let header: SessionHeader = SessionHeader(
+            skipped: skipped, nextSession: nextSession, graceEnd: graceEnd, lastSweep: lastSweep,
+            time: time, streams: streams, hasStandbyState: standby.stepCount > 0)
+        header.write(to: &writer)
+        if header.hasStandbyState { writer.write(counted: standby.encoded) }
         let ended = ended.all
         writer.write(UInt32(ended.count))
         for (session, highest) in ended {
@@ -50,13 +29,12 @@ extension SessionTable {
     ) throws(DecodingFailure) {
         self.init(limits)
         let offset = reader.position
-        skipped = try Self.readFormat(from: &reader)
+        let header: SessionHeader = try SessionHeader(from: &reader)
+        (skipped, streams) = (header.skipped, header.streams)
         restore(
-            nextSession: try reader.read(),
-            graceEnd: ClusterTime(milliseconds: try reader.read()),
-            lastSweep: ClusterTime(milliseconds: try reader.read()),
-            time: ClusterTime(milliseconds: try reader.read()))
-        streams = try MemberStreams(from: &reader)
+            nextSession: header.nextSession, graceEnd: header.graceEnd, lastSweep: header.lastSweep,
+            time: header.time)
+        if header.hasStandbyState { standby = try StandbyState(reader.readCounted()) }
         for _ in 0..<(try reader.read(UInt32.self)) {
             try restore(ended: SessionID(try reader.read()), highest: try reader.read(), offset)
         }
@@ -68,9 +46,7 @@ extension SessionTable {
 
     /// Skips what ``write(to:)`` writes before the ended sessions.
     static func skipHeader(in reader: inout ByteReader) throws(DecodingFailure) {
-        _ = try readFormat(from: &reader)
-        _ = try reader.skip(4 * 8)
-        _ = try MemberStreams(from: &reader)
+        if try SessionHeader(from: &reader).hasStandbyState { _ = try reader.readCountedRange() }
     }
 
     /// Makes the beginning of a table's bytes that of another group, which goes on with what this one's clients did.
@@ -83,14 +59,13 @@ extension SessionTable {
     {
         var reader = ByteReader(bytes)
         var writer = ByteWriter(capacity: bytes.count)
-        _ = try readFormat(from: &reader)
-        writer.write(format)
-        let next = try reader.read(UInt64.self)
-        guard next < 1 << 62 else { throw DecodingFailure("a session id, not \(next)", at: 1) }
-        writer.write(next + SessionIDRange.skip(in: cluster))
-        for _ in 0..<3 { writer.write(try reader.read(UInt64.self)) }
-        _ = try MemberStreams(from: &reader)
-        MemberStreams().write(to: &writer)
+        var header: SessionHeader = try SessionHeader(from: &reader)
+        guard header.nextSession < 1 << 62 else {
+            throw DecodingFailure("a session id, not \(header.nextSession)", at: 1)
+        }
+        header.nextSession += SessionIDRange.skip(in: cluster)
+        (header.skipped, header.streams) = ([], MemberStreams())
+        header.write(to: &writer)
         writer.write(raw: bytes[reader.position...])
         return writer.bytes
     }

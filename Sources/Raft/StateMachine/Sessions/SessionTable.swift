@@ -54,6 +54,7 @@ package struct SessionTable: Sendable {
     var tokens: TokenTable
     /// The skipped commands whose decisions have not been applied yet. A state that lacks one has executed the command.
     package var skipped: [CommandPosition] = []
+    var standby: StandbyState = StandbyState()
     private(set) var nextSession: UInt64 = 1
     /// By slot; nil where there is none.
     private var slots: [Session?] = []
@@ -98,6 +99,7 @@ package struct SessionTable: Sendable {
         hash.add(ended.digest)
         hash.add(tokens.digest)
         streams.add(to: &hash)
+        if standby.stepCount > 0 { hash.add(standby.stepCount) }
         return hash.value
     }
 
@@ -307,6 +309,9 @@ package struct SessionTable: Sendable {
 
     // MARK: Restoring
 
+    /// Leaves out the ids that a lost source may have issued after its last shipped entry.
+    mutating func skipSessionIDs() { nextSession &+= 1 << 32 }
+
     mutating func restore(
         nextSession: UInt64, graceEnd: ClusterTime, lastSweep: ClusterTime, time: ClusterTime
     ) {
@@ -349,6 +354,8 @@ package struct SessionTable: Sendable {
 /// Holds the one table of a member, so that it can be lent without being moved.
 final class SessionHolder {
     var table: SessionTable
+    /// Set by a standby's `install` step.
+    var completedCopy: CompletedCopy?
 
     init(_ table: SessionTable) { self.table = table }
 

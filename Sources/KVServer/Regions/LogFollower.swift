@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVShipping
+internal import KVStateMachine
+internal import Raft
+
+/// Carries out the latest ``StandbyOrder`` on a group's leader: it fetches the source's snapshot and log, and submits them as
+/// steps. All of its progress is in the replicated state, so the next leader continues.
+final class LogFollower {
+    let steps: StepWriter
+    private(set) var pending: PendingOrder = PendingOrder()
+
+    private let group: GroupNumber
+    private let member: MemberState
+    private let client: SourceClient
+    /// The order, and the time in milliseconds after which it is no longer acted on.
+    private var current: (order: StandbyOrder, until: UInt64)?
+    /// The reply that has yet to be logged.
+    private var fetched: (read: GroupRead, shipment: GroupShipment)?
+    /// The source's end of the log and its clock, according to a recent reply.
+    private var tail: (index: LogIndex, time: Int64)?
+    private var replicatedTime: Int64 = 0
+    private var verifier: CopyVerifier = CopyVerifier()
+    /// Why this generation cannot go on.
+    private var failure: String?
+    /// Why it has to wait.
+    private var obstacle: String?
+    /// What ``pending`` was computed for.
+    private var basis: (generation: UInt64, isInstalled: Bool) = (0, false)
+    private var nextAdvance: UInt64 = .max
+
+    private static var pollMilliseconds: UInt64 { 25 }
+
+    init(_ group: GroupNumber, _ member: MemberState, _ calls: GroupCalls) {
+        (self.group, self.member) = (group, member)
+        steps = StepWriter(member)
+        client = SourceClient(member, calls, channel: group)
+    }
+
+    /// In milliseconds.
+    var nextCheck: UInt64 { min(nextAdvance, steps.deadline) }
+
+    /// Call it in every iteration while ``nextCheck`` is set.
+    /// - Parameter afterStep: Gets the first turn with the writer when a step has ended.
+    func resume(afterStep: () -> Void) {
+        let hasStepped: Bool = steps.takeCompletion()
+        if hasStepped { afterStep() }
+        if hasStepped || member.now >= nextAdvance { advance() }
+    }
+
+    func take(_ order: StandbyOrder) {
+        guard order.generation >= current?.order.generation ?? 0 else { return }
+        if order.generation != current?.order.generation {
+            (fetched, tail, failure, obstacle, replicatedTime) = (nil, nil, nil, nil, 0)
+            verifier = CopyVerifier()
+        }
+        if order.generation != current?.order.generation || member.now >= current?.until ?? 0 {
+            client.reset()
+        }
+        (current, nextAdvance) = ((order, member.now + 3000), 0)
+    }
+
+    /// - Returns: nil if the group has not begun the order's generation, or is between two states.
+    func progress(of order: StandbyOrder) -> StandbyProgress? {
+        guard let (state, note) = refresh(), note.generation == order.generation else { return nil }
+        var progress: StandbyProgress = StandbyProgress(
+            generation: order.generation, isInstalled: note.isInstalled)
+        if state.position != nil {
+            (progress.frontier, progress.copyTime) = (
+                pending.frontier, note.isInstalled ? nil : note.download?.time
+            )
+        }
+        let isDone: Bool =
+            switch order.task {
+            case .stop, .promote: true
+            case .copy: false
+            case .follow:
+                note.isInstalled ? pending.last(before: order.cut) == nil : state.position == nil
+            }
+        progress.doneCut = isDone ? order.cut : nil
+        progress.replicatedTime = max(replicatedTime, member.node.inspect { $0.orderTime })
+        (progress.sourceIndex, progress.copiedBytes) = (
+            state.appliedIndex?.rawValue ?? 0, state.copiedBytes ?? 0
+        )
+        progress.verifiedIndex = verifier.verifiedIndex.rawValue
+        let isLost: Bool = note.isInstalled && state.position == nil
+        progress.mustStartOver = state.failure != nil || failure != nil || isLost
+        let isFetching: Bool = order.task == .copy || order.task == .follow
+        progress.problem =
+            state.failure ?? failure ?? obstacle ?? (isFetching ? client.problem : nil)
+        return progress
+    }
+
+    private func refresh() -> (state: StandbyState, note: GroupNote)? {
+        let (state, note): (StandbyState, GroupNote) = (member.node.standby, steps.note)
+        guard !note.isInstalled || state.copiedBytes == nil else { return nil }
+        if basis != (note.generation, note.isInstalled) {
+            (pending, basis) = (PendingOrder(), (note.generation, note.isInstalled))
+        }
+        pending.update(state, after: note.isInstalled ? member.node.inspect { $0.orderTime } : 0)
+        if let known = tail, note.isInstalled, state.appliedIndex ?? .zero >= known.index {
+            (replicatedTime, tail) = (known.time, nil)
+        }
+        return (state, note)
+    }
+
+    private func advance() {
+        nextAdvance = .max
+        guard let (order, until) = current, member.now < until, member.view.isLeader,
+            member.view.supports(StoreFeature.regions.version), let (state, note) = refresh(),
+            order.generation >= note.generation
+        else { return }
+        guard order.generation == note.generation else {
+            return steps.isBusy ? () : begin(order, state)
+        }
+        guard order.task == .copy || order.task == .follow else { return }
+        if note.isInstalled { verifier.check(state, on: member.node) }
+        failure = failure ?? verifier.failure
+        let next: GroupRead? = nextRead(order, state, note)
+        if fetched?.read != next { fetched = nil }
+        if !steps.isBusy { step(order, state, note) }
+        guard fetched == nil, let next, mayFetch(order, state) else { return }
+        fetch(next, on: state.position == nil ? note.download?.node : nil, for: order)
+        nextAdvance = client.isReady ? .max : client.readyAt
+    }
+
+    private func begin(_ order: StandbyOrder, _ state: StandbyState) {
+        var (step, fork): (StandbyStep, Fork?) = (state.isStandby ? .discard : .stop(), nil)
+        if case .promote(let promotion) = order.task {
+            step = .promote(.encoding(promotion))
+            fork = Fork(
+                epoch: promotion.epoch, sourceIndex: state.appliedIndex,
+                ownIndex: member.appliedIndex)
+        }
+        steps.submit(step) { note in
+            note = GroupNote(
+                generation: order.generation, fork: fork ?? note.fork, record: note.record)
+            if fork != nil { note.record?.phase = .primary }
+        }
+    }
+
+    private func nextRead(_ order: StandbyOrder, _ state: StandbyState, _ note: GroupNote)
+        -> GroupRead?
+    {
+        let count: Int = member.options.region.shipmentBytes
+        guard state.failure == nil, failure == nil, !state.hasEnded else { return nil }
+        if let position = state.position {
+            return .entries(
+                after: position.index, offset: position.offset, count: count, heartbeat: 20)
+        }
+        guard !note.isInstalled else { return nil }
+        if let download = note.download {
+            return .snapshot(download.index, offset: state.copiedBytes ?? 0, count: count)
+        }
+        // A group that the primary has just created is followed from its first entry, so that no cut is missed.
+        return order.task == .follow ? .oldSnapshot(notAfter: .zero) : .newSnapshot
+    }
+
+    private func step(_ order: StandbyOrder, _ state: StandbyState, _ note: GroupNote) {
+        if order.task == .follow, !note.isInstalled, state.position != nil {
+            return steps.submit(.install) { $0.isInstalled = true }
+        }
+        let last: LogIndex? =
+            order.task == .follow && note.isInstalled ? lastToApply(order, state) : nil
+        // On its own, so that the next fetch does not wait until the entries are applied.
+        guard let (read, shipment) = fetched, last == nil else {
+            if let last { steps.submit(.receive([], applyingThrough: last)) }
+            return
+        }
+        let header: GroupShipment.Header = shipment.header
+        switch read {
+        case .entries: steps.submit(.receive(shipment.bytes, applyingThrough: .zero))
+        case .snapshot(_, _, let count):
+            steps.submit(.copy(shipment.bytes, isLast: shipment.bytes.count < count))
+        case .newSnapshot:
+            steps.submit(.annotate) {
+                $0.download = GroupNote.Download(
+                    node: header.node, index: header.index, time: header.time)
+            }
+        case .oldSnapshot:
+            guard header.index == .zero else {
+                return failure = "the primary no longer has the start of the log of group \(group)"
+            }
+            steps.submit(.copy(shipment.bytes, isLast: true))
+        }
+    }
+
+    /// A directory without data groups needs no cut.
+    private func lastToApply(_ order: StandbyOrder, _ state: StandbyState) -> LogIndex? {
+        guard group == .directory, member.node.inspect({ $0.sourceMap?.groups.isEmpty ?? true })
+        else { return pending.last(before: order.cut) }
+        return pending.nextPlan?.index ?? state.pending.last?.entry.index
+    }
+
+    private func mayFetch(_ order: StandbyOrder, _ state: StandbyState) -> Bool {
+        let limit: Int = member.options.region.pendingBytes
+        guard !member.refusesGrowth else {
+            obstacle = "a disk of this cluster is full"
+            // Only a snapshot can free the log that a copy has filled.
+            if state.copiedBytes != nil { failure = obstacle }
+            return false
+        }
+        if state.position == nil, member.now > client.lastContact + 15_000, client.problem != nil,
+            steps.note.download != nil
+        {
+            failure = client.problem
+        }
+        guard state.pendingBytes >= limit else { return true }
+        guard pending.frontier <= order.cut else { return false }
+        if state.pendingBytes > 16 * limit {
+            failure = "group \(group) would need too much memory to reach the other groups"
+        }
+        return failure == nil
+    }
+
+    private func fetch(_ read: GroupRead, on node: MemberID?, for order: StandbyOrder) {
+        guard let cluster = order.source.cluster else { return }
+        let start: UInt64 = member.now
+        client.send(.read(cluster: cluster, group: group, node: node, read), to: order.source) {
+            try? GroupShipment($0)
+        } completion: { [weak self] result in
+            guard let self else { return }
+            nextAdvance = 0
+            guard order.generation == current?.order.generation else { return }
+            switch result {
+            case .success(let shipment): receive(shipment, for: read, sentAt: start)
+            case .failure(let error): if error.isGone { failure = client.problem }
+            }
+        }
+    }
+
+    private func receive(_ shipment: GroupShipment, for read: GroupRead, sentAt start: UInt64) {
+        let (theirs, own): (UInt32, MachineVersion) = (
+            shipment.header.machineVersion, member.view.machineVersion
+        )
+        guard theirs <= own.rawValue else {
+            obstacle =
+                "the primary runs machine version \(theirs), and this cluster \(own): upgrade the standby"
+            return client.pause(until: member.now + 1000)
+        }
+        (obstacle, fetched) = (nil, (read, shipment))
+        guard case .entries(_, _, let count, _) = read else { return }
+        tail = (shipment.header.index, shipment.header.time)
+        shipment.header.hash.map(verifier.add)
+        if shipment.bytes.isEmpty { fetched = nil }
+        if shipment.bytes.count < count / 2 { client.pause(until: start + Self.pollMilliseconds) }
+    }
+}

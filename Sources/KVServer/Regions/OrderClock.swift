@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVStateMachine
+internal import Synchronization
+
+/// A node's hybrid logical clock, in milliseconds: it is never behind the order time of an entry that the node has heard of.
+///
+/// It is 0 until all nodes understand `OrderStamp`. It is thread-safe.
+final class OrderClock: Sendable {
+    private let value: Atomic<Int64> = Atomic(0)
+
+    var time: Int64 { value.load(ordering: .acquiring) }
+
+    /// Starts the clock if necessary.
+    func raise(to time: Int64) { if time > self.time { value.max(time, ordering: .releasing) } }
+
+    /// Does nothing before the clock has started.
+    @inline(__always)
+    func observe(_ time: Int64) { if self.time > 0 { raise(to: time) } }
+}
+
+/// Keeps an ``OrderClock`` running while it is ahead of the cluster time.
+struct OrderClockDriver {
+    /// The clock's last reading that came from elsewhere, and the monotonic time then.
+    private var base: (time: Int64, at: UInt64) = (0, 0)
+
+    /// It runs 0.2 % slow, so that the cluster time catches up with it.
+    mutating func advance(_ clock: OrderClock, _ member: MemberState) {
+        let elapsed: Int64 = Int64(member.now - base.at)
+        // One less, or rounding would let the nodes push each other ahead.
+        let own: Int64 = base.time > 0 ? base.time + elapsed - elapsed / 500 - 1 : 0
+        clock.raise(to: max(own, member.clusterTime))
+        let time: Int64 = clock.time
+        if time > max(own + 1, base.time) { base = (time, member.now) }
+    }
+}
+
+/// Decides when a sharded group's batch needs an `OrderStamp`.
+struct BatchStamper {
+    /// nil unless the store is sharded.
+    private(set) var clock: OrderClock?
+    /// True if clients' commands are stamped too, and not only the steps of moves and transactions.
+    private(set) var stampsAll: Bool = false
+    /// The highest stamp that is applied, and the highest in the current batch.
+    private var applied: Int64 = 0
+    private var batched: Int64 = 0
+
+    @inline(__always)
+    mutating func observe(_ store: borrowing KVStore, on clock: OrderClock) {
+        if self.clock == nil { self.clock = clock }
+        (applied, stampsAll) = (store.orderStamp, store.isShipped)
+        clock.observe(store.orderTime)
+    }
+
+    mutating func beginBatch() { batched = 0 }
+
+    /// The stamp that has to precede the next command, if any.
+    mutating func next() -> KVCommand? {
+        guard let time = clock?.time, time > max(applied, batched) else { return nil }
+        batched = time
+        return OrderStamp.command(time, isHeartbeat: false)
+    }
+}

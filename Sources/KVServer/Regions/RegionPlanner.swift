@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVShipping
+internal import KVStateMachine
+
+/// A change of a cluster's role that an operator or the other cluster asks for.
+enum RegionChange: Codable, Equatable, Sendable {
+    case promote
+    case yield(to: RegionRecord.Peer)
+    case follow(RegionRecord.Peer)
+    case promoted(PromotionNotice)
+}
+
+/// Derives the next ``RegionRecord`` from what the directory's leader knows. docs/internals/log-shipping.md has the protocol.
+struct RegionPlanner {
+    let record: RegionRecord
+    let cluster: String
+    /// The map in the applied state, which on a standby is the source's.
+    let map: ClusterMap?
+    /// The groups that get the current order, and their answers in this generation.
+    let groups: [(id: GroupNumber, progress: StandbyProgress?)]
+
+    /// The groups that a record's orders go to.
+    static func groups(of record: RegionRecord, source: ClusterMap?, own: ClusterMap?)
+        -> [GroupNumber]
+    {
+        switch record.phase {
+        case .primary: []
+        case .copying where record.layout != nil: record.layout?.groups ?? []
+        case .yielding, .superseded, .copying: [.directory] + (own?.groups.map(\.id) ?? [])
+        case .following: GroupLayout(source).groups
+        case .promoting: record.promotion?.groups ?? []
+        }
+    }
+
+    private var answers: [StandbyProgress] { groups.compactMap(\.progress) }
+    private var groupsWithData: [GroupNumber] {
+        [.directory] + (map?.groupsWithData.map(\.id) ?? [])
+    }
+
+    /// True if the data is at the cut, and no longer changes. A group without data may never start.
+    var isSettled: Bool {
+        let needed: [GroupNumber] = groupsWithData
+        return groups.allSatisfy { $0.progress?.doneCut == record.cut || !needed.contains($0.id) }
+    }
+
+    /// The groups that hold the cluster's data, once it ``isSettled``.
+    private var completeGroups: [GroupNumber] {
+        guard record.phase != .copying else { return record.oldGroups }
+        return groups.filter {
+            $0.progress?.doneCut == record.cut
+                && (record.phase != .following || $0.progress?.isInstalled == true)
+        }.map(\.id)
+    }
+
+    /// The first cut that all complete copies can reach.
+    var copyCut: Int64 { (answers.compactMap(\.copyTime).max() ?? 0) + 1 }
+
+    var isCopyComplete: Bool {
+        guard let layout = record.layout else { return false }
+        let cut: Int64 = layout.groups.count > 1 ? copyCut : 0
+        return groups.allSatisfy {
+            $0.progress?.copyTime != nil && $0.progress?.frontier ?? 0 >= cut
+        }
+    }
+
+    var mustStartOver: Bool { answers.contains(where: \.mustStartOver) }
+
+    /// True if the standby has applied everything that its source has ever executed.
+    var hasEverything: Bool { record.phase == .following && record.cut == .max && isSettled }
+
+    /// - Parameter nextPlan: The order time of the directory's next entry that may add groups.
+    /// - Returns: nil if the cut cannot move.
+    func advancingCut(nextPlan: Int64?) -> RegionRecord? {
+        guard groups.first?.progress?.doneCut == record.cut else { return nil }
+        let frontiers: [Int64] = groups.map {
+            $0.progress?.isInstalled == true ? $0.progress?.frontier ?? 0 : 0
+        }
+        let cut: Int64 = min(frontiers.min() ?? 0, nextPlan.map { $0 + 1 } ?? .max)
+        guard cut > record.cut, cut == .max || map?.groups.isEmpty == false else { return nil }
+        var next: RegionRecord = record
+        next.cut = cut
+        return next
+    }
+
+    func copying(_ source: ClusterDescription) -> RegionRecord {
+        var next: RegionRecord = record
+        (next.peer.cluster, next.peer.epoch, next.layout) = (
+            source.cluster, source.record.epoch, source.layout
+        )
+        return next
+    }
+
+    func following() -> RegionRecord {
+        var next: RegionRecord = record
+        (next.phase, next.cut, next.layout, next.oldGroups) = (
+            .following, groups.count > 1 ? copyCut : 0, nil, []
+        )
+        (next.epoch, next.hasData) = (record.peer.epoch, true)
+        next.parent = record.peer.cluster.map { History(cluster: $0, epoch: record.peer.epoch) }
+        return next
+    }
+
+    /// - Returns: nil while the groups have yet to settle.
+    func startingOver() -> RegionRecord? {
+        guard var next = entering(.copying) else { return nil }
+        next.oldGroups = completeGroups
+        return next
+    }
+
+    /// - Returns: nil while the groups have yet to settle.
+    func promoting(isForced: Bool) -> RegionRecord? {
+        guard var next = entering(.promoting), groupsWithData.allSatisfy(completeGroups.contains)
+        else { return nil }
+        next.epoch = max(record.epoch, record.peer.epoch) + 1
+        next.promotion = Promotion(epoch: next.epoch, isForced: isForced, groups: completeGroups)
+        next.notifiesPeer = record.peer.cluster != nil
+        return next
+    }
+
+    /// - Returns: The unchanged record if the change has been made, and nil if it has to wait.
+    func applying(_ change: RegionChange) throws(KVError) -> RegionRecord? {
+        switch change {
+        case .promote:
+            guard record.hasData else {
+                throw KVError(
+                    "ERR the standby's first copy is not complete, so it has no data to serve; not executed"
+                )
+            }
+            return record.phase == .primary || record.phase == .promoting
+                ? record : promoting(isForced: true)
+        case .yield(var peer):
+            if record.phase != .primary, record.phase != .promoting,
+                record.peer.cluster == peer.cluster
+            {
+                return record
+            }
+            guard record.phase == .primary else {
+                throw KVError("ERR this cluster is not a primary; not executed")
+            }
+            guard peer.cluster != cluster else { throw Self.ownCluster }
+            peer.epoch = record.epoch + 1
+            return stopping(.yielding, for: peer)
+        case .follow(let peer): return try following(peer)
+        case .promoted(let notice): return try learning(notice)
+        }
+    }
+
+    private static var ownCluster: KVError {
+        KVError("ERR that is this cluster's own id; not executed")
+    }
+
+    private func following(_ peer: RegionRecord.Peer) throws(KVError) -> RegionRecord? {
+        guard peer.cluster != cluster else { throw Self.ownCluster }
+        var next: RegionRecord? = record
+        switch record.phase {
+        case .primary, .promoting:
+            throw KVError(
+                "ERR this cluster is a primary: use kvcli region switch or rejoin; not executed")
+        case .copying, .following: if record.peer.cluster != peer.cluster { next = startingOver() }
+        case .yielding, .superseded: next = startingOver()
+        }
+        next?.peer = RegionRecord.Peer(
+            cluster: peer.cluster, epoch: record.peer.epoch, addresses: peer.addresses)
+        return next
+    }
+
+    private func learning(_ notice: PromotionNotice) throws(KVError) -> RegionRecord? {
+        guard notice.oldCluster == cluster, notice.primary.cluster != cluster else {
+            throw KVError("ERR this is cluster \(cluster), not the old primary")
+        }
+        guard notice.primary.epoch > record.epoch else { return record }
+        let peer: RegionRecord.Peer = RegionRecord.Peer(
+            cluster: notice.primary.cluster, epoch: notice.primary.epoch,
+            addresses: notice.addresses)
+        switch record.phase {
+        case .promoting: return nil
+        // Only an operator's `YIELD` lets the cluster replace its data by itself.
+        case .yielding
+        where !notice.isForced && record.peer.cluster == peer.cluster
+            && record.peer.epoch == peer.epoch:
+            return startingOver()
+        case .primary, .yielding: return stopping(.superseded, for: peer)
+        case .superseded, .copying, .following: return record
+        }
+    }
+
+    private func stopping(_ phase: RegionRecord.Phase, for peer: RegionRecord.Peer) -> RegionRecord?
+    {
+        guard var next = entering(phase) else { return nil }
+        (next.peer, next.parent, next.notifiesPeer) = (peer, nil, false)
+        return next
+    }
+
+    /// A generation ends only when its data is consistent, so an order never depends on an earlier one.
+    private func entering(_ phase: RegionRecord.Phase) -> RegionRecord? {
+        guard record.phase == .copying || isSettled else { return nil }
+        var next: RegionRecord = record
+        (next.phase, next.generation, next.cut, next.layout) = (
+            phase, record.generation + 1, 0, nil
+        )
+        return next
+    }
+}

@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVShipping
+internal import KVStateMachine
+internal import RESP
+internal import Raft
+
+/// `KV.REGION` and `KV.SHIP`.
+enum RegionRequest: Sendable {
+    case status
+    case change(RegionChange)
+    case ship(ShipRequest)
+}
+
+/// A node's part in log shipping, on the directory's event loop: it routes requests, runs the ``RegionCoordinator`` while the
+/// member leads, and keeps the latest status for operators.
+final class RegionService {
+    typealias Answer = (KVReply?) -> Void
+
+    private unowned let backEnd: BackEnd
+    private unowned let service: GroupService
+    private unowned let services: any NodeServices
+    private let member: MemberState
+    private let coordinator: RegionCoordinator
+    /// The leader's latest status; nil if the cluster has never been part of a pair of regions.
+    private var known: RegionStatus?
+    /// When the next round is scheduled, and when a problem may be logged again, in milliseconds.
+    private var nextRound: UInt64 = .max
+    private var nextWarning: UInt64 = 0
+    private var isReviewing: Bool = false
+    private var hasIgnoredOption: Bool = false
+
+    init(
+        _ backEnd: BackEnd, _ service: GroupService, _ services: any NodeServices,
+        _ options: NodeOptions
+    ) {
+        (self.backEnd, self.service, self.services, member) = (
+            backEnd, service, services, backEnd.member
+        )
+        coordinator = RegionCoordinator(
+            member, service.calls, service.follower, replicaCount: options.replicaCount)
+    }
+
+    /// The record in this member's state; nil if there has never been one.
+    var record: RegionRecord? { service.follower.steps.note.record }
+
+    /// True while a new cluster has yet to become the standby that `--standby-of` asks for.
+    var awaitsRole: Bool {
+        !member.options.region.primaryAddresses.isEmpty && !hasIgnoredOption && record == nil
+            && member.node.inspect { $0.statistics.keys == 0 && !$0.isSharded }
+    }
+
+    var status: RegionStatus? {
+        guard var status = known else { return nil }
+        status.lag = status.replicatedTime.map { max(0, member.clusterTime - $0) }
+        return status
+    }
+
+    /// Call it with every status of the member.
+    func observe() {
+        guard backEnd.hasCaughtUp else { return }
+        if record != nil || awaitsRole { return schedule(in: 0) }
+        guard !member.options.region.primaryAddresses.isEmpty,
+            !exchange(&hasIgnoredOption, with: true)
+        else { return }
+        services.log(
+            "ignoring --standby-of because this cluster has data; create a standby in empty directories",
+            isWarning: true, [:])
+    }
+
+    func start(_ request: RegionRequest, _ ticket: Ticket) {
+        switch request {
+        case .status:
+            askLeader(nil) { [weak self] reply in
+                guard let self else { return }
+                learn(reply)
+                // A member that is loading a snapshot has no record.
+                guard known != nil || member.status?.leader != nil else {
+                    return ticket.send(.output(Self.unanswered))
+                }
+                ticket.send(
+                    .output(
+                        (status ?? RegionStatus(RegionRecord())).reply(cluster: member.clusterName))
+                )
+            }
+        case .change(let change): askLeader(change) { ticket.send(.output($0 ?? Self.unanswered)) }
+        case .ship(let request):
+            ship(request) { reply in
+                guard case .bytes(let bytes) = reply else { return ticket.send(.output(reply)) }
+                ticket.answer(byteCount: bytes.count + 16) { $0.bulk(bytes, to: &$1) }
+            }
+        }
+    }
+
+    /// - Parameter answer: Gets bytes or an error.
+    func ship(_ request: ShipRequest, _ answer: @escaping (KVReply) -> Void) {
+        guard member.view.supports(StoreFeature.regions.version) else {
+            return answer(Self.notInForce)
+        }
+        switch request {
+        case .describe:
+            withCurrentState(answer) { service, store in .bytes(.encoding(service.describe(store)))
+            }
+        case .promoted(let notice):
+            askLeader(.promoted(notice)) { answer($0 == .ok ? .bytes([]) : $0 ?? Self.unanswered) }
+        case .read(let cluster, let group, let node, let read):
+            guard cluster == member.clusterName else {
+                return answer(
+                    .error(
+                        KVError(
+                            "ERR the address leads to cluster \(member.clusterName), which is not the expected primary"
+                        )))
+            }
+            let chosen: MemberID? =
+                node ?? (group == .directory ? nil : service.calls.table?[group]?.leader)
+                ?? service.calls.node(of: group)
+            guard let chosen,
+                member.status?.configuration?.members.contains(where: { $0.id == chosen }) == true
+            else {
+                return refuse(group, answer)
+            }
+            service.calls.ask(.ship(read), of: group, on: chosen) { [weak self] reply in
+                if let reply { answer(reply) } else { self?.refuse(group, answer) }
+            }
+        }
+    }
+
+    /// Answers another node, if this member leads.
+    /// - Parameter change: nil to ask for the status.
+    func lead(_ change: RegionChange?, _ answer: @escaping Answer) {
+        member.node.read(NodeRead(consistency: .linearizable, timeout: .milliseconds(500))) {
+            [weak self] _, _ in
+            guard let self, member.view.isLeader, backEnd.hasCaughtUp, !awaitsRole else {
+                answer(nil)
+                return true
+            }
+            if let change { coordinator.start(change, answer) }
+            if change != nil || record != nil { review() }
+            if change == nil { answer(coordinator.status.map { .bytes(.encoding($0)) }) }
+            return true
+        } failure: { _ in
+            answer(nil)
+        }
+    }
+
+    /// Lets the coordinator act at once, because a step of the directory has just been applied.
+    func stepEnded() { if member.view.isLeader { review() } }
+
+    private static var unanswered: KVReply {
+        .error(
+            KVError(
+                "TRYAGAIN the directory's leader has not answered: check kvcli region status, and retry"
+            ))
+    }
+    private static var notInForce: KVReply {
+        .error(KVError(ErrorText.notInForce("kv.ship", StoreFeature.regions.version)))
+    }
+
+    private func askLeader(_ change: RegionChange?, _ answer: @escaping Answer) {
+        guard member.view.supports(StoreFeature.regions.version) else {
+            return answer(Self.notInForce)
+        }
+        guard let leader = member.status?.leader else { return answer(nil) }
+        service.calls.ask(
+            .region(change), of: .directory, on: leader,
+            timeout: change == nil ? 1000 : GroupCalls.timeout, completion: answer)
+    }
+
+    private func refuse(_ group: GroupNumber, _ answer: @escaping (KVReply) -> Void) {
+        withCurrentState(answer) { _, store in
+            let exists: Bool = group == .directory || store.clusterMap?.group(group) != nil
+            return .error(
+                KVError(
+                    exists
+                        ? "CLUSTERDOWN group \(group) of the primary has not answered"
+                        : "GONE the primary has removed group \(group)"))
+        }
+    }
+
+    private func withCurrentState(
+        _ answer: @escaping (KVReply) -> Void,
+        _ body: @escaping (RegionService, borrowing KVStore) -> KVReply
+    ) {
+        member.node.read(NodeRead(consistency: .linearizable, timeout: .seconds(1))) {
+            [weak self] store, _ in
+            if let self { answer(body(self, store)) }
+            return true
+        } failure: { _ in
+            answer(.error(KVError("CLUSTERDOWN the cluster has no leader")))
+        }
+    }
+
+    private func describe(_ store: borrowing KVStore) -> ClusterDescription {
+        ClusterDescription(
+            cluster: member.clusterName, record: record ?? RegionRecord(),
+            layout: GroupLayout(store.clusterMap),
+            machineVersion: member.view.machineVersion.rawValue, addresses: member.clientAddresses)
+    }
+
+    private func schedule(in milliseconds: UInt64) {
+        let time: UInt64 = member.now + milliseconds
+        guard time < nextRound else { return }
+        nextRound = time
+        service.calls.after(milliseconds: milliseconds) { [weak self] in
+            guard let self, nextRound == time else { return }
+            nextRound = .max
+            runRound()
+        }
+    }
+
+    private func runRound() {
+        guard member.view.isLeader else {
+            coordinator.pause()
+            if let record, record.phase == .primary, !record.notifiesPeer {
+                return update(RegionStatus(record))
+            }
+            return askLeader(nil) { [weak self] in self?.learn($0) }
+        }
+        guard !exchange(&isReviewing, with: true) else { return }
+        // A read runs between entries.
+        member.node.read(NodeRead(consistency: .stale)) { [weak self] _, _ in
+            self?.isReviewing = false
+            self?.review()
+            return true
+        } failure: { [weak self] _ in
+            self?.isReviewing = false
+            self?.schedule(in: 100)
+        }
+    }
+
+    private func review() {
+        guard member.view.supports(StoreFeature.regions.version) else { return }
+        if awaitsRole {
+            coordinator.becomeStandby()
+        } else {
+            coordinator.review(record ?? RegionRecord())
+        }
+        if record != nil, let status = coordinator.status { update(status) }
+        guard let record, !coordinator.hasRequest else {
+            return awaitsRole || coordinator.hasRequest ? schedule(in: 10) : ()
+        }
+        switch record.phase {
+        case .primary: if record.notifiesPeer { schedule(in: 250) }
+        case .superseded, .copying: schedule(in: 100)
+        case .yielding, .promoting: schedule(in: 10)
+        case .following: schedule(in: service.calls.table == nil ? 50 : 20)
+        }
+    }
+
+    private func learn(_ reply: KVReply?) {
+        if case .bytes(let bytes) = reply, let status = try? bytes.decoded() as RegionStatus {
+            return update(status)
+        }
+        guard let record else { return }
+        var status: RegionStatus =
+            known?.record.phase == record.phase
+            ? known ?? RegionStatus(record) : RegionStatus(record)
+        status.problem = "this cluster has no leader"
+        if record.hasLag {
+            status.replicatedTime = status.replicatedTime ?? member.node.inspect { $0.orderTime }
+        }
+        known = status
+    }
+
+    private func update(_ status: RegionStatus) {
+        if status.record.phase != known?.record.phase {
+            services.log(
+                "region role", isWarning: status.record.phase == .superseded,
+                [
+                    "state": status.record.phase.rawValue, "epoch": "\(status.record.epoch)",
+                    "peer": status.record.peer.cluster ?? "unknown",
+                ])
+            nextWarning = 0
+        }
+        if let problem = status.problem, member.now >= nextWarning {
+            nextWarning = member.now + 30_000
+            services.log(
+                "replication between regions has a problem", isWarning: true, ["error": problem])
+        }
+        known = status
+    }
+}
+
+extension RegionStatus {
+    /// Names and values in turn.
+    fileprivate func reply(cluster: String) -> KVReply {
+        let rows: [KVReply] = groups.map {
+            .array([
+                .number($0.group), .number($0.sourceIndex), .number($0.verifiedIndex),
+                .number($0.copiedBytes),
+            ])
+        }
+        let fields: KeyValuePairs<String, KVReply?> = [
+            "cluster": .text(cluster), "state": .text(record.phase.rawValue),
+            "epoch": .number(record.epoch),
+            "has_data": .integer(record.hasData ? 1 : 0),
+            "peer_cluster": record.peer.cluster.map(KVReply.text),
+            "peer_addresses": .array(record.peer.addresses.map(KVReply.text)),
+            "replicated_time": replicatedTime.map(KVReply.integer),
+            "lag_ms": lag.map(KVReply.integer),
+            "problem": problem.map(KVReply.text), "groups": .array(rows),
+        ]
+        return .array(fields.flatMap { [.text($0), $1 ?? .null] })
+    }
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVShipping
+internal import KVStateMachine
+package import Raft
+
+/// What kvd keeps in a group's `StandbyState.note`. The names are part of the log format.
+package struct GroupNote: Codable, Equatable, Sendable {
+    /// The snapshot that is being copied.
+    struct Download: Codable, Equatable, Sendable {
+        let node: MemberID
+        let index: LogIndex
+        /// At least its order time.
+        let time: Int64
+    }
+
+    /// The latest ``RegionRecord/generation`` on which the group has acted.
+    var generation: UInt64 = 0
+    var download: Download?
+    /// True if the state is this generation's copy.
+    var isInstalled: Bool = false
+    package var fork: Fork?
+    /// Only in the directory.
+    package var record: RegionRecord?
+}
+
+extension GroupNote {
+    package init(_ state: StandbyState) {
+        self = (state.note.isEmpty ? nil : try? state.note.decoded()) ?? GroupNote()
+    }
+}
+
+/// What the directory's leader asks of a group's leader. It follows from the committed ``RegionRecord``, so it may arrive late
+/// or twice. The names are part of node protocol 2.
+struct StandbyOrder: Codable, Equatable, Sendable {
+    enum Task: Codable, Equatable, Sendable {
+        /// Take no more writes, and drop what an earlier generation has staged.
+        case stop
+        /// Stage a snapshot, and the entries after it at least up to the cut.
+        case copy
+        /// Install the copy, stage entries, and apply those before the cut.
+        case follow
+        case promote(Promotion)
+    }
+
+    let generation: UInt64
+    let task: Task
+    let cut: Int64
+    let source: RegionRecord.Peer
+}
+
+/// A group's answer to a ``StandbyOrder``.
+struct StandbyProgress: Codable, Equatable, Sendable {
+    let generation: UInt64
+    /// The order's cut, if the group has done all that the order asks.
+    var doneCut: Int64?
+    var isInstalled: Bool = false
+    /// The order time of a complete copy that waits to be installed.
+    var copyTime: Int64?
+    /// The group has staged all entries before this order time. It is `.max` after the source's last entry.
+    var frontier: Int64 = 0
+    /// The state has all of the source's writes before this time.
+    var replicatedTime: Int64 = 0
+    var sourceIndex: UInt64 = 0
+    var verifiedIndex: UInt64 = 0
+    var copiedBytes: Int = 0
+    /// True if the group cannot go on without a new copy.
+    var mustStartOver: Bool = false
+    var problem: String?
+}
+
+/// Submits a group's standby steps, one at a time.
+final class StepWriter {
+    private let member: MemberState
+    /// The state's count when the last step was submitted, and the time in milliseconds at which it may be lost.
+    private var pending: (count: UInt64, until: UInt64)?
+    private var cached: (bytes: [UInt8], note: GroupNote) = ([], GroupNote())
+
+    init(_ member: MemberState) { self.member = member }
+
+    var note: GroupNote {
+        let state: StandbyState = member.node.standby
+        if state.note != cached.bytes { cached = (state.note, GroupNote(state)) }
+        return cached.note
+    }
+
+    var isBusy: Bool { pending != nil }
+    var deadline: UInt64 { pending?.until ?? .max }
+
+    /// - Parameter change: Changes the note in the same step.
+    func submit(_ step: StandbyStep, _ change: (inout GroupNote) -> Void = { _ in }) {
+        var (step, new): (StandbyStep, GroupNote) = (step, note)
+        change(&new)
+        if new != note { step.note = .encoding(new) }
+        let count: UInt64 = member.node.standby.stepCount
+        pending = (count, member.now + 200)
+        member.node.submit(step, after: count)
+    }
+
+    /// Returns true once after the last step has been applied or given up.
+    func takeCompletion() -> Bool {
+        guard let pending,
+            member.now >= pending.until || member.node.standby.stepCount != pending.count
+        else { return false }
+        self.pending = nil
+        return true
+    }
+}

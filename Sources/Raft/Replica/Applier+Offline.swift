@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Blocking use of a state machine outside a member.
+extension Applier where Machine: ~Copyable {
+    mutating func applyAtOnce(_ entry: LogEntry, _ precautions: Precautions?) throws(RaftError) {
+        // Nobody waits for the outputs.
+        var applied: Applied? = try apply(entry, awaiting: StreamID(rawValue: 0), precautions)
+        while applied == nil {
+            try settleValues()
+            applied = try proceed()
+        }
+        try settleValues()
+        while clearLeftovers() {}
+    }
+
+    mutating func writeBackup(
+        at origin: Origin, of identity: Identity, in directory: any FileSystem
+    ) throws(RaftError) {
+        while clearLeftovers() {}
+        var need: Replica.SnapshotNeed = .begin
+        try Backup.write(origin, of: identity, in: directory) { () throws(RaftError) -> [UInt8]? in
+            guard need != .nothing else { return nil }
+            try settleValues()
+            guard let part = capture(need, until: { $0 >= 1 << 20 }), part.progress != .overrun
+            else {
+                throw stateFailure
+                    ?? RaftError(.inputOutput, "the state machine could not write a snapshot")
+            }
+            need = part.progress == .done ? .nothing : .part
+            do throws(EncodingFailure) { return try part.bytes() } catch {
+                throw RaftError(.inputOutput, "\(NodeEvent.stateNotEncoded): \(error)")
+            }
+        }
+    }
+}

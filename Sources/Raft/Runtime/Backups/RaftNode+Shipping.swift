@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftPlatform
+
+extension RaftNode where Machine: ~Copyable {
+    /// Reads applied entries, or finds a snapshot, for a receiver outside the cluster. Any member can answer.
+    ///
+    /// The node never waits for a receiver. See <doc:LogShipping>.
+    /// - Parameters:
+    ///   - request: What the receiver needs next.
+    ///   - completion: Called once, on the event loop unless the node has stopped.
+    public func ship(
+        _ request: ShippingRequest,
+        completion: @escaping @Sendable (Result<Shipment, ShippingError>) -> Void
+    ) {
+        lane.request(.ship(request, completion))
+    }
+
+    /// Reads applied entries, or finds a snapshot, and waits for the result.
+    /// - Throws: ``ShippingError``.
+    public func ship(_ request: ShippingRequest) async throws(ShippingError) -> Shipment {
+        let result: Result<Shipment, ShippingError> = await withCheckedContinuation {
+            continuation in
+            ship(request) { continuation.resume(returning: $0) }
+        }
+        return try result.get()
+    }
+
+    /// This member's record of following another cluster. Read it only on the event loop.
+    public var standby: StandbyState {
+        precondition(lane.loop.isCurrent, "the standby state was read outside the event loop")
+        return lane.applier.standby
+    }
+
+    /// Returns this member's record of following another cluster, as of its last applied entry.
+    /// - Throws: ``ReadError`` if the member has no state, for example while it loads a copy.
+    public func standbyState() async throws(ReadError) -> StandbyState {
+        try await read(.stale) { [lane] _ in lane.applier.standby }
+    }
+
+    /// Appends a step if this member leads, and no other step has followed the state from which you derived it.
+    ///
+    /// Otherwise nothing happens, so you can repeat the call. The state's count rises when a step is applied.
+    /// All members must run release 0.3.0 or later.
+    /// - Parameters:
+    ///   - step: The next step.
+    ///   - stepCount: The ``StandbyState/stepCount`` of that state.
+    public func submit(_ step: StandbyStep, after stepCount: UInt64) {
+        lane.request(.step(step, after: stepCount))
+    }
+}
+
+extension NodeLane where Machine: ~Copyable {
+    func ship(
+        _ request: ShippingRequest, _ completion: @escaping @Sendable (ShippingWork.Answer) -> Void,
+        at now: Moment
+    ) {
+        switch member.ship(
+            request, at: now, initialState: { Applier<Machine>.initialState(environment, at: $0) })
+        {
+        case .done(let answer): completion(answer)
+        case .read(let job, let finish):
+            disk.submit(
+                SnapshotRead(job: job) { completion(finish($0)) }, isServing: member.takesPart)
+        }
+    }
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Answers the receivers of a replica's log, and remembers which entries they still need.
+struct LogShipper: Sendable {
+    /// All decisions in the log on disk, including those that have been applied.
+    var decisions: SkipDecisions
+    /// The lowest positions that were asked for in the current period and in the one before.
+    private var positions: (current: LogIndex?, earlier: LogIndex?)
+    private var periodEnd: MonotonicTime = .zero
+
+    private static var maximumBytes: Int { 16 << 20 }
+
+    init(decisions: SkipDecisions) { self.decisions = decisions }
+
+    /// Whether the next snapshot would let go of entries that a receiver still needs.
+    func needsLog(before snapshot: LogIndex, base: LogIndex) -> Bool {
+        func isNeeded(_ position: LogIndex?) -> Bool {
+            position.map { $0 >= base && $0 < snapshot } ?? false
+        }
+        return isNeeded(positions.current) || isNeeded(positions.earlier)
+    }
+
+    mutating func noteRead(after index: LogIndex, at now: MonotonicTime) {
+        if now >= periodEnd {
+            (positions, periodEnd) = ((nil, positions.current), now + .seconds(2))
+        }
+        positions.current = min(index, positions.current ?? index)
+    }
+
+    func entries(after index: LogIndex, offset: Int, count: Int, of replica: borrowing Replica)
+        -> ShippingWork
+    {
+        let applied: LogIndex = replica.applyQueue.applied
+        guard index >= replica.core.log.base.index else { return .done(.failure(.compacted)) }
+        guard index < applied else { return .done(.success(Shipment(index: applied, bytes: []))) }
+        let skipped: [CommandPosition] =
+            decisions.all.filter { $0.index <= applied }.map(\.command)
+            + replica.containment.gate.skipped
+        let range: ShipmentRange = ShipmentRange(
+            offset: max(0, offset), count: max(0, min(count, Self.maximumBytes)),
+            skipped: Set(skipped).sorted())
+        let first: LogIndex = replica.log.window.first
+        guard index.next < first else {
+            let bytes: [UInt8] = range.encode(replica.log.window.entries(index.next..<applied.next))
+            return .done(.success(Shipment(index: applied, bytes: bytes)))
+        }
+        guard
+            let job = replica.log.map.readJob(
+                from: index.next, through: min(applied, first.previous), maximumBytes: range.count)
+        else { return .done(.failure(.compacted)) }
+        return .read(.shipping(.entries(job, range))) { bytes in
+            bytes.map { .success(Shipment(index: applied, bytes: $0)) } ?? .failure(.unavailable)
+        }
+    }
+
+    /// - Parameter initial: The snapshot at index zero, if the log still begins there.
+    static func snapshot(notAfter wanted: LogIndex, base: LogIndex, initial: [UInt8]?)
+        -> ShippingWork
+    {
+        .read(.shipping(.listSnapshots)) { list in
+            guard let list else { return .failure(.unavailable) }
+            var (reader, usable): (ByteReader, [LogIndex]) = (ByteReader(list), [])
+            while let number = try? reader.read(UInt64.self) {
+                if number >= max(1, base.rawValue) { usable.append(LogIndex(number)) }
+            }
+            if initial != nil { usable.append(.zero) }
+            guard let index = usable.first(where: { $0 <= wanted }) ?? usable.last else {
+                return .failure(.unavailable)
+            }
+            return .success(Shipment(index: index, bytes: index == .zero ? initial ?? [] : []))
+        }
+    }
+}
+
+extension Member {
+    /// - Parameter initialState: Returns ``Applier/initialState(_:at:)``.
+    package mutating func ship(
+        _ request: ShippingRequest, at now: Moment, initialState: (Origin) -> [UInt8]?
+    ) -> ShippingWork {
+        guard takesPart, let founding, let base = replica?.core.log.base.index,
+            replica?.mayShareState == true
+        else { return .done(.failure(.unavailable)) }
+        switch request {
+        case .entries(let index, let offset, let count):
+            if index >= base { replica?.shipper.noteRead(after: index, at: now.monotonic) }
+            return replica.map {
+                $0.shipper.entries(after: index, offset: offset, count: count, of: $0)
+            }
+                ?? .done(.failure(.unavailable))
+        case .snapshot(let index):
+            let state: [UInt8]? =
+                base == .zero && founding.origin.last == .zero ? initialState(founding.origin) : nil
+            let initial: [UInt8]? = state.map { state in
+                var writer: ByteWriter = ByteWriter(
+                    Snapshot.head(founding.origin, of: founding.identity) + state)
+                writer.write(UInt64(writer.bytes.count))
+                writer.write(CRC32C.checksum(writer.bytes, in: writer.bytes.indices))
+                return writer.bytes
+            }
+            return LogShipper.snapshot(notAfter: index, base: base, initial: initial)
+        }
+    }
+}
+
+extension Applier where Machine: ~Copyable {
+    /// The sessions and the state machine before the first entry, as a snapshot would have them.
+    package static func initialState(_ environment: Machine.Environment, at origin: Origin)
+        -> [UInt8]?
+    {
+        var applier: Applier = Applier(environment)
+        var writer: ByteWriter = ByteWriter()
+        guard (try? applier.begin(at: origin)) != nil else { return nil }
+        applier.sessions.write(to: &writer)
+        Machine.write(applier.machine.capture(), to: &writer)
+        return writer.failure == nil ? writer.bytes : nil
+    }
+}

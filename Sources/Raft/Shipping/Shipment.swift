@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// What a receiver asks of a member. See <doc:LogShipping>.
+public enum ShippingRequest: Sendable, Hashable {
+    /// At most `count` bytes of the stream of applied entries, from the position of a ``ShipmentDecoder``.
+    case entries(after: LogIndex, offset: Int, count: Int)
+    /// The newest snapshot up to an index from which the member still has the log, or else the oldest such snapshot.
+    case snapshot(notAfter: LogIndex)
+}
+
+/// The answer to a ``ShippingRequest``.
+public struct Shipment: Sendable, Hashable {
+    /// For entries, the member's applied index. For a snapshot, its index.
+    public let index: LogIndex
+    /// For entries, the part of the stream.
+    ///
+    /// The snapshot at index zero is the initial state. It has no file, so its bytes are here. Read any other
+    /// snapshot with ``RaftNode/readSnapshot(at:from:count:completion:)``.
+    public let bytes: [UInt8]
+}
+
+/// The reason why a member cannot answer a ``ShippingRequest``.
+public enum ShippingError: Error, Sendable, Hashable {
+    /// The member no longer has the entries. Ask another member, or start over from a snapshot.
+    case compacted
+    /// The member is starting or stopping, or could not read its files. Try again.
+    case unavailable
+}
+
+/// How a driver answers a ``ShippingRequest``.
+package enum ShippingWork: Sendable {
+    package typealias Answer = Result<Shipment, ShippingError>
+
+    case done(Answer)
+    /// Run the job like a read for a backup, and pass its result to the closure.
+    case read(LogReader.SnapshotJob, @Sendable ([UInt8]?) -> Answer)
+}
+
+/// The part of the stream of entries that a receiver has asked for.
+package struct ShipmentRange: Sendable {
+    let offset: Int
+    let count: Int
+    let skipped: [CommandPosition]
+
+    func encode(_ entries: some Sequence<LogEntry>) -> [UInt8] {
+        var (bytes, passed): ([UInt8], Int) = ([], offset)
+        func add(_ part: [UInt8]) {
+            bytes += part.dropFirst(passed).prefix(count - bytes.count)
+            passed = max(0, passed - part.count)
+        }
+        for entry in entries {
+            guard bytes.count < count else { break }
+            add(
+                ShippedEntry(
+                    entry, skipped: skipped.filter { $0.index == entry.index }.map(\.offset)
+                ).header)
+            add(entry.bytes)
+        }
+        return bytes
+    }
+}
+
+/// The work of the reader thread for log shipping.
+package enum ShippingJob: Sendable {
+    case entries(LogReadJob, ShipmentRange)
+    case listSnapshots
+    /// Writes the snapshot whose parts are in the log.
+    case install(CompletedCopy, Origin, LogMap)
+
+    func run(on snapshots: inout SnapshotStore) -> LogReader.Done {
+        switch self {
+        case .entries(let job, let range):
+            let entries: [LogEntry]? = try? WriteAheadLog.read(
+                job, in: snapshots.fileSystem, identity: snapshots.identity)
+            return .snapshotLent(entries.map { range.encode($0) })
+        case .listSnapshots:
+            guard let indexes = try? SnapshotStore.indexes(in: snapshots.fileSystem) else {
+                return .snapshotLent(nil)
+            }
+            var writer: ByteWriter = ByteWriter()
+            for index in indexes { writer.write(index.rawValue) }
+            return .snapshotLent(writer.bytes)
+        case .install(let copy, let origin, let map):
+            defer { snapshots.abandon() }
+            do throws(FileError) {
+                return try copy.install(at: origin, map, in: &snapshots)
+            } catch {
+                return .snapshotFailed(error)
+            }
+        }
+    }
+}

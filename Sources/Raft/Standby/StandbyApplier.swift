@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Applies one entry of a standby's own log, or a ``StandbyStep`` of any group.
+///
+/// Only the source's entries reach the sessions and the state machine. To apply those, the applier takes on the source's
+/// index, time, versions and member streams for one slice at a time.
+final class StandbyApplier<Machine: StateMachine & ~Copyable> {
+    typealias Applied = Applier<Machine>.Applied
+
+    private let entry: LogEntry
+    private let step: StandbyStep?
+    private let holder: SessionHolder
+    /// The source's entry of which a part is applied.
+    private var begun: Applier<Machine>.Begun?
+
+    init(_ entry: LogEntry, _ holder: SessionHolder) {
+        (self.entry, self.holder, step) = (entry, holder, StandbyStep(entry))
+    }
+
+    /// - Returns: nil if the applier has to call ``proceed(_:)``.
+    func begin(_ applier: inout Applier<Machine>, awaiting stream: StreamID?) throws(RaftError)
+        -> Applied?
+    {
+        guard holder.completedCopy == nil else {
+            throw RaftError(
+                .undecodableEntry,
+                "entry \(applier.index) installs a standby's copy, which only a running member can do; start the member once"
+            )
+        }
+        if let step { return try begin(step, &applier) }
+        let risen: Versions = try applier.risenVersions(entry)
+        if risen.rises(above: applier.versions) { applier.versions = risen }
+        if let command = entry.skippedCommand { applier.forgetSkip(of: command) }
+        let outputs: [AppliedCommand<Machine.Output>]
+        do throws(DecodingFailure) { outputs = try applyCommands(&applier, awaiting: stream) } catch
+        {
+            throw Applier<Machine>.undecodable(entry, "\(error)")
+        }
+        return try applier.finish(
+            entry, outputs, through: outputs.last?.sequence, hasSessions: false)
+    }
+
+    /// Applies one slice of the source's entries.
+    func proceed(_ applier: inout Applier<Machine>) throws(RaftError) -> Applied? {
+        guard try applySlice(&applier) else {
+            (applier.standbyWork, applier.isHalfway) = (self, true)
+            return nil
+        }
+        (applier.standbyWork, applier.isHalfway) = (nil, false)
+        return try finish(&applier)
+    }
+
+    private func begin(_ step: StandbyStep, _ applier: inout Applier<Machine>) throws(RaftError)
+        -> Applied?
+    {
+        guard holder.table.standby.isStandby else {
+            // The group's own standbys apply the entry as a tick.
+            holder.table.begin(.tick, at: entry.time)
+            applier.machine.advance(to: entry.time)
+            if step.action == .stop {
+                holder.table.standby.isStandby = true
+                Machine._standby?.stop(&applier.machine, step.bytes)
+            }
+            return try finish(&applier)
+        }
+        switch step.action {
+        case .annotate, .stop, .install: break
+        case .copy:
+            holder.table.standby.addToCopy(step, at: entry.index, supporting: applier.versions)
+        case .discard: holder.table.standby.discard()
+        case .receive:
+            holder.table.standby.receive(step.bytes, supporting: applier.versions)
+            return try proceed(&applier)
+        case .promote:
+            holder.table.standby.discard()
+            (holder.table.standby.isStandby, holder.table.standby.source) = (false, nil)
+            holder.table.skipSessionIDs()
+            holder.table.begin(.termStart, at: entry.time)
+            applier.machine.adopt(applier.versions.machine)
+            let context: ApplyContext = context(of: applier)
+            Machine._standby?.promote(&applier.machine, step.bytes, context)
+            applier.machine.advance(to: entry.time)
+        }
+        return try finish(&applier)
+    }
+
+    private func finish(_ applier: inout Applier<Machine>) throws(RaftError) -> Applied {
+        holder.table.standby.stepCount += 1
+        if let note = step?.note { holder.table.standby.note = note }
+        if step?.action == .install { holder.completedCopy = CompletedCopy(applier.savedSessions) }
+        return try applier.finish(entry, [], through: nil, hasSessions: true)
+    }
+
+    private func context(of applier: borrowing Applier<Machine>) -> ApplyContext {
+        ApplyContext(
+            index: entry.index, term: entry.term, now: entry.time, version: applier.versions.machine
+        )
+    }
+
+    private func applyCommands(_ applier: inout Applier<Machine>, awaiting stream: StreamID?)
+        throws(DecodingFailure)
+        -> [AppliedCommand<Machine.Output>]
+    {
+        var outputs: [AppliedCommand<Machine.Output>] = []
+        let context: ApplyContext = context(of: applier)
+        for record in try CommandRecord.all(in: entry) {
+            var outcome: CommandOutcome<Machine.Output> = .refused(.rejected(.malformed))
+            var payload: ByteReader = record.payload
+            if !holder.table.streams.admit(record.stream, record.sequence) {
+                guard stream == nil else { continue }
+                outcome = .refused(.outcomeUnknown)
+            } else if record.head.form == .plain,
+                let output = Machine._standby?.apply(
+                    &applier.machine, try Machine.readCommand(from: &payload), context)
+            {
+                outcome = .executed(output)
+            }
+            if stream == nil || stream == record.stream {
+                outputs.append(AppliedCommand(sequence: record.sequence, outcome: outcome))
+            }
+        }
+        return outputs
+    }
+
+    /// - Returns: Whether the step's entries are all applied.
+    private func applySlice(_ applier: inout Applier<Machine>) throws(RaftError) -> Bool {
+        guard var source = holder.table.standby.source, let step else { return true }
+        // Without a cursor, a crash belongs to no command, so the standby can never skip one.
+        let (cursor, records): (CommandCursor?, Bool) = (
+            applier.cursor.take(), exchange(&applier.recordsCommands, with: false)
+        )
+        swapPosition(of: &applier, with: &source)
+        defer {
+            swapPosition(of: &applier, with: &source)
+            (applier.cursor, applier.recordsCommands, holder.table.standby.source) = (
+                cursor, records, source
+            )
+            applier.values?.files.failedValue?.requiredBy = entry.index
+        }
+        applier.isHalfway = applier.begun != nil
+        if applier.isHalfway, try applier.proceedWithEntry() == nil { return false }
+        var steps: Int = applier.steps
+        while steps > 0 {
+            guard let next = holder.table.standby.next(through: LogIndex(step.number)) else {
+                return true
+            }
+            if let command = next.skipDecision, !holder.table.skipped.contains(command) {
+                holder.table.standby.failure =
+                    "the source has skipped command \(command) after shipping it"
+            }
+            guard
+                try applier.execute(next.entry, awaiting: StreamID(rawValue: 0), next.precautions)
+                    != nil
+            else { return false }
+            // An entry without commands can expire many keys.
+            steps -= 16 + next.entry.bytes.count / 128
+        }
+        return false
+    }
+
+    private func swapPosition(of applier: inout Applier<Machine>, with source: inout SourceCursor) {
+        swap(&applier.index, &source.index)
+        swap(&applier.now, &source.time)
+        swap(&applier.versions, &source.versions)
+        swap(&holder.table.streams, &source.streams)
+        swap(&holder.table.skipped, &source.skipped)
+        swap(&applier.begun, &begun)
+    }
+}
+
+extension Applier where Machine: ~Copyable {
+    package var standby: StandbyState { holder.table.standby }
+
+    /// The copy that has to replace this applier before the next entry.
+    package var completedCopy: CompletedCopy? { holder.completedCopy }
+
+    /// The session table as a snapshot has it.
+    package var savedSessions: SessionTable {
+        var table: SessionTable = holder.table
+        if table.standby.isStandby {
+            table.standby.localState = Machine._standby?.localState(machine) ?? []
+        }
+        return table
+    }
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A group's replicated record of how far it follows another cluster. See <doc:LogShipping>.
+public struct StandbyState: Sendable {
+    /// The number of steps that have been applied.
+    public internal(set) var stepCount: UInt64 = 0
+    /// Your own data, such as the source's address. It is kept through copies and promotions.
+    public internal(set) var note: [UInt8] = []
+    /// Whether the group rejects commands.
+    public internal(set) var isStandby: Bool = false
+    /// Where the source's stream continues; `nil` until a copy is complete.
+    public private(set) var position: ShipmentDecoder?
+    /// Whether the source's last entry has arrived. See ``ShippedEntry/endsHistory``.
+    public private(set) var hasEnded: Bool = false
+    /// Why the group cannot follow any further without a new copy, if so.
+    public internal(set) var failure: String?
+    /// The size of ``pending`` in bytes.
+    public private(set) var pendingBytes: Int = 0
+
+    /// nil until a copy has been installed.
+    var source: SourceCursor?
+    /// It is not saved, because members take no snapshots while it exists.
+    private(set) var copy: IncomingCopy?
+    /// ``StandbyStateMachine/localState``. It is set only in a snapshot.
+    var localState: [UInt8] = []
+    private var queue: Queue<ShippedEntry> = Queue()
+
+    /// Creates the state of a group that has never been a standby.
+    public init() {}
+
+    /// The entries that have arrived and are not applied yet. They are held in memory.
+    public var pending: ArraySlice<ShippedEntry> { queue.elements }
+    /// The source's last entry that is applied; `nil` until a copy has been installed.
+    public var appliedIndex: LogIndex? { source?.index }
+    /// How much of the source's snapshot has arrived; `nil` if no copy is in progress.
+    public var copiedBytes: Int? { copy?.byteCount }
+
+    mutating func discard() {
+        (position, hasEnded, failure, copy) = (nil, false, nil, nil)
+        (queue, pendingBytes) = (Queue(), 0)
+    }
+
+    mutating func addToCopy(_ step: StandbyStep, at index: LogIndex, supporting versions: Versions)
+    {
+        if copy == nil {
+            discard()
+            copy = IncomingCopy(first: index)
+        }
+        guard position == nil, failure == nil else { return }
+        copy?.add(step.bytes, at: index)
+        guard step.number == 1 else { return }
+        do throws(DecodingFailure) {
+            guard let start = try copy?.verified().source, supports(start.versions, versions) else {
+                return
+            }
+            position = ShipmentDecoder(after: start.index)
+        } catch {
+            failure = "the source's snapshot cannot be used: expected \(error.expected)"
+        }
+    }
+
+    /// - Parameter versions: The group's own; nil to accept any.
+    mutating func receive(_ bytes: [UInt8], supporting versions: Versions?) {
+        guard !bytes.isEmpty, !hasEnded, failure == nil else { return }
+        do throws(DecodingFailure) {
+            for shipped in try position?.decode(bytes) ?? [] where !hasEnded {
+                if shipped.entry.kind == .versions, let versions,
+                    !supports(try shipped.entry.versions(), versions)
+                {
+                    return
+                }
+                queue.append(shipped)
+                pendingBytes += shipped.entry.bytes.count
+                hasEnded = shipped.endsHistory
+            }
+        } catch {
+            failure = "the source's log is damaged: expected \(error.expected)"
+        }
+    }
+
+    /// Takes the next entry to apply.
+    mutating func next(through index: LogIndex) -> ShippedEntry? {
+        guard copy == nil, let first = queue.first, first.entry.index <= index else {
+            queue.releaseRemoved()
+            return nil
+        }
+        pendingBytes -= first.entry.bytes.count
+        return queue.popFirst()
+    }
+
+    mutating func install(at start: SourceCursor) { (source, copy) = (start, nil) }
+
+    private mutating func supports(_ wanted: Versions, _ own: Versions) -> Bool {
+        if wanted.machine > own.machine || wanted.framework > own.framework {
+            failure =
+                "the source runs \(wanted), but this cluster runs \(own); upgrade this cluster"
+        }
+        return failure == nil
+    }
+}
+
+/// What the source's applier would hold beside its sessions and its state machine.
+struct SourceCursor: Sendable {
+    var index: LogIndex
+    var time: ClusterTime
+    var versions: Versions
+    var streams: MemberStreams
+    var skipped: [CommandPosition]
+}
+
+extension SourceCursor: WireCodable {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(
+            index: LogIndex(try reader.read()), time: ClusterTime(milliseconds: try reader.read()),
+            versions: try Versions(from: &reader), streams: try MemberStreams(from: &reader),
+            skipped: [])
+        for _ in 0..<(try reader.read(UInt32.self)) { skipped.append(try reader.readPosition()) }
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.write(index.rawValue)
+        writer.write(time.milliseconds)
+        versions.write(to: &writer)
+        streams.write(to: &writer)
+        writer.write(UInt32(skipped.count))
+        for command in skipped { writer.write(position: command) }
+    }
+}
+
+extension StandbyState {
+    var encoded: [UInt8] {
+        var writer: ByteWriter = ByteWriter(capacity: pendingBytes + 1024)
+        writer.write(stepCount)
+        writer.write(counted: note)
+        writer.write(counted: localState)
+        isStandby.write(to: &writer)
+        source.write(to: &writer)
+        guard let position, copy == nil else { return writer.bytes }
+        hasEnded.write(to: &writer)
+        failure.write(to: &writer)
+        for shipped in pending { shipped.write(to: &writer) }
+        if !hasEnded, failure == nil { writer.write(raw: position.partial) }
+        return writer.bytes
+    }
+
+    init(_ bytes: [UInt8]) throws(DecodingFailure) {
+        var reader: ByteReader = ByteReader(bytes)
+        stepCount = try reader.read()
+        (note, localState) = (try reader.readCounted(), try reader.readCounted())
+        isStandby = try Bool(from: &reader)
+        source = try SourceCursor?(from: &reader)
+        guard let source, reader.remaining > 0 else { return }
+        let saved: (Bool, String?) = (try Bool(from: &reader), try String?(from: &reader))
+        position = ShipmentDecoder(after: source.index)
+        receive(try reader.read(count: reader.remaining), supporting: nil)
+        guard failure == nil else { throw DecodingFailure("intact pending entries", at: 0) }
+        (hasEnded, failure) = saved
+    }
+}

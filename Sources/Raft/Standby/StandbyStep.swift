@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A change of a group's ``StandbyState``. The leader appends it to the log. See <doc:LogShipping>.
+public struct StandbyStep: Sendable {
+    package enum Action: UInt8, Sendable {
+        case annotate, stop, copy, discard, install, receive, promote
+    }
+
+    package let action: Action
+    private(set) var bytes: [UInt8] = []
+    /// For `copy`, 1 in the last part. For `receive`, the last entry to apply.
+    private(set) var number: UInt64 = 0
+    /// If it is not `nil`, it replaces ``StandbyState/note`` in the same step.
+    public var note: [UInt8]?
+
+    /// The most bytes that a step can carry: 16 MiB.
+    public static var maximumBytes: Int { 16 << 20 }
+    /// The most bytes of a note: 32 KiB.
+    public static var maximumNoteBytes: Int { 32 << 10 }
+
+    /// Changes only the note.
+    public static var annotate: StandbyStep { StandbyStep(action: .annotate) }
+
+    /// Makes the group a standby. From then on it rejects commands, and its state machine's time stands still.
+    /// - Parameter argument: For ``StandbyStateMachine/becomeStandby(_:)``.
+    public static func stop(_ argument: [UInt8] = []) -> StandbyStep {
+        StandbyStep(action: .stop, bytes: argument)
+    }
+
+    /// Stores the next part of the source's snapshot. The first part drops the pending entries.
+    ///
+    /// The parts stay in the log, and the members take no snapshots, until ``install`` or ``discard``.
+    /// - Parameters:
+    ///   - part: The bytes from ``StandbyState/copiedBytes`` on.
+    ///   - isLast: Whether the file ends with them.
+    public static func copy(_ part: [UInt8], isLast: Bool) -> StandbyStep {
+        StandbyStep(action: .copy, bytes: part, number: isLast ? 1 : 0)
+    }
+
+    /// Drops the copy, the pending entries and the failure. The state machine stays, but only a new copy can change it.
+    public static var discard: StandbyStep { StandbyStep(action: .discard) }
+
+    /// Replaces the state by the complete copy. Every member loads it as at a start.
+    public static var install: StandbyStep { StandbyStep(action: .install) }
+
+    /// Adds entries to ``StandbyState/pending``, and then applies some of those.
+    /// - Parameters:
+    ///   - bytes: The source's stream from ``StandbyState/position`` on. It may be empty.
+    ///   - index: The last entry to apply. Nothing is applied while a copy waits to be installed.
+    public static func receive(_ bytes: [UInt8], applyingThrough index: LogIndex = LogIndex(.max))
+        -> StandbyStep
+    {
+        StandbyStep(action: .receive, bytes: bytes, number: index.rawValue)
+    }
+
+    /// Makes the group execute commands again, and drops what it has not applied.
+    /// - Parameter argument: For ``StandbyStateMachine/becomePrimary(_:_:)``.
+    public static func promote(_ argument: [UInt8] = []) -> StandbyStep {
+        StandbyStep(action: .promote, bytes: argument)
+    }
+}
+
+extension StandbyStep {
+    /// The payload of its log entry: the action in 1 byte, the number in 8, whether there is a note in 1, the note after its
+    /// length in 4, and the bytes.
+    var encoded: [ArraySlice<UInt8>] {
+        var writer: ByteWriter = ByteWriter([action.rawValue])
+        writer.write(number)
+        (note != nil).write(to: &writer)
+        writer.write(counted: note ?? [])
+        return [writer.bytes[...], bytes[...]]
+    }
+
+    /// - Returns: nil if the entry holds no step.
+    init?(_ entry: LogEntry) {
+        var reader: ByteReader = entry.payload
+        guard let action = entry.standbyAction, (try? reader.skip(1)) != nil,
+            let number = try? reader.read(UInt64.self), let hasNote = try? Bool(from: &reader),
+            let note = try? reader.readCounted(),
+            let bytes = try? reader.read(count: reader.remaining)
+        else { return nil }
+        self.init(action: action, bytes: bytes, number: number, note: hasNote ? note : nil)
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The start of an encoded ``SessionTable``, which changes when another group takes the table over.
+///
+/// Format 3 adds the skipped commands to format 2. In format 4, a ``StandbyState`` also follows the header, after its length
+/// in 4 bytes.
+struct SessionHeader {
+    var skipped: [CommandPosition]
+    var nextSession: UInt64
+    let graceEnd: ClusterTime
+    let lastSweep: ClusterTime
+    let time: ClusterTime
+    var streams: MemberStreams
+    var hasStandbyState: Bool
+
+    func write(to writer: inout ByteWriter) {
+        let format: UInt8 = hasStandbyState ? 4 : skipped.isEmpty ? 2 : 3
+        writer.write(format)
+        if format > 2 { writer.write(UInt32(skipped.count)) }
+        for command in skipped { writer.write(position: command) }
+        writer.write(nextSession)
+        for moment in [graceEnd, lastSweep, time] { writer.write(moment.milliseconds) }
+        streams.write(to: &writer)
+    }
+}
+
+extension SessionHeader {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let format: UInt8 = try reader.read()
+        guard 2...4 ~= format else {
+            throw DecodingFailure(
+                "sessions in format 2 to 4, not \(format)", at: reader.position - 1)
+        }
+        var skipped: [CommandPosition] = []
+        for _ in 0..<(format > 2 ? try reader.read(UInt32.self) : 0) {
+            skipped.append(try reader.readPosition())
+        }
+        self.init(
+            skipped: skipped, nextSession: try reader.read(),
+            graceEnd: ClusterTime(milliseconds: try reader.read()),
+            lastSweep: ClusterTime(milliseconds: try reader.read()),
+            time: ClusterTime(milliseconds: try reader.read()),
+            streams: try MemberStreams(from: &reader), hasStandbyState: format == 4)
+    }
+}

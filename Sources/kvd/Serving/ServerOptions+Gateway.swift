@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVServer
+internal import KVStateMachine
+internal import Raft
+internal import SwiftRaftPlatform
+
+extension ServerOptions {
+    func gatewayOptions(_ ports: ClientPorts, ioThreads: Int, memory: ResidentMemory?)
+        -> GatewayOptions
+    {
+        var gateway = GatewayOptions()
+        let descriptors = Descriptors.raiseLimit()
+        // Clients, browsers and members may be agreeing on TLS.
+        let guests = tls == nil ? 0 : 4 * TLSReception.capacity
+        gateway.maximumClients = max(
+            1, min(maximumClients, descriptors - Server.reservedDescriptors - guests))
+        if gateway.maximumClients < maximumClients {
+            Log.shared.write(
+                .warning,
+                "lowered max-clients to fit the open file limit; raise the limit with ulimit -n",
+                [
+                    "max_clients": gateway.maximumClients, "requested": maximumClients,
+                    "open_file_limit": descriptors,
+                ])
+        }
+        gateway.clientMemory = clientMemory
+        gateway.dataset.maximumBytes = maximumMemory
+        gateway.dataset.evictionPolicy = evictionPolicy
+        residentMemory?.fit(&gateway)
+        gateway.process.residentMemory = memory
+        gateway.process.residentMemory?.spooler = residentMemory?.spooler(
+            in: dataDirectory)
+        gateway.password = password.map { PasswordHash(of: $0.literal) }
+        gateway.passwordAlias = password?.spellings.dropFirst().first.map {
+            PasswordHash(of: $0)
+        }
+        gateway.process.version = KVD.version
+        gateway.process.id = Process.processID
+        gateway.process.port = ports.client.address.port
+        gateway.process.sentinelPort = ports.sentinel?.listener.address.port ?? 0
+        gateway.process.ioThreads = ioThreads
+        gateway.process.downAfter = max(
+            gateway.process.downAfter,
+            Interval(nanoseconds: 3 * electionTimeout.nanoseconds))
+        gateway.process.runID = SystemRandom.hexadecimal(byteCount: 20)
+        gateway.process.services = .system
+        gateway.process.residentBytes = { ProcessMemory.residentBytes }
+        gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
+        gateway.region.links = RegionConnections(standby)
+        gateway.region.primaryAddresses = standby.primary
+        return gateway
+    }
+
+}
