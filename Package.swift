@@ -130,7 +130,7 @@ let package = Package(
             name: "KVWeb",
             dependencies: [
                 "SwiftRaftHTTP", "KVServer", "KVStateMachine", "RESP", "Raft", "RaftTransport",
-                "SwiftRaftSHA1",
+                "SwiftRaftSHA1", "KVShipping",
                 "SwiftRaftJSON",
             ],
             resources: [.embedInCode("Assets")], swiftSettings: strict),

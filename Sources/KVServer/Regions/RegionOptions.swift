@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVShipping
 package import KVStateMachine
 
 /// Connections to the client ports of another cluster. kvd and the simulator supply them.
@@ -24,4 +25,9 @@ package struct RegionOptions: Sendable {
     package var pendingBytes: Int = 16 << 20
 
     package init() {}
+
+    /// The option comes first, because the peer's advertised addresses may not be reachable from here.
+    func addresses(of peer: RegionRecord.Peer) -> [String] {
+        primaryAddresses + peer.addresses.filter { !primaryAddresses.contains($0) }
+    }
 }

@@ -36,8 +36,7 @@ final class SourceClient {
     ) {
         guard isReady, let links = member.options.region.links else { return }
         readyAt = .max
-        // The option comes first, because the peer's advertised addresses may not be reachable from here.
-        let given: [String] = member.options.region.primaryAddresses
+
         let finish: @Sendable (KVReply) -> Void = calls.awaitReply(timeout: Self.timeout) {
             [weak self] reply in
             guard let self else { return }
@@ -55,7 +54,7 @@ final class SourceClient {
             completion(.failure(error))
         }
         links.send(
-            .encoding(request), to: given + peer.addresses.filter { !given.contains($0) },
+            .encoding(request), to: member.options.region.addresses(of: peer),
             on: channel, completion: finish)
     }
 

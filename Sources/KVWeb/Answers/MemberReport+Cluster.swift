@@ -35,6 +35,7 @@ extension MemberReport {
             ("memoryBytes", .integer(process.residentBytes)), ("clients", .integer(clients)),
             ("activity", activity), ("members", .array(members.map(member))),
         ]
+        if let region { fields.append(("region", RegionReport(status: region).json)) }
         if let figures = residentMemory.json(keyBytes: store.keyBytes) {
             fields.append(("residentMemory", figures))
         }

@@ -14,6 +14,7 @@ extension MemberReport {
         writeFollowers(to: &writer)
         writeClients(to: &writer)
         writeTracking(to: &writer)
+        if let region { RegionReport(status: region).write(to: &writer) }
         writeStore(to: &writer)
         if let sharding { GroupMetrics(sharding: sharding).write(to: &writer) }
         writeTransport(to: &writer)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KVServer
+package import KVShipping
 package import KVStateMachine
 package import Raft
 package import RaftTransport
@@ -30,6 +31,8 @@ package struct MemberReport: Sendable {
     package var clientMemory = (held: 0, limit: 0)
     /// The most bytes of data; nil for any number.
     package var datasetLimit: Int?
+    /// nil unless the cluster is, or has been, one of a pair of regions.
+    package var region: RegionStatus?
     package var residentMemory = ResidentMemoryReport()
     /// What passed between the members.
     package var transport = TransportMetrics()

@@ -42,7 +42,7 @@ package struct WebError: Error, Equatable {
             case "TOOLARGE": .contentTooLarge
             case "REPLYGONE": .internalError
             case "OOM", "NOSPACE": .insufficientStorage
-            case "INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "BUSY", "LOADING": .unavailable
+            case "INDOUBT", "CLUSTERDOWN", "TRYAGAIN", "BUSY", "LOADING", "READONLY": .unavailable
             default: .badRequest
             }
         self.init(

@@ -102,6 +102,7 @@ final class ClientServer: @unchecked Sendable {
     /// Adds the figures about clients to a report.
     func describe(in report: inout MemberReport) {
         report.gateway = backEnd.statistics
+        report.region = gateway.regionStatus
         report.tracking = backEnd.trackingStatistics
         report.clients = backEnd.connectionCount
         report.clientMemory = (backEnd.heldBytes, clientMemory)
