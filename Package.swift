@@ -146,6 +146,14 @@ let package = Package(
         .target(
             name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"],
             swiftSettings: common),
+        // Saves and merges the unshipped changes of an old primary, for kvcli.
+        .target(
+            name: "KVRejoin",
+            dependencies: [
+                "KVCLISupport", "KVShipping", "KVStateMachine", "RESP", "Raft", "SwiftRaftPlatform",
+                "SwiftRaftRDB", "SwiftRaftSlots",
+            ],
+            swiftSettings: common),
         // Import from Redis and export to it. It knows nothing of kvcli's options.
         .target(
             name: "KVImportExport",
@@ -166,7 +174,7 @@ let package = Package(
             dependencies: [
                 "KVBackup", "KVClient", "KVShipping", "KVStateMachine", "Linearizability", "RESP", "Raft",
                 "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
-                "SwiftRaftJSON", "SwiftRaftSlots",
+                "SwiftRaftJSON", "SwiftRaftSlots", "KVRejoin",
             ],
             swiftSettings: common),
         .target(

@@ -28,6 +28,10 @@ extension Arguments {
             try takeOwn(0, SkipCommand.options, SkipCommand.usage, from: &rest) {
                 .skip(SkipCommand(isConfirmed: $1["--yes"] != nil))
             }
+        case "region" where !isAtPrompt:
+            try takeOwn(1, RegionCommand.options, RegionCommand.usage, from: &rest) {
+                (words, values) throws(Complaint) in .region(try RegionCommand(words[0], values))
+            }
         case "bench":
             try takeOwn(0, BenchCommand.options, BenchCommand.usage, from: &rest) {
                 (_, values) throws(Complaint) in .bench(try BenchCommand(values))

@@ -30,6 +30,7 @@ struct Arguments: Equatable {
         case moveLeader(String?)
         case member(MemberCommand)
         case skip(SkipCommand)
+        case region(RegionCommand)
         case group(GroupCommand)
         case watch(WatchCommand)
         case importData(ImportCommand)
@@ -49,7 +50,7 @@ struct Arguments: Equatable {
                 .checkHistory:
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
-                .watch, .skip,
+                .watch, .skip, .region,
                 .importData, .exportData, .bench, .checkPerformance, .checkConsistency, .checkDisk,
                 .bundle:
                 true
@@ -145,12 +146,15 @@ struct Arguments: Equatable {
             case "--pipe" where !isAssigned: action = .pipe
             case "--help" where !isAssigned: action = .help
             case "--version" where !isAssigned: action = .version
+            // It can be repeated. Each value ends with a zero byte, which no argument contains.
+            case "--prefix" where ownOptions == RegionCommand.options:
+                ownValues[name, default: ""] += try value() + "\0"
             case "--exec" where ownOptions.contains(name):
                 program = try [value()] + rest.map { String(decoding: $0, as: UTF8.self) }
                 rest = []
             case _
             where ownOptions.contains(name)
-                && (ImportCommand.flags + GroupCommand.flags).contains(name):
+                && (ImportCommand.flags + GroupCommand.flags + ["--merge"]).contains(name):
                 if isAssigned { throw Self.usage("\(name) takes no value") }
                 ownValues[name] = ""
             case _ where ownOptions.contains(name): ownValues[name] = try value()

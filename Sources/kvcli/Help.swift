@@ -79,6 +79,24 @@ enum Help {
 
     /// What makes sense in a shell alone.
     private static let shellOwn: [(usage: String, summary: String)] = [
+        ("region status", "Show the cluster's role, peer and lag."),
+        ("region switch", "Make this standby the primary, losing nothing."),
+        ("  [--max-lag SECONDS]", "Refuse at a higher lag. Default: 2."),
+        ("region promote [--yes]", "Make this standby replace a lost primary."),
+        (
+            "region rejoin [--dry-run]",
+            "Save this old primary's unshipped changes, and make it the standby."
+        ),
+        ("  [--merge]", "Carry over the changes that do not conflict."),
+        ("  [--prefer newest|primary]", "Which write wins a conflict. Default: primary."),
+        ("  [--prefix PREFIX]...", "Merge only keys with one of these prefixes."),
+        ("  [--output DIR]", "Where to save. Default: the current directory."),
+        ("  [--memory BYTES]", "Memory for values. Default: 1024mb."),
+        ("  [--no-wait]", "Do not wait for the new copy."),
+        (
+            "  [--primary LIST]",
+            "The other cluster, also for switch and promote. If its login differs, add --primary-user, --primary-password-file, --primary-cacert, --primary-cert or --primary-key."
+        ),
         ("watch [PREFIX]", "Print changes to keys as they happen."),
         ("  [--since REVISION]", "Resume after this revision."),
         (

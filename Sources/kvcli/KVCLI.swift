@@ -88,6 +88,7 @@ import SwiftRaftPlatform
         case .member(let command): return try await Runner(arguments, .none).run(command)
         case .group(let command): return try await GroupRunner(arguments).run(command)
         case .skip(let command): return try await command.run(arguments)
+        case .region(let command): return try await command.run(arguments)
         case .moveLeader(let successor):
             return try await Runner(arguments, .none).moveLeader(to: successor)
         case .command(var command):

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import KVCLISupport
+package import KVShipping
+package import KVStateMachine
+package import RESP
+internal import Raft
+internal import SwiftRaftPlatform
+
+/// A blocking connection to one cluster, which moves on to the next node after a failure.
+package final class RegionLink {
+    /// The node no longer has the log or the snapshot that is needed.
+    struct Gone: Error, CustomStringConvertible {
+        var description: String { "a group was removed meanwhile: repeat the command" }
+    }
+
+    private let name: String
+    private let timeout: Duration
+    /// The first is in use.
+    private var servers: [ServerLink.Server]
+    private var link: ServerLink?
+
+    /// - Parameter name: What messages call the cluster, such as "the primary".
+    package init(_ name: String, _ servers: [ServerLink.Server], timeout: Duration) {
+        (self.name, self.servers, self.timeout) = (name, servers, timeout)
+    }
+
+    /// Sends a command that is safe to repeat.
+    @discardableResult
+    package func call(_ command: [[UInt8]]) throws -> Value {
+        let end: ContinuousClock.Instant = .now + timeout
+        var attempts: Int = 0
+        while let server = servers.first {
+            let failure: Complaint
+            do {
+                let current: ServerLink = try link ?? ServerLink(server, timeout: timeout)
+                link = current
+                let reply: Value = try current.call(command)
+                guard let text = reply.errorText else { return reply }
+                if text.hasPrefix("GONE ") { throw Gone() }
+                let message: String =
+                    "\(name) at \(server.place) has refused \(command[0].text): \(text)"
+                guard reply.isPassingError else { throw Complaint(message, .failure) }
+                failure = Complaint(message, .noLeader)
+            } catch let error as ServerLink.Broken {
+                failure = Complaint(
+                    "cannot reach \(name) at \(server.place): \(error.reason)", .cannotConnect)
+            }
+            (link, attempts) = (nil, attempts + 1)
+            servers.append(servers.removeFirst())
+            guard .now < end || attempts < servers.count else { throw failure }
+            Thread.pause(milliseconds: 50)
+        }
+        throw Complaint("the address of \(name) is unknown: add --primary HOST:PORT,...", .failure)
+    }
+
+    @discardableResult
+    package func region(_ words: [String]) throws -> Value {
+        try call((["KV.REGION"] + words).map(\.word))
+    }
+
+    package func status() throws -> ReplyFields { ReplyFields(try region(["STATUS"])) }
+
+    package func describe() throws -> ClusterDescription { try ship(.describe).decoded() }
+
+    /// The current position of a group. It has no hash if the group has stopped taking writes.
+    package func header(of group: GroupNumber, in cluster: String) throws -> GroupShipment.Header {
+        try read(
+            .entries(after: LogIndex(1 << 62), offset: 0, count: 0, heartbeat: nil), of: group,
+            in: cluster, on: nil
+        ).header
+    }
+
+    func read(_ read: GroupRead, of group: GroupNumber, in cluster: String, on node: MemberID?)
+        throws -> GroupShipment
+    {
+        try GroupShipment(ship(.read(cluster: cluster, group: group, node: node, read)))
+    }
+
+    @discardableResult
+    package func ship(_ request: ShipRequest) throws -> [UInt8] {
+        guard case .bulk(let bytes) = try call(["KV.SHIP".word, .encoding(request)]) else {
+            throw Complaint("unexpected reply to KV.SHIP. Is \(name) kvd?", .failure)
+        }
+        return bytes
+    }
+
+    /// The nodes that have a replica of a group.
+    func nodes(of group: GroupNumber) throws -> [MemberID] {
+        let ids: [Int] =
+            if group == .directory {
+                try (call(["KV.MEMBER".word, "LIST".word]).elements ?? []).map(ReplyFields.init)
+                    .compactMap { $0.number("id") ?? Int($0.text("id")) }
+            } else {
+                try GroupList(call(["KV.GROUP".word, "LIST".word]))?.groups.first {
+                    $0.id == group
+                }?.members ?? []
+            }
+        return ids.compactMap { MemberID(UInt64(clamping: $0)) }
+    }
+
+    /// Opens another connection, for commands that must not be repeated.
+    func connect() throws -> ServerLink {
+        try call(["PING".word])
+        return try ServerLink(servers[0], timeout: max(timeout, .seconds(60)))
+    }
+}

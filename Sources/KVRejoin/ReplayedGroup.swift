@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import KVCLISupport
+internal import KVStateMachine
+internal import Raft
+internal import SwiftRaftPlatform
+
+/// Rebuilds the store of one group from its download.
+final class ReplayedGroup {
+    let download: GroupDownload
+    /// Receives the changes of the entries that are applied from now on.
+    var journal: Journal? {
+        didSet {
+            let news: News = inspect { $0.news }
+            (news.isWatched, news.isTracing) = (journal != nil, journal != nil)
+        }
+    }
+
+    private let folder: Folder
+    private var state: ShippedState<KVStore>
+    private var decoder: ShipmentDecoder
+    private var decoded: ArraySlice<ShippedEntry> = []
+    private var logOffset: Int = 0
+
+    init(_ download: GroupDownload, memoryBytes: Int) throws {
+        self.download = download
+        folder = try Folder(in: download.folder.path, prefix: "state")
+        decoder = ShipmentDecoder(after: download.start)
+        state = try ShippedState(
+            snapshot: "../snapshot", in: POSIXFileSystem(directory: folder.path), environment: (),
+            memoryBudget: MemoryBudget(bytes: memoryBytes))
+    }
+
+    func inspect<Value>(_ body: (borrowing KVStore) -> Value) -> Value { state.inspect(body) }
+
+    func advance(to index: LogIndex) throws {
+        while state.index < min(index, download.end) {
+            if let next = decoded.popFirst() {
+                try apply(next)
+                continue
+            }
+            let part: [UInt8] = try download.folder.read("log", logOffset..<logOffset + 1 << 20)
+            guard !part.isEmpty else {
+                throw Complaint("\(download.folder["log"]) is truncated", .inputOutput)
+            }
+            (decoded, logOffset) = (try decoder.decode(part)[...], logOffset + part.count)
+        }
+    }
+
+    /// Applies a command that is not in the log. The replay cannot go on afterwards.
+    func execute(_ command: KVCommand) throws {
+        var (body, record): (ByteWriter, ByteWriter) = (ByteWriter(), ByteWriter())
+        command.write(to: &body)
+        // A `CommandRecord` has a stream, which no member uses here, a sequence number and the command.
+        record.write(UInt64.max)
+        record.write(state.index.next.rawValue)
+        record.write(counted: body.bytes)
+        try applyOwnEntry(.commands, [record.bytes[...]])
+    }
+
+    /// Lets the store drop the cold values that reads have loaded. The replay cannot go on afterwards.
+    func releaseValues() throws { try applyOwnEntry(.tick, []) }
+
+    /// - Returns: The folder with the file `backup`.
+    func writeBackup() throws -> Folder {
+        try state.writeBackup(in: POSIXFileSystem(directory: folder.path))
+        return folder
+    }
+
+    private func applyOwnEntry(_ kind: LogEntry.Kind, _ records: [ArraySlice<UInt8>]) throws {
+        let term: Term = max(Term(1), inspect { $0.commandTerm } ?? .zero)
+        try apply(
+            ShippedEntry(
+                LogEntry(
+                    kind: kind, group: .first, term: term, index: state.index.next,
+                    time: state.time, commandCount: UInt32(records.count), commands: records)))
+    }
+
+    private func apply(_ entry: ShippedEntry) throws {
+        try state.apply(entry)
+        let (news, time): (News, Int64) = inspect { ($0.news, $0.clusterTime.milliseconds) }
+        _ = news.takeMessages()
+        journal?.record(news, of: download.group, at: time)
+    }
+}

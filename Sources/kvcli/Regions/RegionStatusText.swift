@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RESP
+import SwiftRaftJSON
+import SwiftRaftPlatform
+
+/// The reply to `KV.REGION STATUS`, as kvcli prints it.
+struct RegionStatusText {
+    private let status: ReplyFields
+
+    init(_ status: ReplyFields) { self.status = status }
+
+    var peerAddresses: [String] { status.list("peer_addresses").compactMap(\.text) }
+    var replicatedTime: String? {
+        status.number("replicated_time").map { "\(Timestamp(milliseconds: Int64($0)))" }
+    }
+    var copiedBytes: Int { groups.reduce(0) { $0 &+ Int($1[3]) } }
+
+    private var role: String {
+        ["primary": "primary", "yielding": "stopped", "superseded": "stopped"][status.text("state")]
+            ?? "standby"
+    }
+
+    private var groups: [[Int64]] {
+        status.list("groups").compactMap { $0.elements?.compactMap(\.integer) }.filter {
+            $0.count >= 4
+        }
+    }
+
+    private func field(_ name: String) -> String? {
+        status.text(name).isEmpty ? nil : status.text(name)
+    }
+
+    func text(isBoxed: Bool) -> String {
+        let state: String = status.text("state")
+        let fields: [(String, String?)] = [
+            ("Role", role == state ? role : "\(role) (\(state))"), ("Cluster", field("cluster")),
+            ("Epoch", status.number("epoch").map { "\($0)" }), ("Peer", field("peer_cluster")),
+            ("Peer addresses", peerAddresses.isEmpty ? nil : peerAddresses.joined(separator: ", ")),
+            ("Replicated to", replicatedTime),
+            ("Lag", status.number("lag_ms").map { "\($0.grouped) ms" }),
+            ("Problem", field("problem")),
+            ("Next step", state == "superseded" ? "kvcli region rejoin" : nil),
+        ]
+        let head: String = fields.compactMap { name, value in
+            value.map {
+                (name + ":").padded(to: 16)
+                    + $0.wrapped(to: 64).joined(separator: "\n".padded(to: 17)) + "\n"
+            }
+        }.joined()
+        guard role == "standby", !groups.isEmpty else { return head }
+        let table: Table = Table(
+            header: ["GROUP", "APPLIED", "VERIFIED", "COPIED"],
+            rows: groups.map {
+                ["\($0[0])", "\($0[1])", "\($0[2])", $0[3] == 0 ? "-" : Int($0[3]).megabytes]
+            })
+        return head + "\n" + table.text(isBoxed: isBoxed)
+    }
+
+    var json: JSON {
+        let rows: [JSON] = groups.map { row in
+            .object(
+                zip(["group", "sourceIndex", "verifiedIndex", "copiedBytes"], row).map {
+                    ($0, .integer($1))
+                })
+        }
+        return .object([
+            ("role", .string(role)), ("state", .string(field("state"))),
+            ("cluster", .string(field("cluster"))),
+            ("epoch", .integer(status.number("epoch"))),
+            ("hasData", .bool(status.number("has_data") == 1)),
+            ("peerCluster", .string(field("peer_cluster"))),
+            ("peerAddresses", .array(peerAddresses.map { .string($0) })),
+            ("replicatedTime", .string(replicatedTime)),
+            ("lagMilliseconds", .integer(status.number("lag_ms"))),
+            ("problem", .string(field("problem"))), ("groups", .array(rows)),
+        ])
+    }
+}

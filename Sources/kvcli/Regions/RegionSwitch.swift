@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVRejoin
+import KVShipping
+import KVStateMachine
+import SwiftRaftJSON
+
+/// `kvcli region switch`: hands the primary's role to its standby without losing a write.
+struct RegionSwitch {
+    let standby: RegionLink
+    let primary: RegionLink
+    /// In milliseconds.
+    let maximumLag: Int
+    let console: RegionConsole
+
+    func run() throws {
+        let own: ClusterDescription = try standby.describe()
+        if own.record.phase == .primary, own.record.promotion?.isForced == false {
+            return try finish(
+                own, "is already the primary. To switch back, name its standby with --endpoints.",
+                stopped: nil)
+        }
+        let isUnderWay: Bool = try own.record.phase == .promoting || check(own)
+        let start: ContinuousClock.Instant = .now
+        do {
+            if !isUnderWay { try primary.region(["YIELD", own.cluster] + own.addresses) }
+            guard try console.wait(until: { try standby.status().text("state") == "primary" })
+            else {
+                throw Complaint("the standby has not taken over yet", .outcomeUnknown)
+            }
+        } catch let error as Complaint where error.code != .failure {
+            throw Complaint(
+                error.message
+                    + ". The primary may have stopped taking writes. Repeat the command, or if the standby is lost, run kvcli region promote on the old primary",
+                .outcomeUnknown)
+        }
+        let stopped: Int? = isUnderWay ? nil : Int((ContinuousClock.now - start) / .milliseconds(1))
+        let pause: String =
+            stopped.map { " Writes were stopped for at most \($0.grouped) ms." } ?? ""
+        try finish(
+            own,
+            "is now the primary.\(pause) Send your clients to it. The old primary takes a new copy and becomes the standby: check it with kvcli region status.",
+            stopped: stopped)
+    }
+
+    /// - Returns: True if the primary has already yielded.
+    private func check(_ own: ClusterDescription) throws -> Bool {
+        guard own.record.phase == .following else {
+            throw refusal(
+                "--endpoints must name a standby that follows its primary, but this cluster's state is \(own.record.phase)"
+            )
+        }
+        let source: ClusterDescription = try primary.describe()
+        guard let parent = own.record.parent, parent == source.history else {
+            throw refusal(
+                "the primary's address leads to \(source.history), but the standby follows \(own.record.parent?.description ?? "another one")"
+            )
+        }
+        if source.record.phase == .yielding, source.record.peer.cluster == own.cluster {
+            return true
+        }
+        guard source.record.phase == .primary else {
+            throw refusal("the primary's state is \(source.record.phase)")
+        }
+        guard source.machineVersion == own.machineVersion else {
+            throw refusal(
+                "the primary runs machine version \(source.machineVersion), and the standby \(own.machineVersion): finish the upgrade first"
+            )
+        }
+        var problem: String = ""
+        let isReady: Bool = try console.wait(atLeast: .zero) {
+            let status: ReplyFields = try standby.status()
+            problem = status.text("problem")
+            if problem.isEmpty, status.text("state") != "following" {
+                problem = "it takes a new copy"
+            }
+            if problem.isEmpty, let lag = status.number("lag_ms"), lag > maximumLag {
+                problem = "its lag of \(lag.grouped) ms exceeds --max-lag"
+            }
+            return problem.isEmpty
+        }
+        guard isReady else { throw refusal("the standby is not ready: \(problem)") }
+        return false
+    }
+
+    private func refusal(_ reason: String) -> Complaint {
+        Complaint("\(reason); nothing was changed", .failure)
+    }
+
+    private func finish(_ own: ClusterDescription, _ text: String, stopped: Int?) throws {
+        try console.finish(
+            RegionConsole.paragraph("Cluster \(own.cluster) \(text)"),
+            .object([("primary", .string(own.cluster)), ("stoppedMilliseconds", .integer(stopped))])
+        )
+    }
+}
