@@ -30,6 +30,8 @@ final class Journal {
     private(set) var records: [StoredKey: Record] = [:]
     /// The flushes and swaps of each database.
     private(set) var flushes: [UInt8: [Moment]] = [:]
+    /// The last of them in each group.
+    private(set) var lastFlushes: [UInt8: [GroupNumber: Moment]] = [:]
     /// True if an entry has made more changes than the store reports.
     private(set) var hasGap: Bool = false
     /// The transactions that were decided before the fork. Both clusters complete them.
@@ -63,6 +65,7 @@ final class Journal {
                 case .transactionEnded: if let id = transaction.take() { transactions[id] = anchor }
                 case .replaced:
                     flushes[change.database, default: []].append(moment)
+                    lastFlushes[change.database, default: [:]][group] = moment
                     replaced.insert(change.database)
                 case .set, .deleted, .expired:
                     guard

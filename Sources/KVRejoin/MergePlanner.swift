@@ -83,7 +83,7 @@ struct MergePlanner {
         guard
             options.prefixes.isEmpty
                 || keys.allSatisfy({ key in options.prefixes.contains { key.name.starts(with: $0) }
-                    })
+                })
         else { return .prefix }
         guard byteCount <= Self.maximumUnitBytes else { return .tooLarge }
         return options.merges ? .merge : .saved
@@ -94,9 +94,9 @@ struct MergePlanner {
         guard let record = divergence.oldJournal.records[key], let write = record.write,
             isAlive != write.isDeletion
         else { return true }
-        let flushes: [Journal.Moment] = divergence.oldJournal.flushes[key.database] ?? []
-        if let flush = flushes.last(where: { $0.group == write.moment.group }), flush > write.moment
-        {
+        let flushes: [GroupNumber: Journal.Moment] =
+            divergence.oldJournal.lastFlushes[key.database] ?? [:]
+        if let flush = flushes[write.moment.group], flush > write.moment {
             return true
         }
         // A hash that was filled again after a flush lacks its earlier fields.
@@ -133,7 +133,9 @@ struct MergePlanner {
 
     private func newWriteTime(of key: StoredKey) -> Int64? {
         let journal: Journal = divergence.newJournal
-        return [journal.records[key]?.write?.moment, journal.flushes[key.database]?.max()]
-            .compactMap { $0?.time }.max()
+        return [
+            journal.records[key]?.write?.moment, journal.lastFlushes[key.database]?.values.max(),
+        ]
+        .compactMap { $0?.time }.max()
     }
 }

@@ -49,6 +49,8 @@ extension Complaint {
                 "Give the password with --password-file FILE or in KVCLI_PASSWORD."
             case .server(let message) where message.hasPrefix("WRONGPASS"):
                 "Check --user and --password-file."
+            case .server(let message) where message.contains("serves only stale reads"):
+                "With kvcli, add --consistency stale."
             case .server, .cancelled: ""
             }
         let scope =

@@ -53,9 +53,9 @@ class Network:
             place.kill()
             place.wait()
 
-    def take_in(self, cluster):
+    def take_in(self, cluster, first=0):
         """Gives each member that is yet to start a place."""
-        for number, member in enumerate(cluster.members):
+        for number, member in enumerate(cluster.members, first):
             member.host = _address(number)
             member.command = [*_inside(self.places[number]), *member.command]
             member.environment |= {"KVD_INSECURE": "true"}
