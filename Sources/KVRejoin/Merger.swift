@@ -102,7 +102,14 @@ final class Merger {
                     results == nil ? "changed-meanwhile" : "merged", unit, isMerged: results != nil)
                 continue
             }
-            let isTooLarge: Bool = results == nil && error.hasPrefix("TOOLARGE")
+            // At the memory limit, RESTORE can fail in the middle of a transaction.
+            if results != nil, unit.keys.count > 1 {
+                try record("incomplete error=\(error.word.escaped)", unit)
+                failure =
+                    "\(error). The keys that merge.txt calls incomplete may be merged only in part: restore them from changes.rdb or replaced.rdb"
+                continue
+            }
+            let isTooLarge: Bool = error.hasPrefix("TOOLARGE")
             try record(
                 isTooLarge ? Decision.tooLarge.rawValue : "failed error=\(error.word.escaped)", unit
             )

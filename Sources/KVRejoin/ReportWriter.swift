@@ -106,7 +106,9 @@ final class ReportWriter {
         savedKeys.append(key)
         var fields: [String] = []
         let type: KVReply = try divergence.old.answer("TYPE", key)
-        if case .type(let name) = type { fields.append("type=" + "\(name)".lowercased()) }
+        if case .type(let name) = type {
+            fields.append("type=" + (name == .sortedSet ? "zset" : "\(name)"))
+        }
         if case .marked(let name, _) = type { fields.append("type=\(name.text)") }
         if let deadline = value.deadline {
             fields.append("expires=\(Timestamp(milliseconds: deadline))")

@@ -42,7 +42,9 @@ def _tap(bridge: str) -> int:
         device = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
     except OSError as error:
         raise Skipped(f"cannot create a TAP device: {error}") from None
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", f"to-{bridge}".encode(), TAP_WITHOUT_HEADER))
+    fcntl.ioctl(
+        device, TUNSETIFF, struct.pack("16sH22x", f"to-{bridge}".encode(), TAP_WITHOUT_HEADER)
+    )
     _run(f"ip link set to-{bridge} master {bridge} txqueuelen 20000 up")
     return device
 
@@ -116,7 +118,10 @@ class SecureRegion(Region):
     def secure(self, other: "SecureRegion") -> None:
         request = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
         names = ",".join(f"IP:{member.host}" for member in self.members)
-        _run(f"{request} -x509 -subj /CN=ca -addext keyUsage=keyCertSign -keyout ca.key -out ca.crt", self.folder)
+        _run(
+            f"{request} -x509 -subj /CN=ca -addext keyUsage=keyCertSign -keyout ca.key -out ca.crt",
+            self.folder,
+        )
         _run(
             f"{request} -CA ca.crt -CAkey ca.key -subj /CN=a -addext subjectAltName={names} "
             "-addext basicConstraints=CA:FALSE -keyout a.key -out a.crt",
@@ -128,12 +133,19 @@ class SecureRegion(Region):
         files |= {"PASSWORD": "password", "CLUSTER_SECRET": "secret"}
         for member in self.members:
             del member.environment["KVD_INSECURE"]
-            member.environment |= {f"KVD_{name}_FILE": str(self.folder / file) for name, file in files.items()}
+            member.environment |= {
+                f"KVD_{name}_FILE": str(self.folder / file) for name, file in files.items()
+            }
             member.environment["KVD_STANDBY_CA_CERT_FILE"] = str(other.folder / "ca.crt")
             member.connect = partial(self._connect, member.host, member.client_port)  # type: ignore[method-assign]
 
     def login(self, prefix: str = "--") -> list[object]:
-        return [f"{prefix}cacert", self.folder / "ca.crt", f"{prefix}password-file", self.folder / "password"]
+        return [
+            f"{prefix}cacert",
+            self.folder / "ca.crt",
+            f"{prefix}password-file",
+            self.folder / "password",
+        ]
 
     def kvcli(self, *arguments: object, code: int = 0) -> str:
         return super().kvcli(*self.login(), *arguments, code=code)
@@ -156,9 +168,15 @@ class SecureRegion(Region):
 
 
 @contextmanager
-def distant_pair(groups: int, sizes: tuple[int, int] = (3, 3)) -> Iterator[tuple[SecureRegion, SecureRegion, LongLink]]:
+def distant_pair(
+    groups: int, sizes: tuple[int, int] = (3, 3)
+) -> Iterator[tuple[SecureRegion, SecureRegion, LongLink]]:
     """A primary and its standby, set up as docs/operating/regions.md says."""
-    with SecureRegion(sizes[0], groups) as primary, SecureRegion(sizes[1], 1) as standby, long_link(primary, standby) as link:
+    with (
+        SecureRegion(sizes[0], groups) as primary,
+        SecureRegion(sizes[1], 1) as standby,
+        long_link(primary, standby) as link,
+    ):
         primary.secure(standby)
         standby.secure(primary)
         shipping_settings(primary, standby)

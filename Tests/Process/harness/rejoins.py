@@ -15,7 +15,10 @@ def shipping_settings(primary: Region, standby: Region) -> None:
     password = primary.folder / "standby-password"
     password.write_text("shipping\n")
     for member in primary.members + standby.members:
-        member.environment |= {"KVD_STANDBY_USER": "standby", "KVD_STANDBY_PASSWORD_FILE": str(password)}
+        member.environment |= {
+            "KVD_STANDBY_USER": "standby",
+            "KVD_STANDBY_PASSWORD_FILE": str(password),
+        }
     for member in standby.members:
         member.environment["KVD_STANDBY_OF"] = ",".join(primary.addresses)
 
@@ -56,7 +59,9 @@ class Report:
     def __init__(self, old: Region, new: Region, *options: object, code: int = 0) -> None:
         earlier = set(old.folder.glob("rejoin-*"))
         primary = ",".join(new.addresses)
-        self.output = old.kvcli("region", "rejoin", "--primary", primary, "--output", old.folder, *options, code=code)
+        self.output = old.kvcli(
+            "region", "rejoin", "--primary", primary, "--output", old.folder, *options, code=code
+        )
         added = set(old.folder.glob("rejoin-*")) - earlier
         expect_equal(len(added), 1, f"new folders after '{self.output}'")
         self.folder = added.pop()

@@ -23,7 +23,9 @@ def body(_: argparse.Namespace) -> None:
         first.call("SET", "key", "shipped")
         second.wait_for(first)
         status = json.loads(second.kvcli("-w", "json", "region", "status"))
-        expect_equal((status["role"], status["peerAddresses"]), ("standby", first.addresses), "the status")
+        expect_equal(
+            (status["role"], status["peerAddresses"]), ("standby", first.addresses), "the status"
+        )
         for region, command, code, text in (
             (second, "region status", 0, "standby (following)"),
             (second, "set key 1", 1, "READONLY"),

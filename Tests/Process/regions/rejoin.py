@@ -82,7 +82,9 @@ def merge_rules(groups: int) -> None:
         send(old, "SET early old; SET late old; DEL gone; SET ttl old EX 9000; PEXPIRE brief 1")
         send(old, "MULTI; DECR a; INCR b; EXEC; MSET p:1 old q:1 old; SET p:2 old; SET twin 1")
         send(old, "HSET ann age 31; RPUSH list x y; ACL SETUSER carol; FT.CREATE more SCHEMA t TAG")
-        old.call("EVAL", "for _, key in ipairs(KEYS) do redis.call('SET', key, 'old') end", 2, "s1", "s2")
+        old.call(
+            "EVAL", "for _, key in ipairs(KEYS) do redis.call('SET', key, 'old') end", 2, "s1", "s2"
+        )
         old.call("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() end)")
         old.call("SET", b'odd"\n\x1b\xff', 1)
         deadline = old.call("PEXPIRETIME", "ttl")
@@ -92,21 +94,32 @@ def merge_rules(groups: int) -> None:
         free = r"gone ttl p:1 q:1 p:2 ann list odd\x22\x0a\x1b\xff"
 
         report = Report(old, new, "--dry-run")
-        report.expect(saved=free, conflict="early late a b s1 s2", removal="brief", equal="twin", differs="")
+        report.expect(
+            saved=free, conflict="early late a b s1 s2", removal="brief", equal="twin", differs=""
+        )
         for text in ('added user="user carol', "name=lib", "more SCHEMA t TAG", "type=hash"):
             expect(text in report.text, f"{text} is not in {report.text}")
-        loaded = in_redis(report.folder / "changes.rdb", "GET late; LRANGE list 0 9; PEXPIRETIME ttl; EXISTS same gone")
+        loaded = in_redis(
+            report.folder / "changes.rdb",
+            "GET late; LRANGE list 0 9; PEXPIRETIME ttl; EXISTS same gone",
+        )
         expect_equal(loaded, [b"old", [b"x", b"y"], deadline, 0], "the saved keys")
-        Report(old, new, "--dry-run", "--merge", "--prefix", "p:", "--prefix", "t").expect(merge="p:2 ttl")
+        Report(old, new, "--dry-run", "--merge", "--prefix", "p:", "--prefix", "t").expect(
+            merge="p:2 ttl"
+        )
         expect_equal((old.region()["state"], new.strings()), ("primary", before), "after dry runs")
 
         report = Report(old, new, "--merge", "--prefer", "newest")
         report.expect(merge=free + " early")
-        expect_values(new, early="old", late="new", gone=None, brief="0", a="4", b="5", c="6", s1=None)
+        expect_values(
+            new, early="old", late="new", gone=None, brief="0", a="4", b="5", c="6", s1=None
+        )
         found = send(new, "PEXPIRETIME ttl; FT.SEARCH people * NOCONTENT")
         expect_equal(found, [deadline, [1, b"ann"]], "the TTL and the index")
         expect_equal(in_redis(report.folder / "replaced.rdb", "GET early"), [b"new"], "the loser")
-        expect_equal(in_redis(report.folder / "old-primary.rdb", "GET same; GET b"), [b"0", b"6"], "all data")
+        expect_equal(
+            in_redis(report.folder / "old-primary.rdb", "GET same; GET b"), [b"0", b"6"], "all data"
+        )
         old.expect_copy_of(new)
         expect("already a standby" in old.kvcli("region", "rejoin"), "a repeated rejoin")
 
@@ -152,7 +165,9 @@ def moved_keys_and_cold_values(groups: int) -> None:
         report = Report(old, new, "--merge", "--memory", "1mb")
         report.expect(merge=" ".join(values) + " same0", equal="", differs="")
         expect_values(new, same0=None, **values)
-        expect(groups > 1 or send(new, "SELECT 2; GET same0")[1] == b"0", "the key in another database")
+        expect(
+            groups > 1 or send(new, "SELECT 2; GET same0")[1] == b"0", "the key in another database"
+        )
 
 
 def interrupted_merge(groups: int) -> None:
@@ -164,8 +179,19 @@ def interrupted_merge(groups: int) -> None:
         send(old, "MSET a old b old; INCR counter; RPUSH list x")
         racing = Interceptor(new, b"KV.FORWARD", lambda: new.call("SET", "b", "new"))
         breaking = Interceptor(old, b"FOLLOW", disconnect)
-        report = Report(old, new, "--merge", "--primary", racing.address, "--endpoints", breaking.address, code=2)
-        expect('changed-meanwhile db=0 key="a"' in (report.folder / "merge.txt").read_text(), "a race")
+        report = Report(
+            old,
+            new,
+            "--merge",
+            "--primary",
+            racing.address,
+            "--endpoints",
+            breaking.address,
+            code=2,
+        )
+        expect(
+            'changed-meanwhile db=0 key="a"' in (report.folder / "merge.txt").read_text(), "a race"
+        )
         new.call("INCR", "counter")
         Report(old, new, "--merge", "--prefer", "newest").expect(merge="", equal="list")
         expect_values(new, a=None, b="new", counter="2")
@@ -216,11 +242,17 @@ def compacted_logs(groups: int) -> None:
 def wrong_clusters(groups: int) -> None:
     with small_pair(groups) as (old, new), Region(1, 1, election_timeout=300) as stranger:
 
-        def expect_refusal(region: Region, command: str, primary: Region, text: str, *more: object) -> None:
+        def expect_refusal(
+            region: Region, command: str, primary: Region, text: str, *more: object
+        ) -> None:
             states = [its.region()["state"] for its in (old, new, stranger)]
-            output = region.kvcli("region", command, "--primary", primary.addresses[0], *more, code=1)
+            output = region.kvcli(
+                "region", command, "--primary", primary.addresses[0], *more, code=1
+            )
             expect(text in output, output)
-            expect_equal([its.region()["state"] for its in (old, new, stranger)], states, "the roles")
+            expect_equal(
+                [its.region()["state"] for its in (old, new, stranger)], states, "the roles"
+            )
 
         stranger.start()
         login = ("--primary-password-file", old.folder / "standby-password", "--primary-user")
@@ -246,7 +278,17 @@ def standby_lost_in_switch(groups: int) -> None:
         new.start().expect_copy_of(old)
 
 
-CHECKS = [merge_rules, flushes, evictions, moved_keys_and_cold_values, interrupted_merge, open_transactions, compacted_logs, wrong_clusters, standby_lost_in_switch]
+CHECKS = [
+    merge_rules,
+    flushes,
+    evictions,
+    moved_keys_and_cold_values,
+    interrupted_merge,
+    open_transactions,
+    compacted_logs,
+    wrong_clusters,
+    standby_lost_in_switch,
+]
 
 
 def body(options: argparse.Namespace) -> None:
