@@ -4,7 +4,7 @@
 # [test]
 # topic = "regions"
 # tier = "nightly"
-# needs = ["binaries", "redis-server"]
+# needs = ["binaries"]
 # seconds = 100
 # cores = 1
 # settings = ["cold"]
