@@ -142,6 +142,14 @@ let package = Package(
         .target(
             name: "KVBackup", dependencies: ["KVStateMachine", "Raft", "SwiftRaftPlatform"],
             swiftSettings: strict),
+        // Continuous backup to an object store, and restores to a point in time.
+        .target(
+            name: "KVArchive",
+            dependencies: [
+                "KVBackup", "KVShipping", "KVStateMachine", "Raft", "SwiftRaftObjectStore",
+                "SwiftRaftPlatform",
+            ],
+            swiftSettings: strict),
         // What kvcli shares with its import and export: errors, exit codes and a blocking connection.
         .target(
             name: "KVCLISupport", dependencies: ["RESP", "SwiftRaftPlatform"],
@@ -165,6 +173,7 @@ let package = Package(
         .executableTarget(
             name: "kvd",
             dependencies: [
+                "KVArchive", "SwiftRaftObjectStore",
                 "KVBackup", "KVServer", "KVWeb", "KVShipping", "KVCLISupport", "KVStateMachine", "RESP", "Raft", "RaftTransport",
                 "SwiftRaftPlatform",
             ],
@@ -172,6 +181,7 @@ let package = Package(
         .executableTarget(
             name: "kvcli",
             dependencies: [
+                "KVArchive", "SwiftRaftObjectStore",
                 "KVBackup", "KVClient", "KVShipping", "KVStateMachine", "Linearizability", "RESP", "Raft",
                 "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
                 "SwiftRaftJSON", "SwiftRaftSlots", "KVRejoin",
@@ -230,6 +240,7 @@ let package = Package(
         .testTarget(
             name: "KVTests",
             dependencies: [
+                "KVArchive", "SwiftRaftObjectStore",
                 "KVStateMachine", "KVServer", "KVClient", "RESP", "SwiftRaftHTTP", "KVWeb",
                 "SwiftRaftLua", "Raft",
                 "RaftSimulation", "SwiftRaftLineEditor", "KVCLISupport", "KVImportExport",

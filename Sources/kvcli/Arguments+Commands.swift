@@ -77,6 +77,10 @@ extension Arguments {
             try takeOwn(count, ImportCommand.options, ImportCommand.usage, from: &rest) {
                 .importData(ImportCommand(origin: $0.first, values: $1))
             }
+        case "archive" where !isAtPrompt:
+            try takeOwn(2, ArchiveCommand.options, ArchiveCommand.usage, from: &rest) {
+                (words, values) throws(Complaint) in .archive(try ArchiveCommand(words, values))
+            }
         case "export" where !isAtPrompt:
             try takeOwn(1, ExportCommand.options, ExportCommand.usage, from: &rest) {
                 (words, values) throws(Complaint) in

@@ -26,6 +26,7 @@ struct Arguments: Equatable {
         case command([[UInt8]])
         case endpoint(EndpointCommand)
         case snapshot(SnapshotCommand)
+        case archive(ArchiveCommand)
         /// Another member is to lead, the one with this id if any.
         case moveLeader(String?)
         case member(MemberCommand)
@@ -47,7 +48,7 @@ struct Arguments: Equatable {
         var connects: Bool {
             switch self {
             case .help, .explain, .version, .completion, .snapshot(.status), .snapshot(.restore),
-                .checkHistory:
+                .checkHistory, .archive:
                 false
             case .prompt, .pipe, .command, .endpoint, .snapshot, .moveLeader, .member, .group,
                 .watch, .skip, .region,
@@ -137,11 +138,11 @@ struct Arguments: Equatable {
             case "--timeout": timeout = try Self.seconds(try value(), of: name)
             case "--user": user = try value()
             case "--password-file": try takePassword(from: try value())
-            case "--data-dir": dataDirectory = try value()
+            case "--data-dir" where !ownOptions.contains(name): dataDirectory = try value()
             case "--tls" where !isAssigned: tls = tls ?? .init()
             case "--cacert": tls = with(tls, \.authorities, try value())
             case "--cert": tls = with(tls, \.certificate, try value())
-            case "--key": tls = with(tls, \.key, try value())
+            case "--key" where !ownOptions.contains(name): tls = with(tls, \.key, try value())
             case "-x" where !isAssigned: takesValueFromInput = true
             case "--pipe" where !isAssigned: action = .pipe
             case "--help" where !isAssigned: action = .help

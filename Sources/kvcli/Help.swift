@@ -126,14 +126,16 @@ enum Help {
     ]
 
     /// What a shell can complete besides the servers' commands.
-    static let shell = (own + shellOwn).map(\.usage).filter { !$0.hasPrefix(" ") }
+    static let shell = (own + ArchiveCommand.help + shellOwn).map(\.usage).filter {
+        !$0.hasPrefix(" ")
+    }
 
     private static let usages =
         ([
             ("COMMAND [ARGUMENT...]", "Run one command: kvcli set a 1 ex 10"),
             ("", "Start an interactive prompt, or run one command per line of standard input."),
             ("--pipe", "Bulk load commands from standard input, one per line or in RESP."),
-        ] + own + shellOwn).map(line).joined(separator: "\n")
+        ] + own + ArchiveCommand.help + shellOwn).map(line).joined(separator: "\n")
 
     /// One usage, with its summary in a column of its own.
     private static func line(_ usage: String, _ summary: String) -> String {

@@ -116,6 +116,7 @@ import SwiftRaftPlatform
             return try await stoppable { () throws(Complaint) in
                 try await DiskCheck.run(try await Runner(arguments, .none).everybody(), arguments)
             }
+        case .archive(let command): return try ArchiveRunner.run(command, arguments.format)
         case .checkHistory(let check): return try check.run(arguments)
         case .bundle(let bundle):
             try await bundle.write(try await Runner(arguments, .none).everybody(), arguments)

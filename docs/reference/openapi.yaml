@@ -1134,6 +1134,15 @@ components:
         datasetBytes: {type: integer, description: "The data size, as --max-memory counts it."}
         datasetLimit: {type: [integer, "null"]}
         memoryBytes: {type: integer, description: The resident memory of the process.}
+        archive:
+          type: object
+          description: Present only with --archive. It describes the groups that this member leads.
+          properties:
+            lagMs: {type: integer}
+            snapshotAgeMs: {type: integer}
+            gaps: {type: integer}
+            damagedObjects: {type: integer}
+            problem: {type: [string, "null"]}
         residentMemory:
           type: object
           description: Present only with --resident-memory. Sizes are in bytes.

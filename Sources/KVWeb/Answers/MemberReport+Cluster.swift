@@ -36,6 +36,7 @@ extension MemberReport {
             ("activity", activity), ("members", .array(members.map(member))),
         ]
         if let region { fields.append(("region", RegionReport(status: region).json)) }
+        if let archive { fields.append(("archive", archive.json)) }
         if let figures = residentMemory.json(keyBytes: store.keyBytes) {
             fields.append(("residentMemory", figures))
         }

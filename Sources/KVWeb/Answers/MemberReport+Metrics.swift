@@ -204,6 +204,7 @@ extension MemberReport {
         out.add(
             .gauge, "kv_store_memory_bytes", "Memory allocated for the data, in bytes.",
             store.allocatedBytes)
+        (archive ?? ArchiveReport()).writeMetrics(to: &out)
         residentMemory.writeMetrics(keyBytes: store.keyBytes, to: &out)
     }
 

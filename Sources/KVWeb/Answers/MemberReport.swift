@@ -34,6 +34,8 @@ package struct MemberReport: Sendable {
     /// nil unless the cluster is, or has been, one of a pair of regions.
     package var region: RegionStatus?
     package var residentMemory = ResidentMemoryReport()
+    /// nil without `--archive`.
+    package var archive: ArchiveReport?
     /// What passed between the members.
     package var transport = TransportMetrics()
     /// When the TLS certificate or one of its issuers first expires, in seconds since the Unix epoch; nil without TLS.

@@ -143,6 +143,23 @@ enum Help {
           --standby-ca-cert-file FILE The other cluster's CA (default: this member's
                                       own TLS files).
 
+        Continuous backup:
+          --archive URL               Copy the log and snapshots to file:///DIR or
+                                      s3://BUCKET/PREFIX. Set it on every member.
+          --archive-endpoint URL      The S3 server (default: $AWS_ENDPOINT_URL or AWS).
+          --archive-region NAME       The bucket's region (default: $AWS_REGION).
+          --archive-credentials-file FILE
+                                      An AWS credentials file (default: the keys in
+                                      $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY).
+          --archive-ca-cert-file FILE The S3 server's CA (default: the system's CAs).
+          --archive-retention DURATION
+                                      How far back you can restore (default: 7d).
+          --archive-snapshot-interval DURATION
+                                      Archive a snapshot this often (default: 1d).
+          --archive-verify-interval DURATION
+                                      The pause between checks of all archived objects,
+                                      or off (default: 1d).
+
         Other options:
           --scrub-interval DURATION   Verify and repair all files this often; off does
                                       so only for kvcli check disk (default: 7d).

@@ -50,6 +50,7 @@ struct ServerOptions: Equatable {
     var snapshotLogBytes: Int
     var scrub: ScrubOptions
     var standby: StandbyOptions
+    var archive: ArchiveOptions?
     /// nil unless it was given: the library treats a limit that is set as a hard one.
     var clockJumpLimit: Interval?
     /// How long members hear nothing of a leader before they elect another, at least.
@@ -64,7 +65,7 @@ struct ServerOptions: Equatable {
     /// What can be set.
     static let names =
         SentinelOptions.names + ShardingOptions.names + ResidentMemoryOptions.names
-        + ScrubOptions.names + StandbyOptions.names + [
+        + ScrubOptions.names + StandbyOptions.names + ArchiveOptions.names + [
             "id", "data-dir", "initial-cluster", "join", "peer-address", "client-address",
             "http-address", "advertise-peer-address", "advertise-client-address",
             "advertise-http-address", "http-names", "max-clients", "max-memory", "client-memory",
@@ -168,6 +169,7 @@ struct ServerOptions: Equatable {
         }
         clientMemory = try Self.clientMemory(settings["client-memory"], under: residentMemory)
         snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40) ?? 32 << 20
+        archive = try ArchiveOptions(settings)
         scrub = try ScrubOptions(settings)
         standby = try StandbyOptions(settings, tls: try TLSSettings(settings))
         clockJumpLimit = try settings["clock-jump-limit"]?.duration(in: 0...36_500, unit: "days")

@@ -49,6 +49,7 @@ struct SettingsChange {
         wait("io-threads", \.ioThreads)
         wait("snapshot-log", \.snapshotLogBytes)
         wait("standby-of", \.standby)
+        wait("archive", \.archive)
         wait("scrub-interval", \.scrub.interval)
         wait("scrub-rate", \.scrub.bytesPerSecond)
         wait("evict-at-key-limit", \.residentMemory?.evictsKeys)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVArchive
 import KVServer
 import KVStateMachine
 import KVWeb
@@ -20,6 +21,8 @@ final class MemberReporter: @unchecked Sendable {
     private let startedAt = SystemClock.wallMilliseconds()
     /// nil without TLS.
     var encryption: Encryption?
+    /// nil without `--archive`.
+    var archiver: Archiver?
     /// How often another leader was heard of.
     var leaderChanges: UInt64 = 0
 
@@ -106,6 +109,7 @@ final class MemberReporter: @unchecked Sendable {
             report.transport = transport.metrics
             report.certificateExpiry = encryption?.credentials.context.expiry
             report.isRenewalRefused = encryption?.problem != nil
+            report.archive = archiver?.report
             report.disk = disk.space
             report.process.residentBytes = ProcessMemory.residentBytes
             report.process.processorNanoseconds = SystemClock.processNanoseconds()

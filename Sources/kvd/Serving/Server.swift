@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import KVArchive
 import KVServer
 import KVStateMachine
 import KVWeb
@@ -52,6 +53,7 @@ final class Server: @unchecked Sendable {
                 "the open file limit is \(descriptors), but kvd needs more than"
                     + " \(reservedDescriptors); raise it with ulimit -n")
         }
+        Archiver.check(options)
         let server: Server
         do throws(SystemError) {
             // Before any thread is started: a thread that does not block the signals would get
@@ -162,6 +164,7 @@ final class Server: @unchecked Sendable {
         let reporter = MemberReporter(
             node, clients, transport, loop: loop, own: addresses, directory: options.dataDirectory)
         reporter.encryption = encryption
+        reporter.archiver = Archiver.start(options, node: id, gateway: clients.gateway, loop: loop)
         self.reporter = reporter
         stallWatch = DiskStallWatch(node: node, loop: loop) { [log] isDiverting in
             clients.divertClients(isDiverting)

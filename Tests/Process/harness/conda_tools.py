@@ -16,6 +16,7 @@ _PACKAGES = {
     "kube-controller-manager": "kubernetes-server",
     "kubectl": "kubernetes-client",
     "kvrocks": "kvrocks=2.14",
+    "minio": "minio-server",
     "redis-server": "redis-server=8.8",
     "shellcheck": "shellcheck",
     "valkey-benchmark": "valkey-server=9.1",

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVShipping
+import Raft
+import SwiftRaftPlatform
+
+/// The entries that have been read from a group, but are not yet in a segment.
+struct EntryBuffer {
+    enum End { case history, compacted }
+
+    private(set) var entries: [TimedEntry] = []
+    /// Why no more entries follow.
+    private(set) var end: End?
+    /// The group's clock at the latest read, and the monotonic time then.
+    private(set) var clock: (time: Int64, at: Int64) = (0, 0)
+    private var decoder: ShipmentDecoder
+    private var time: Int64
+    private var byteCount: Int = 0
+
+    init(after point: LogPoint) {
+        (decoder, time) = (ShipmentDecoder(after: point.index), point.time)
+    }
+
+    var isFull: Bool { byteCount >= 16 << 20 }
+
+    /// The monotonic time before which all entries have left the buffer.
+    var takenUntil: Int64 {
+        clock.at - max(0, clock.time - (entries.first?.time ?? (isBehind ? time : clock.time)))
+    }
+
+    /// True if the group had more entries than the buffer could take.
+    private(set) var isBehind: Bool = false
+
+    mutating func fill(from source: GroupSource, heartbeat: Int64?) throws {
+        var goal: LogIndex?
+        while end == nil, !isFull, goal.map({ decoder.index < $0 }) ?? true {
+            let shipment: GroupShipment
+            do {
+                shipment = try source.read(
+                    .entries(
+                        after: decoder.index, offset: decoder.offset, count: GroupSource.partBytes,
+                        heartbeat: heartbeat))
+            } catch ArchiveError.gone {
+                return end = .compacted
+            }
+            clock = (shipment.header.time, SystemClock.monotonicMilliseconds)
+            goal = goal ?? shipment.header.index
+            for shipped in try decoder.decode(shipment.bytes) {
+                guard !shipped.endsHistory else { return end = .history }
+                entries.append(TimedEntry(shipped, advancing: &time))
+                byteCount += shipped.entry.bytes.count
+            }
+            isBehind = isFull
+            if shipment.bytes.isEmpty { return }
+        }
+    }
+
+    mutating func take(through limit: Int64) -> [TimedEntry] {
+        let taken: [TimedEntry] = Array(entries.prefix { $0.time <= limit })
+        entries.removeFirst(taken.count)
+        byteCount -= taken.reduce(0) { $0 + $1.shipped.entry.bytes.count }
+        return taken
+    }
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import KVArchive
+import KVBackup
+import KVCLISupport
+import KVShipping
+import Raft
+import SwiftRaftJSON
+import SwiftRaftObjectStore
+import SwiftRaftPlatform
+
+/// Runs `kvcli archive`.
+struct ArchiveRunner {
+    private let command: ArchiveCommand
+    private let format: Arguments.Format
+    private let store: any ObjectStore
+
+    static func run(_ command: ArchiveCommand, _ format: Arguments.Format) throws(Complaint)
+        -> ExitCode
+    {
+        do {
+            let store: any ObjectStore = try openObjectStore(
+                url: command.url, settings: command.storeSettings)
+            let runner: ArchiveRunner = ArchiveRunner(
+                command: command, format: format, store: store)
+            switch command.action {
+            case .list: try runner.list()
+            case .search(let search, let limit): try runner.find(search, limit: limit)
+            case .verify: try runner.verify()
+            case .restore(let point, let destination, let bytes):
+                try runner.restore(point, to: destination, memoryBytes: bytes)
+            }
+            return .success
+        } catch let complaint as Complaint {
+            throw complaint
+        } catch let error as RaftError {
+            throw Complaint(error)
+        } catch ObjectStoreError.temporary(let text) {
+            throw Complaint(text, .cannotConnect)
+        } catch {
+            throw Complaint(
+                "\(error)",
+                error is ArchiveError
+                    ? .invalidInput : error is SystemError ? .inputOutput : .failure)
+        }
+    }
+
+    private func histories() throws -> [History] {
+        let all: [History] = try ArchivedHistory.all(in: store)
+        let chosen: [History] = all.filter {
+            $0.cluster.hasPrefix(command.cluster) && $0.epoch == command.epoch ?? $0.epoch
+        }
+        guard chosen.isEmpty else { return chosen }
+        throw Complaint(
+            all.isEmpty
+                ? "\(store.url) holds no archive"
+                : "no such history. Choose one of: \(Self.choices(all))", .notFound)
+    }
+
+    private func onlyHistory() throws -> ArchivedHistory {
+        let all: [History] = try histories()
+        guard all.count == 1 else {
+            throw Complaint(
+                "the archive has several histories; see kvcli archive list. Choose one of: \(Self.choices(all))",
+                .invalidInput)
+        }
+        return try ArchivedHistory(all[0], in: store)
+    }
+
+    private func list() throws {
+        var (text, rows): (String, [JSON]) = ("", [])
+        for history in try histories() {
+            let archive: ArchivedHistory = try ArchivedHistory(history, in: store)
+            let ranges: [(String, String)] = archive.ranges.map {
+                (Self.time($0.lowerBound), Self.time($0.upperBound))
+            }
+            text +=
+                "\(history)\(archive.hasEnded ? " (ended)" : "")\n  groups: \(archive.groupCount), snapshots: \(archive.snapshotCount)\n"
+            text +=
+                ranges.isEmpty
+                ? "  nothing can be restored\n"
+                : ranges.map { "  restorable from \($0) to \($1)\n" }.joined()
+            text += archive.gaps.map { "  \($0)\n" }.joined()
+            rows.append(
+                Self.json(
+                    history,
+                    [
+                        ("ended", .bool(archive.hasEnded)),
+                        ("groups", .integer(archive.groupCount)),
+                        ("snapshots", .integer(archive.snapshotCount)),
+                        (
+                            "ranges",
+                            .array(
+                                ranges.map {
+                                    .object([("from", .string($0)), ("to", .string($1))])
+                                })
+                        ),
+                    ]))
+        }
+        try show(text, .array(rows))
+    }
+
+    private func find(_ search: CommandSearch, limit: Int) throws {
+        let matches: [CommandSearch.Match] = try search.run(in: onlyHistory(), limit: limit + 1)
+        guard !matches.isEmpty else {
+            throw Complaint("no command in the archive matches", .notFound)
+        }
+        let width: Int =
+            (format == .table ? 46 : 52)
+            - matches.reduce(8) { max($0, $1.position.description.count) }
+        var (table, rows): (Table, [JSON]) = (
+            Table(header: ["TIME", "POSITION", "COMMAND"], rows: []), []
+        )
+        for match in matches.prefix(limit) {
+            let line: String = String(match.text.map { $0.isWhitespace ? " " : $0 })
+                .escapingControls
+            table.rows.append([
+                Self.time(match.time), "\(match.position)",
+                line.count > width ? "\(line.prefix(width - 1))…" : line,
+            ])
+            rows.append(
+                .object([
+                    ("time", .string(Self.time(match.time))),
+                    ("position", .string("\(match.position)")), ("command", .string(match.text)),
+                ]))
+        }
+        try show(table.text(isBoxed: format == .table), .array(rows))
+        if matches.count > limit {
+            Console.show("More commands match. Use --from, or raise --limit.\n", to: .standardError)
+        }
+    }
+
+    private func verify() throws {
+        var (text, rows, count): (String, [JSON], Int) = ("", [], 0)
+        for history in try histories() {
+            let problems: [String]
+            do { problems = try ArchivedHistory(history, in: store).verify() } catch let error
+                as ArchiveError
+            { problems = ["\(error)"] }
+            text += "\(history): \(problems.isEmpty ? "ok" : "FAILED")\n"
+            text += problems.map { "  " + $0.wrapped(to: 76).joined(separator: "\n    ") + "\n" }
+                .joined()
+            rows.append(Self.json(history, [("problems", .array(problems.map { .string($0) }))]))
+            count += problems.count
+        }
+        try show(text, .array(rows))
+        if count > 0 {
+            throw Complaint(
+                "the archive has \(count) problem\(count == 1 ? "" : "s")", .invalidInput)
+        }
+    }
+
+    private func restore(
+        _ point: RestorePoint, to destination: ArchiveCommand.Destination, memoryBytes: Int
+    ) throws {
+        let archive: ArchivedHistory = try onlyHistory()
+        var restoration: ArchiveRestore = try ArchiveRestore(
+            to: point, in: archive, memoryBytes: memoryBytes)
+        Interruption.setFarewell(
+            "interrupted; run the restore again, which also removes its temporary files")
+        let (backup, advice): (BackupFile, String)
+        switch destination {
+        case .file(let path):
+            let scratch: ScratchDirectory = try ScratchDirectory(path + ".archive-restore.tmp")
+            defer { scratch.remove() }
+            try restoration.write(to: path, using: scratch)
+            backup = try BackupFile(path)
+            advice =
+                "Saved as \(path).\nUse it with kvcli snapshot restore on every member of the new cluster.\n"
+        case .directory(let path):
+            backup = try Self.write(&restoration, into: path)
+            advice =
+                "Restored to \(path).\nRestore the same point on every member of the new cluster, check that the\nhashes are equal, and then start the members.\n"
+        }
+        let exact: String =
+            switch restoration.point {
+            case .latest: ""
+            case .time(let time): "--to-time \(Self.time(time))"
+            case .before(let position): "--before \(position)"
+            }
+        let checksum: UInt32 =
+            switch backup {
+            case .unsharded(let file): file.checksum
+            case .sharded(let file): file.checksum
+            }
+        try show(
+            "\(backup.render(format))\nhistory  \(Self.choices([archive.history]))\npoint    \(exact)\n",
+            Self.json(
+                archive.history,
+                [
+                    ("point", .string(exact)), ("hash", .string(Backup.hexadecimal(checksum))),
+                    ("warnings", .array(restoration.warnings.map { .string($0) })),
+                ]))
+        for warning in restoration.warnings { Console.complain("warning: " + warning) }
+        Console.show(advice, to: .standardError)
+    }
+
+    private static func write(_ restoration: inout ArchiveRestore, into directory: String) throws
+        -> BackupFile
+    {
+        for name in ["identity", "wal", "snapshots", "groups", "values"]
+        where Files.exists("\(directory)/\(name)") {
+            throw Complaint(
+                "\(directory) already holds a member's data (\(name)). Nothing was changed. Restore into a new or empty directory",
+                .failure)
+        }
+        let isNew: Bool = !Files.exists(directory)
+        try Files.makeDurableDirectory(directory)
+        // This succeeds only after a failure, when the directory is empty.
+        defer { if isNew { try? Files.removeDirectory(directory) } }
+        let scratch: ScratchDirectory = try ScratchDirectory(directory + "/archive-restore.tmp")
+        defer { scratch.remove() }
+        try restoration.write(to: scratch.path + "/backup", using: scratch)
+        return try BackupFile.restore(scratch.path + "/backup", into: directory)
+    }
+
+    private func show(_ text: String, _ json: JSON) throws {
+        guard Console.show(format == .json ? json.outputLine : text) else {
+            throw Complaint("cannot write to standard output", .inputOutput)
+        }
+    }
+
+    private static func json(_ history: History, _ fields: [(String, JSON)]) -> JSON {
+        let names: [(String, JSON)] = [
+            ("clusterId", .string(history.cluster)), ("epoch", .integer(history.epoch)),
+        ]
+        return .object(names + fields)
+    }
+
+    private static func choices(_ histories: [History]) -> String {
+        histories.map { "--cluster \($0.cluster) --epoch \($0.epoch)" }.joined(separator: ", ")
+    }
+
+    private static func time(_ milliseconds: Int64) -> String {
+        "\(Timestamp(milliseconds: milliseconds))"
+    }
+}

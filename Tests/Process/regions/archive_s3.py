@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A restore from MinIO has exactly the writes before a FLUSHALL, despite kills and an outage."""
+
+# [test]
+# topic = "regions"
+# tier = "nightly"
+# needs = ["binaries", "micromamba"]
+# seconds = 90
+# cores = 1
+
+import argparse
+import json
+
+import _harness  # noqa: F401
+from archives import MinioArchive, eventually, fetch, metric, now
+from cluster import expect
+from regions import Transfers
+from script import run, say
+from sharded import TIMEOUT, add_check_names, expect_equal, run_checks, select_checks, slot_of
+
+
+def mistaken_flush(groups: int) -> None:
+    with (
+        MinioArchive() as archive,
+        archive.cluster(
+            3, groups, archive_snapshot_interval="10s", archive_retention="1h"
+        ) as cluster,
+    ):
+        archive.catch_up(cluster.start())
+        # Times under load, with the transfers that were acknowledged well before and well after.
+        samples = []
+        with Transfers(cluster) as transfers:
+            for number, account in enumerate(Transfers.ACCOUNTS[:3]):
+                least = transfers.count
+                transfers.advance()
+                if groups > 1:
+                    target = cluster.owner(account).id % groups + 1
+                    cluster.admin("MOVE", slot_of(account), slot_of(account), target)
+                transfers.advance(2)
+                moment = now()
+                transfers.advance()
+                samples.append((moment, least, transfers.count))
+                if number == 0:
+                    say(f"  lag under load: {metric(cluster, 'lag_seconds')} s")
+                if number == 1:
+                    archive.stop()
+                    eventually("the lag rises", lambda: metric(cluster, "lag_seconds") > 3)
+                    eventually("an error", lambda: metric(cluster, "errors_total"))
+                leader = cluster.leader(TIMEOUT)
+                leader.kill()
+                transfers.advance()
+                cluster.restart(leader)
+                if number == 1:
+                    archive.start()
+                if groups > 1:
+                    cluster.settle()
+            transfers.advance()
+        wanted = cluster.strings()
+        expect_equal(int(wanted[b"transfers"]), transfers.count, "acknowledged transfers")
+        with cluster.proxy() as connection:
+            for key in (b"last:%d" % number for number in range(20)):
+                connection.call("SET", key, key)
+                wanted[key] = key
+            connection.call("FLUSHALL")
+        archive.catch_up(cluster)
+        cluster.call("MSET", "after", 1, "last:0", "again")
+        archive.catch_up(cluster)
+        eventually("the lag falls", lambda: metric(cluster, "lag_seconds") < 2)
+        cluster.end()
+
+        archive.ask("verify")
+        flushes = archive.ask("list", "--command", "FLUSHALL")
+        expect(len(flushes) >= groups, f"the entries of the flush: {flushes}")
+        expect(archive.ask("list", "--command", "EVAL", "--limit", 1), "no transfer was found")
+        archive.expect_restore(wanted, "--before", flushes[-1]["position"], size=3)
+        archive.expect_restore({b"after": b"1", b"last:0": b"again"})
+        for moment, least, most in samples:
+            with archive.restored("--to-time", moment) as restored:
+                Transfers.expect_whole(restored)
+                count = int(restored.call("GET", "transfers"))
+                expect(least < count < most, f"{count} transfers, not from {least} to {most}")
+
+
+def unsharded() -> None:
+    """One group is restored to just before the flush, and to times under load."""
+    mistaken_flush(1)
+
+
+def sharded() -> None:
+    """So are three groups, with transfers between them and moving slots."""
+    mistaken_flush(3)
+
+
+def wrong_settings() -> None:
+    """A wrong secret or bucket is named, and kvd keeps serving."""
+    with MinioArchive() as archive:
+        archive.write_credentials("wrong-secret")
+        archive.expect_failure("secret access key is wrong", "list")
+        with archive.cluster() as cluster:
+            cluster.start()
+            eventually("a log line", lambda: cluster.count_in_logs("secret access key is wrong"))
+            status = json.loads(fetch(cluster.members[0], "/v1/cluster"))["archive"]
+            expect("secret access key is wrong" in status["problem"], str(status))
+            cluster.call("SET", "key", 1)
+            archive.write_credentials(archive.SECRET)
+            archive.catch_up(cluster)
+            expect_equal(cluster.count_in_logs("wrong-secret"), 0, "secrets in the log")
+        archive.expect_restore({b"key": b"1"})
+        with archive.cluster(archive="s3://absent/kvd") as cluster:
+            cluster.start()
+            eventually("a log line", lambda: cluster.count_in_logs("'absent' does not exist"))
+            cluster.call("SET", "key", 1)
+
+
+def body(options: argparse.Namespace) -> None:
+    run_checks(select_checks([unsharded, sharded, wrong_settings], options.names))
+
+
+if __name__ == "__main__":
+    run(__doc__, body, add_check_names, limit=900)
