@@ -12,9 +12,15 @@ import argparse
 
 import _harness  # noqa: F401
 from archives import Archive
+from cluster import expect
 from script import run
 from sharded import expect_equal, pipeline
 
+INVALID_OPTIONS = {
+    "--archive backups": "invalid store URL",
+    "--archive-retention 0": "too short",
+    "--archive-snapshot-interval 1m": "more than 400 snapshots",
+}
 REFUSALS = {
     "--to-time 2001-01-01T00:00:00Z": "outside the archive. Available in epoch 1: 20",
     "--to-time 2999-01-01T00:00:00+01:00": "the archive ends before that time",
@@ -30,6 +36,11 @@ REFUSALS = {
 
 def body(_: argparse.Namespace) -> None:
     with Archive() as archive, archive.cluster(election_timeout=100) as cluster:
+        member = cluster.members[0]
+        for option, text in INVALID_OPTIONS.items():
+            member.start([*member.arguments(), *option.split()])
+            expect_equal(member.wait(30), 2, option)
+            expect(text in member.log.read_text() and not member.data.exists(), option)
         cluster.start().call("SET", "first", 1)
         moment = archive.catch_up(cluster)
         commands = ["SET before 2", "FLUSHALL", "SET after 3", "MULTI", "INCR inner", "EXEC"]
