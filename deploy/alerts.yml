@@ -172,3 +172,38 @@ groups:
         annotations:
           summary: "A transaction has been open in group {{ $labels.group }} for {{ $value | humanizeDuration }}"
           description: Commands on its locked keys fail with -TRYAGAIN. It ends once all of its groups have a majority. See `kvcli group status`.
+      - alert: KvdStandbyIsBehind
+        expr: min by (job) (kv_standby_lag_seconds) > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.job }} is {{ $value | humanizeDuration }} behind its primary"
+          description: A promotion would lose the newer writes. See `kvcli region status`.
+      - alert: KvdRegionHasProblem
+        expr: min by (job) (kv_region_has_problem) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replication between {{ $labels.job }} and its other region has a problem"
+          description: Run `kvcli region status`, which names the cause.
+      - alert: KvdRegionHasStopped
+        expr: max by (job) (kv_region_info{state=~"yielding|superseded"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} neither takes writes nor follows another region"
+          description: Run `kvcli region rejoin` after a promotion. If a switch is stuck, check the standby.
+      - alert: KvdArchiveIsBehind
+        expr: max by (job) (kv_archive_lag_seconds) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind"
+          description: The newest writes are not backed up, and a long stall leaves a gap. The leader's log names the cause.
+      - alert: KvdArchiveIsDamaged
+        expr: max by (job) (kv_archive_gaps + kv_archive_damaged_objects) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive of {{ $labels.job }} has a gap or a damaged object"
+          description: Some times cannot be restored. Run `kvcli archive verify`.

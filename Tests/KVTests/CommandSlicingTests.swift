@@ -32,7 +32,8 @@ extension StoreBench {
         let commands = CommandID.all.filter { $0.kind == .read || $0.kind == .write }
         // These need a sharded store. `GroupBench` applies them both whole and in slices.
         // Only database 0 has indexes. `Every query` does the same for their commands.
-        let exempt: [String] = (ShardCommands.all + SearchCommands.all + CrossGroupCommands.all)
+        let exempt: [String] =
+            (ShardCommands.all + OrderStamp.all + SearchCommands.all + CrossGroupCommands.all)
             .map(\.name.description)
         #expect(commands.map(\.name).filter { !covered.contains($0) } == exempt)
         #expect(CommandScenarios.all.filter { CommandScenarios.command(of: $0) == nil } == [])

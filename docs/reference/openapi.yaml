@@ -1134,6 +1134,14 @@ components:
         datasetBytes: {type: integer, description: "The data size, as --max-memory counts it."}
         datasetLimit: {type: [integer, "null"]}
         memoryBytes: {type: integer, description: The resident memory of the process.}
+        region:
+          type: object
+          description: Present only if the cluster is or has been one of a pair of regions.
+          properties:
+            state: {enum: [primary, yielding, superseded, copying, following, promoting]}
+            epoch: {type: integer}
+            lagMs: {type: [integer, "null"]}
+            problem: {type: [string, "null"]}
         archive:
           type: object
           description: Present only with --archive. It describes the groups that this member leads.

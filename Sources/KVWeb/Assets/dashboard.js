@@ -25,6 +25,16 @@ const changes = new Changes(cluster)
 
 /** What may be wrong with a member that answers, at the thresholds of deploy/alerts.yml. */
 const AILMENTS = [
+  [r => r.region?.state === 'superseded',
+    () => 'Another region has taken over', 'This cluster takes no writes. Run “kvcli region rejoin”.'],
+  [r => r.region?.lagMs > 30000,
+    () => 'The standby is behind its primary', 'A promotion would lose the newer writes.'],
+  [r => r.region?.state === 'copying',
+    () => 'The standby is taking a full copy', 'See “kvcli region status”.'],
+  [r => r.archive?.gaps || r.archive?.damagedObjects,
+    () => 'The archive has a gap or is damaged', 'Some times cannot be restored. Run “kvcli archive verify”.'],
+  [r => r.archive?.lagMs > 60000,
+    () => 'The archive is behind', 'The newest writes are not backed up.'],
   [r => !r.leader && cluster.members.get(r.id).silentMs >= 1000,
     who => `The leader cannot reach ${who}`, 'Check the network between the members.'],
   [r => r.diskFreeBytes !== null && r.diskFreeBytes < 2 * r.datasetBytes + 1e9,
@@ -101,6 +111,20 @@ function judge(groups) {
   if (members.length === 1) return [leads, 'It is the only member, so the data is not replicated.', false]
   return [leads, (groups ? `Member ${cluster.leaderId} leads the directory. ` : members.some(m => m.lag > 0) ? '' : 'All members are up to date. ')
     + (spare ? tolerance : 'The cluster cannot tolerate a failure. That takes three voters.'), false]
+}
+
+/** Sentences about the standby's lag and the archive's age, if the cluster has those. */
+function describeShipping() {
+  const reports = [...cluster.members.values()].filter(m => m.isReached).map(m => m.report)
+  const region = (reports.find(r => r.role === 'leader') ?? reports[0])?.region
+  const archives = reports.flatMap(r => r.archive ?? [])
+  const time = ms => ms < 1000 ? 'less than a second' : duration(ms)
+  const most = name => time(Math.max(...archives.map(archive => archive[name])))
+  const problem = region?.problem ?? archives.find(archive => archive.problem)?.problem
+  const state = region && region.state !== 'primary'
+    ? ` This cluster is read-only${region.lagMs === null ? '' : `, and ${time(region.lagMs)} behind its primary`}.`
+    : archives.length ? ` The archive is ${most('lagMs')} behind, and its snapshot is ${most('snapshotAgeMs')} old.` : ''
+  return state + (problem ? ` Problem: ${problem}.` : '')
 }
 
 function describe(member, groups) {
@@ -181,7 +205,7 @@ function show() {
   const groups = cluster.map && assess(cluster)
   const [verdict, advice, isTrouble] = judge(groups)
   write($('verdict').querySelector('h1'), verdict)
-  write($('verdict').querySelector('p'), advice)
+  write($('verdict').querySelector('p'), advice + describeShipping())
   $('verdict').classList.toggle('trouble', isTrouble)
   document.title = `${isTrouble ? '! ' : ''}${verdict} · kvd`
   $('sign-in').hidden = !cluster.needsPassword

@@ -67,7 +67,9 @@ class Region(Sharded):
         applied = {row[0]: row[1] for row in self.region()["groups"]}
         self.wait_region(
             "equal hashes",
-            lambda s: s["groups"] and all(r[2] >= max(1, applied.get(r[0], 0)) for r in s["groups"]),
+            lambda s: (
+                s["groups"] and all(r[2] >= max(1, applied.get(r[0], 0)) for r in s["groups"])
+            ),
         )
 
     def strings(self, is_stale: bool = False) -> dict[bytes, bytes | None]:
@@ -102,19 +104,23 @@ def pair(
     groups: int = 1, sizes: tuple[int, int] = (3, 3), **settings: object
 ) -> Iterator[tuple[Region, Region]]:
     """A running primary, and a standby that follows it."""
-    with Region(sizes[0], groups, **settings) as primary:
-        with standby_of(primary.addresses, sizes[1], **settings) as standby:
-            primary.start()
-            standby.start()
-            standby.wait_for(primary)
-            yield primary, standby
+    with (
+        Region(sizes[0], groups, **settings) as primary,
+        standby_of(primary.addresses, sizes[1], **settings) as standby,
+    ):
+        primary.start()
+        standby.start()
+        standby.wait_for(primary)
+        yield primary, standby
 
 
 class Transfers:
     """Moves units between accounts in transactions, on whichever cluster takes writes."""
 
-    ACCOUNTS = [f"account:{number}" for number in range(8)]
-    SCRIPT = "redis.call('DECR',KEYS[1]) redis.call('INCR',KEYS[2]) return redis.call('INCR',KEYS[3])"
+    ACCOUNTS = tuple(f"account:{number}" for number in range(8))
+    SCRIPT = (
+        "redis.call('DECR',KEYS[1]) redis.call('INCR',KEYS[2]) return redis.call('INCR',KEYS[3])"
+    )
 
     def __init__(self, *regions: Region) -> None:
         #: The number of acknowledged transfers. Each is retried with its token until it succeeds.

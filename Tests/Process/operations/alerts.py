@@ -27,6 +27,8 @@ import value_marks
 import wire
 from wall_clock import HOUR, WallClock
 from cluster import Cluster, expect, free_ports, wait_until
+from archives import Archive
+from regions import standby_of
 from halts import await_halt, kvcli
 from prometheus import DEPLOY, ask, firing, watch
 from script import Skipped, run, say
@@ -268,6 +270,54 @@ def check_damage(text):
         ], text)
 
 
+@contextmanager
+def unreachable_archive(cluster, archive):
+    moved = archive.root.rename(archive.folder / "moved")
+    archive.root.touch()
+    cluster.call("SET", "unarchived", 1)
+    yield
+    archive.root.unlink()
+    moved.rename(archive.root)
+
+
+@contextmanager
+def damaged_archive(archive):
+    path = max((p for p in archive.root.rglob("*") if p.is_file()), key=lambda p: p.stat().st_size)
+    contents = path.read_bytes()
+    path.write_bytes(contents[:-9] + bytes([contents[-9] ^ 1]) + contents[-8:])
+    yield
+    path.write_bytes(contents)
+
+
+@contextmanager
+def promoted_standby(old, new):
+    new.promote()
+    yield
+    old.call("KV.REGION", "FOLLOW", new.region()["cluster"], *new.addresses)
+    old.wait_for(new)
+
+
+@contextmanager
+def paused(member):
+    member.pause()
+    yield
+    member.resume()
+
+
+def check_shipping(text):
+    with Archive() as archive, archive.cluster(3, archive_verify_interval="1s") as cluster, \
+            standby_of(cluster.addresses, 1) as standby:
+        cluster.start().call("SET", "key", "v" * 10_000)
+        standby.start().wait_for(cluster)
+        archive.catch_up(cluster)
+        return check_all(cluster, [
+            ({"KvdArchiveIsBehind"}, unreachable_archive(cluster, archive)),
+            ({"KvdArchiveIsDamaged"}, damaged_archive(archive)),
+            ({"KvdRegionHasStopped"}, promoted_standby(cluster, standby)),
+            ({"KvdStandbyIsBehind", "KvdRegionHasProblem"}, paused(standby.members[0])),
+        ], re.sub(r"(_lag_seconds\)) > \d+", r"\1 > 5", text))
+
+
 def check(api, names, reason):
     wait_until(f"{names} silent before", lambda: not names & firing(api), 60, 0.2)
     start = time.monotonic()
@@ -304,7 +354,7 @@ def body(_):
         ]
         caused = check_all(cluster, reasons, text)
     alerts = set(re.findall(r"alert: (\w+)", text))
-    uncaused = alerts - caused - check_sharded(text) - check_certificates(text) - check_containment(text) - check_damage(text)
+    uncaused = alerts - caused - check_sharded(text) - check_certificates(text) - check_containment(text) - check_damage(text) - check_shipping(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 

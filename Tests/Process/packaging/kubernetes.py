@@ -126,6 +126,8 @@ def check_rendering(plane, namespace):
         "serviceMonitor.enabled=true,serviceMonitor.labels.a=b,backup.enabled=true",
         f"sharding.groups=8,sharding.replicasPerGroup=5,sharding.zoneLabel={ZONE}",
         "proxy.enabled=true",
+        "archive.url=s3://backups/kvd,archive.existingSecret=s3",
+        "standby.of={east:6379},standby.existingSecret=east",
     )
     alone = values("replicas=1,antiAffinity.mode=none,restore.fromClaim=a,settings.leases=true")
     alone += values("sharding.groups=4,sharding.replicasPerGroup=3")
@@ -143,10 +145,12 @@ def check_rendering(plane, namespace):
         ("sharding.replicasPerGroup=3", "sharding.groups"),
         ("sharding.groups=2,sharding.replicasPerGroup=5", "only 3 members"),
         ("settings.groups=4", "set by the chart"),
+        ("archive.url=s3://backups", "archive.existingSecret"),
+        ("standby.of={east:6379}", "standby.existingSecret"),
     ):
         done = plane.attempt("helm", "template", CHART, *values(wrong))
         expect(done.returncode and named in done.stderr, f"{wrong} is not rejected: {done.stderr}")
-    say("chart: three renderings accepted under 'restricted'; ten wrong values rejected")
+    say("chart: three renderings accepted under 'restricted'; twelve wrong values rejected")
 
 
 def check_service_monitor(kubelet, pod):

@@ -13,11 +13,18 @@ import argparse
 import random
 
 import _harness  # noqa: F401
-from sharded import add_check_names, select_checks
 from cluster import expect, wait_until
 from regions import Region, Transfers, pair
 from script import run, say
-from sharded import SLOTS, TIMEOUT, expect_equal, expect_error, pipeline
+from sharded import (
+    SLOTS,
+    TIMEOUT,
+    add_check_names,
+    expect_equal,
+    expect_error,
+    pipeline,
+    select_checks,
+)
 
 KEYS = [f"key:{number}" for number in range(300)]
 
@@ -71,7 +78,9 @@ def lost_primary(groups: int) -> None:
         def has_expired() -> bool:
             before, owner, after = now(), new.call("GET", "lock"), now()
             # A group's clock differs slightly from the directory's.
-            expect(before < deadline + 200 if owner else after > deadline - 200, "the lock's expiry")
+            expect(
+                before < deadline + 200 if owner else after > deadline - 200, "the lock's expiry"
+            )
             return owner is None
 
         wait_until("the lock expires", has_expired, TIMEOUT, interval=0.05)
@@ -81,7 +90,9 @@ def lost_primary(groups: int) -> None:
         old.start().wait_state("superseded")
         with old.proxy() as connection:
             expect_error(connection, "PUBLISH a b", "READONLY")
-        expect(int(old.call("GET", "transfers", is_stale=True)) >= transfers.count, "its data stays")
+        expect(
+            int(old.call("GET", "transfers", is_stale=True)) >= transfers.count, "its data stays"
+        )
         new.end()
         new.start()
         old.call("KV.REGION", "FOLLOW", new.region()["cluster"], *new.addresses)
@@ -98,7 +109,9 @@ def growth(groups: int) -> None:
             primary.settle()
         standby.expect_copy_of(primary)
         expect_equal(standby.count_in_logs("starting over"), 0, "new copies")
-        expect_equal([g.slots for g in standby.groups()], [g.slots for g in primary.groups()], "slots")
+        expect_equal(
+            [g.slots for g in standby.groups()], [g.slots for g in primary.groups()], "slots"
+        )
 
 
 def promotion_during_moves(groups: int) -> None:

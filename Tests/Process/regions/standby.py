@@ -14,16 +14,26 @@ import shutil
 from pathlib import Path
 
 import _harness  # noqa: F401
-from sharded import add_check_names, select_checks
 from cluster import expect, wait_until
 from regions import Region, Transfers, pair, standby_of
 from script import run, say
-from sharded import TIMEOUT, expect_equal, expect_error, expect_reply, pipeline
+from sharded import (
+    TIMEOUT,
+    add_check_names,
+    expect_equal,
+    expect_error,
+    expect_reply,
+    pipeline,
+    select_checks,
+)
 
 
 def overwrite(primary: Region, megabytes: int, tag: str = "") -> None:
     with primary.proxy() as connection:
-        pipeline(connection, [["SET", f"{tag}big:{n % 8}", f"{n:08}" * 8192] for n in range(16 * megabytes)])
+        pipeline(
+            connection,
+            [["SET", f"{tag}big:{n % 8}", f"{n:08}" * 8192] for n in range(16 * megabytes)],
+        )
 
 
 def megabytes_in(folder: Path) -> float:
@@ -43,16 +53,28 @@ def refusals_and_reads(groups: int) -> None:
             subscriber.call("SUBSCRIBE", "news")
             for number in range(20):
                 primary.call("PUBLISH", "news", number)
-            expect_equal([int(subscriber.receive()[2]) for _ in range(20)], list(range(20)), "messages")
+            expect_equal(
+                [int(subscriber.receive()[2]) for _ in range(20)], list(range(20)), "messages"
+            )
         standby.wait_for(primary)
         standby.wait_verified()
         with standby.proxy() as connection:
-            for command in ("SET a 1", "MSET a 1 b 2", "FLUSHALL", "BLPOP a 0", "GET a", "ACL SETUSER x", "KV.GROUP ADD 1 CONFIRM"):
+            for command in (
+                "SET a 1",
+                "MSET a 1 b 2",
+                "FLUSHALL",
+                "BLPOP a 0",
+                "GET a",
+                "ACL SETUSER x",
+                "KV.GROUP ADD 1 CONFIRM",
+            ):
                 expect_error(connection, command, "READONLY")
             connection.call("READONLY")
             expect_error(connection, "DEL long", "READONLY")
             expect_reply(connection, "STRLEN long", 9 << 20)
-            expect_reply(connection, ["FT.SEARCH", "people", "@age:[30 40]", "NOCONTENT"], [1, b"ann"])
+            expect_reply(
+                connection, ["FT.SEARCH", "people", "@age:[30 40]", "NOCONTENT"], [1, b"ann"]
+            )
 
 
 def killed_leaders(groups: int) -> None:
@@ -121,7 +143,9 @@ def wrong_settings(groups: int) -> None:
         primary.call("ACL", "SETUSER", "standby", "on", ">right")
         password = primary.folder / "password"
         password.write_text("wrong\n")
-        with standby_of(primary.addresses, 1, standby_user="standby", standby_password_file=password) as standby:
+        with standby_of(
+            primary.addresses, 1, standby_user="standby", standby_password_file=password
+        ) as standby:
             standby.start().wait_problem("rejected the password of user 'standby'")
             with standby.proxy() as connection:
                 expect_error(connection, "KV.REGION PROMOTE", "first copy is not complete")
@@ -152,7 +176,14 @@ def wrong_settings(groups: int) -> None:
             expect_equal(primary.call("GETDEL", "key"), b"second", "a cluster that had data")
 
 
-CHECKS = [refusals_and_reads, killed_leaders, silent_primary, long_outage, steady_overwrites, wrong_settings]
+CHECKS = [
+    refusals_and_reads,
+    killed_leaders,
+    silent_primary,
+    long_outage,
+    steady_overwrites,
+    wrong_settings,
+]
 
 
 def body(options: argparse.Namespace) -> None:

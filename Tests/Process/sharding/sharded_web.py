@@ -182,6 +182,7 @@ def status(cluster):
         for family in text_string_to_metric_families(call(member, "GET /metrics")):
             names.add(family.name + ("_total" if family.type == "counter" else ""))
     page = (environment.REPOSITORY / "docs/reference/metrics.md").read_text()
+    page = page.partition("\n## Regions")[0]
     expect_equal(names ^ set(re.findall(r"^\| `(\w+)", page, re.MULTILINE)), set(), "metrics.md")
 
 

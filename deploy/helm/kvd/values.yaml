@@ -110,3 +110,17 @@ restore:
   fromClaim: ""
   # Default: the newest backup.
   file: ""
+
+archive:
+  # Continuous backup to s3://BUCKET/PREFIX. Put archive-region, archive-endpoint and
+  # archive-retention into `settings`.
+  url: ""
+  # A Secret whose key "credentials" is an AWS credentials file.
+  existingSecret: ""
+
+standby:
+  # The client addresses of the other region. A release without data becomes its standby.
+  of: []
+  user: standby
+  # A Secret with that user's "password" and the other cluster's "ca.crt".
+  existingSecret: ""

@@ -6,6 +6,8 @@
 {{- /* `helm upgrade --reuse-values` of an older release has neither of these. */ -}}
 {{- $sharding := .Values.sharding | default dict -}}
 {{- $hasProxy := (.Values.proxy).enabled -}}
+{{- $archive := .Values.archive | default dict -}}
+{{- $standby := .Values.standby | default dict -}}
 {{- $hosts := list -}}
 {{- range $host := list (printf "%s-clients" $name) (printf "$(POD).%s" $name) -}}
 {{- $qualified := printf "%s.%s" $host $.Release.Namespace -}}
@@ -94,6 +96,18 @@ spec:
             - {name: KVD_TLS_KEY_FILE, value: /tls/tls.key}
             - {name: KVD_TLS_CA_CERT_FILE, value: /tls/ca.crt}
             {{- end }}
+            {{- with $archive.url }}
+            - {name: KVD_ARCHIVE, value: {{ quote . }}}
+            - {name: KVD_ARCHIVE_CREDENTIALS_FILE, value: /archive/credentials}
+            {{- end }}
+            {{- with $standby.of }}
+            - {name: KVD_STANDBY_OF, value: {{ join "," . | quote }}}
+            {{- end }}
+            {{- if or $standby.of $standby.existingSecret }}
+            - {name: KVD_STANDBY_USER, value: {{ $standby.user | default "standby" | quote }}}
+            - {name: KVD_STANDBY_PASSWORD_FILE, value: /standby/password}
+            - {name: KVD_STANDBY_CA_CERT_FILE, value: /standby/ca.crt}
+            {{- end }}
             {{- range $setting, $value := omit .Values.settings "http-names" }}
             {{- if not (kindIs "invalid" $value) }}
             - name: KVD_{{ $setting | upper | replace "-" "_" }}
@@ -125,6 +139,12 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secrets, mountPath: /secrets, readOnly: true}
+            {{- if $archive.url }}
+            - {name: archive, mountPath: /archive, readOnly: true}
+            {{- end }}
+            {{- if $standby.existingSecret }}
+            - {name: standby, mountPath: /standby, readOnly: true}
+            {{- end }}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
@@ -135,6 +155,14 @@ spec:
         {{- if .Values.tls.enabled }}
         - name: tls
           secret: {secretName: {{ include "kvd.tlsSecret" . | quote }}, defaultMode: 288}
+        {{- end }}
+        {{- if $archive.url }}
+        - name: archive
+          secret: {secretName: {{ required "archive.url needs archive.existingSecret" $archive.existingSecret | quote }}, defaultMode: 288}
+        {{- end }}
+        {{- if or $standby.of $standby.existingSecret }}
+        - name: standby
+          secret: {secretName: {{ required "standby.of needs standby.existingSecret" $standby.existingSecret | quote }}, defaultMode: 288}
         {{- end }}
         {{- with .Values.restore.fromClaim }}
         - name: backups

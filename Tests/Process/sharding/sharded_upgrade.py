@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A sharded cluster of release 0.2.0 is upgraded node by node, and then grows under transactions."""
+
+# [test]
+# topic = "sharding"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 60
+# timeout = 3600
+# cores = 2
+
+import argparse
+
+import _harness  # noqa: F401
+from cluster import Cluster, binary, wait_until
+from regions import Region, Transfers, standby_of
+from releases import older_program
+from script import run, say
+from sharded import TIMEOUT, expect_equal, pipeline
+
+KEYS = [f"key:{number}" for number in range(200)]
+
+
+def count_round(cluster: Region, number: int) -> None:
+    """Increments every key once, through all nodes."""
+    for index, key in enumerate(KEYS):
+        reply = cluster.call(
+            "KV.IDEM", f"{key}/{number}", "INCR", key, on=cluster.members[index % 3]
+        )
+        expect_equal(reply, number, key)
+
+
+def upgrade(**settings: object) -> None:
+    with Region(3, 3, **settings) as cluster:
+        for member in cluster.members:
+            member.command = [str(older_program("762ec3ee"))]
+        Cluster.start(cluster, TIMEOUT)
+        with cluster.proxy() as proxy:
+            pipeline(proxy, [["SET", f"long:{key}", key * 100] for key in KEYS])
+        with standby_of(cluster.addresses, 1) as standby:
+            standby.start().wait_problem("0.3.0")
+            for number, member in enumerate(cluster.members, start=1):
+                count_round(cluster, number)
+                cluster.admin("MOVE", 0, 4000, number % 3 + 1)
+                expect_equal(member.terminate(30), 0, "the exit code")
+                member.command = [binary("kvd")]
+                cluster.restart(member)
+                wait_until("the move", lambda: cluster.progress()["settled"], TIMEOUT, 0.1)
+            with Transfers(cluster) as transfers:
+                transfers.advance()
+                cluster.admin("ADD", 1, "CONFIRM")
+                cluster.settle()
+            for number in (3, 4):
+                count_round(cluster, number)
+            Transfers.expect_whole(cluster)
+            values = cluster.call("MGET", *(f"long:{key}" for key in KEYS))
+            expect_equal(values, [key.encode() * 100 for key in KEYS], "the old values")
+            standby.expect_copy_of(cluster)
+        cluster.wait_replicas_equal()
+
+
+def body(_: argparse.Namespace) -> None:
+    upgrade()
+    say("upgraded in memory")
+    upgrade(resident_memory="128mi", value_cache=0)
+    say("upgraded with cold values")
+
+
+if __name__ == "__main__":
+    run(__doc__, body, limit=3600)
