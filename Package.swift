@@ -191,7 +191,7 @@ let package = Package(
             name: "KVSimulation",
             dependencies: [
                 "RaftSimulation", "Linearizability", "KVServer", "KVStateMachine", "KVClient",
-                "RESP", "Raft", "SwiftRaftSlots",
+                "KVShipping", "RESP", "Raft", "SwiftRaftSlots",
             ],
             swiftSettings: common + unchecked),
         .executableTarget(

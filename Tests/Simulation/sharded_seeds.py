@@ -20,6 +20,10 @@
 # [variant.transactions]
 # arguments.nightly = "--profile transactions --first {seed} --seeds 120"
 # arguments.release = "--profile transactions --first {seed}"
+#
+# [variant.regions]
+# arguments.nightly = "--profile regions --first {seed} --seeds 200"
+# arguments.release = "--profile regions --first {seed}"
 
 import argparse
 import subprocess
@@ -30,7 +34,21 @@ from script import run, say
 
 #: The least that the average seed has to do.
 PER_SEED = {"calls": 500, "faults": 5, "moves": 5, "aborted_moves": 1, "cross_group_commits": 10}
-PER_SHORT_SEED = {"calls": 50, "faults": 3, "moves": 2, "cross_group_commits": 15}
+PER_PROFILE: dict[str, dict[str, float]] = {
+    "transactions": {"calls": 50, "faults": 3, "moves": 2, "cross_group_commits": 15},
+    "regions": {
+        "calls": 50,
+        "faults": 5,
+        "moves": 1,
+        "cross_group_commits": 3,
+        "switches": 0.2,
+        "promotions": 0.2,
+        "rejoins": 0.2,
+        "start_overs": 0.05,
+        "cuts": 2,
+        "compared_hashes": 20,
+    },
+}
 
 
 def simulate(*arguments: str) -> str:
@@ -55,7 +73,7 @@ def body(options: argparse.Namespace) -> None:
     profile = ["--profile", options.profile] if options.profile else []
     summary = simulate("run", *profile, "--seeds", seed_range(options))
     counts = dict(field.split("=") for field in summary.split())
-    per_seed = PER_SHORT_SEED if options.profile == "transactions" else PER_SEED
+    per_seed = PER_PROFILE.get(options.profile, PER_SEED)
     for name, least in per_seed.items():
         if int(counts[name]) < least * options.seeds:
             raise Failure(f"expected at least {least} {name} per seed: {summary}")

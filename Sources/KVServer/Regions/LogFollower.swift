@@ -178,7 +178,8 @@ final class LogFollower {
                     node: header.node, index: header.index, time: header.time)
             }
         case .oldSnapshot:
-            guard header.index == .zero else {
+            // The log of a promoted group begins with another history.
+            guard header.index == .zero, header.fork == nil else {
                 return failure = "the primary no longer has the start of the log of group \(group)"
             }
             steps.submit(.copy(shipment.bytes, isLast: true))

@@ -181,7 +181,14 @@ struct RegionPlanner {
             && record.peer.epoch == peer.epoch:
             return startingOver()
         case .primary, .yielding: return stopping(.superseded, for: peer)
-        case .superseded, .copying, .following: return record
+        case .superseded, .copying, .following:
+            // The notice is not repeated, and a later promotion of this cluster has to supersede that epoch.
+            guard record.peer.cluster == peer.cluster, record.peer.epoch < peer.epoch else {
+                return record
+            }
+            var next: RegionRecord? = record.layout == nil ? record : startingOver()
+            next?.peer.epoch = peer.epoch
+            return next
         }
     }
 

@@ -77,6 +77,16 @@ final class SimulatedGroupNode<Machine: StoreMachine & ~Copyable>: GroupNode {
 
     func scrub() { node.scrub() }
 
+    var standby: StandbyState { node.standby }
+
+    func submit(_ step: StandbyStep, after stepCount: UInt64) {
+        node.submit(step, after: stepCount)
+    }
+
+    func ship(
+        _ request: ShippingRequest, completion: @escaping (Result<Shipment, ShippingError>) -> Void
+    ) { node.ship(request, completion: announcing(completion)) }
+
     func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int,
         completion: @escaping ([UInt8]?) -> Void

@@ -11,7 +11,8 @@ package final class ShardedRun {
     static let workload: SimulationWorkload<KVStore> = SimulationWorkload(
         features: [command] + Feature.allCases.map(\.rawValue) + Hazard.allCases.map(\.rawValue),
         script: {
-            ShardedRun(on: $0, $1).run()
+            $0.profile.has(.secondRegion)
+                ? RegionRun(on: $0, $1).run() : ShardedRun(on: $0, $1).run()
         })
 
     /// Runs `raftsim sharded`.

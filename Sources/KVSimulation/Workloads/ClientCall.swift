@@ -36,6 +36,7 @@ struct CallResult {
                 switch reply.errorCode {
                 case "INDOUBT", "REPLYGONE": .unknown
                 case "BUSY", "CLUSTERDOWN", "EXECABORT", "LOADING", "MOVED", "NOSPACE", "OOM",
+                    "READONLY",
                     "TRYAGAIN":
                     .notExecuted
                 case _: .reply(reply)

@@ -185,7 +185,14 @@ extension Applier where Machine: ~Copyable {
             throw DecodingFailure(
                 "a state that can be encoded (\(failure))", at: writer.bytes.count)
         }
-        var reader = ByteReader(writer.bytes)
+        return try restored(from: writer.bytes, environment, sessions: limits)
+    }
+
+    /// An applier at the same entry, with the sessions and the machine that the body of a snapshot holds.
+    package func restored(
+        from body: [UInt8], _ environment: Machine.Environment, sessions limits: SessionLimits
+    ) throws(DecodingFailure) -> Applier {
+        var reader = ByteReader(body)
         let table = try SessionTable(from: &reader, limits)
         let machine = try Machine(restoring: &reader, environment)
         try reader.finish()

@@ -31,6 +31,9 @@ final class CommittedLog<Machine: StateMachine & ~Copyable> {
 
     var entries: [LogEntry] { records.map { $0.entry } }
 
+    /// Keeps no further entries, because a replay cannot apply them.
+    func close() { remainingBytes = -1 }
+
     func append(_ entry: LogEntry, outputs: [[UInt8]], _ footprint: Footprint) {
         remainingBytes -= entry.bytes.count
         for output in outputs { remainingBytes -= output.count }

@@ -42,6 +42,7 @@ struct Maintenance {
         case .receive(_, let offset): oneIn = offset == 0 ? 4 : 64
         case .write(.finish): oneIn = 64
         case .difference: oneIn = 32
+        case .shipping(.install): oneIn = 8
         case .write, .read, .close, .lend, .verify, .find, .shipping: return nil
         }
         guard remainingFaults > 0, random.below(oneIn) == 0 else { return nil }

@@ -22,6 +22,8 @@ enum AdminCall {
     case status((NodeStatus) -> Void)
     case takeSnapshot
     case scrub
+    case ship(ShippingRequest, (ShippingWork.Answer) -> Void)
+    case step(StandbyStep, after: UInt64)
     case readSnapshot(LogReader.SnapshotJob, ([UInt8]?) -> Void)
     case transfer(MemberID?, (Result<MemberID, TransferError>) -> Void)
     case changeMembers(

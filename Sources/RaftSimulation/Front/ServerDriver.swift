@@ -24,6 +24,19 @@ final class ServerDriver: GroupPart {
             reportStatus(of: member, moment)
         case .takeSnapshot: group.snapshots.requestSnapshot(on: member)
         case .scrub: member.process.requestScrub()
+        case .ship(let request, let completion):
+            switch member.process.ship(request, at: moment, initialState: machines.initialState) {
+            case .done(let answer): completion(answer)
+            case .read(let job, let finish):
+                take(.readSnapshot(job) { completion(finish($0)) }, of: member, moment)
+            }
+        case .step(let step, let count):
+            guard member.takesPart else { return }
+            member.replica?.append(
+                step, after: count, to: machines.standby(member.position).state, at: moment)
+            guard step.action == .promote, let time = member.replica?.glanceAtClock(at: moment)
+            else { return }
+            group.checks.times.promoted(with: time, at: now)
         case .readSnapshot(let job, let completion):
             calls.snapshotReads.append((job, completion))
             if calls.snapshotReads.count == 1 { readNextSnapshotPart(member, calls) }

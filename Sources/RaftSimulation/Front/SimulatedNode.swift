@@ -74,6 +74,16 @@ package final class SimulatedNode<Machine: StateMachine & ~Copyable> {
 
     package func scrub() { calls.queued.append(.admin(.scrub)) }
 
+    package var standby: StandbyState { station?.applier.standby ?? StandbyState() }
+
+    package func submit(_ step: StandbyStep, after stepCount: UInt64) {
+        calls.queued.append(.admin(.step(step, after: stepCount)))
+    }
+
+    package func ship(
+        _ request: ShippingRequest, completion: @escaping (ShippingWork.Answer) -> Void
+    ) { calls.queued.append(.admin(.ship(request, completion))) }
+
     package func readSnapshot(
         at index: LogIndex, from offset: Int, count: Int, completion: @escaping ([UInt8]?) -> Void
     ) {

@@ -78,6 +78,10 @@ final class EntryApplier: GroupPart {
                 let said = member.process.applied(
                     entry, own: result.own.last, deadline: result.deadline,
                     digest: { _ in stateHash == 0 ? nil : .hash(checksum) }, at: moment)
+                if let action = entry.standbyAction {
+                    let (state, copy) = machines.standby(member.position)
+                    member.replica?.applied(action, state, copy, at: moment)
+                }
                 group.upgrades.checkVersion(
                     of: member, after: entry, in: result.version, says: said)
                 group.requests.acknowledge(result.own, entry, member)

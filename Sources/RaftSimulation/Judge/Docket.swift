@@ -9,8 +9,8 @@ final class Docket {
     private(set) var failure: SimulationFailure?
     /// True once there is a failure, or the run has ended early without one.
     private(set) var isClosed: Bool = false
-    /// For a hosted group: its id, and the docket of the whole run.
-    private var parent: (group: GroupID, docket: Docket)?
+    /// For a hosted group or a second cluster: its name, and the docket that it reports to.
+    private var parent: (place: String, docket: Docket)?
     /// Replays the log to find out why a member differs, and returns the failure to report.
     var diagnose: ((SimulationFailure) -> SimulationFailure)?
     /// The commands that have no effect on any state machine of the run; see ``CrashingCommands/Bug/isInert``.
@@ -18,7 +18,11 @@ final class Docket {
 
     init() {}
 
-    init(of group: GroupID, reportingTo docket: Docket) { parent = (group, docket) }
+    init(of group: GroupID, reportingTo docket: Docket) {
+        report(to: docket, from: "group \(group.rawValue)")
+    }
+
+    func report(to docket: Docket, from place: String) { parent = (place, docket) }
 
     func close() { isClosed = true }
 
@@ -44,10 +48,10 @@ final class Docket {
     func note(_ failure: SimulationFailure) {
         guard !isClosed, parent?.docket.isClosed != true else { return }
         (self.failure, isClosed) = (failure, true)
-        guard let (group, docket) = parent else { return }
+        guard let (place, docket) = parent else { return }
         docket.note(
             SimulationFailure(
-                property: failure.property, found: "in group \(group.rawValue): \(failure.found)",
+                property: failure.property, found: "in \(place): \(failure.found)",
                 expected: failure.expected, diagnosis: failure.diagnosis))
     }
 }

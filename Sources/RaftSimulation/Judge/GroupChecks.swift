@@ -218,6 +218,7 @@ final class GroupChecks: GroupPart {
                 group.requests.calls.committed(entry, outputs: reference.outputs)
                 group.sessions.checkSessions(entry, reference)
                 logs.gives(reference.stateHash, at: entry.index)
+                if let hash = reference.installedHash { logs.installedHashes[entry.index] = hash }
             } catch {
                 fail("what is committed can be applied", found: "\(error)", expected: "an output")
             }

@@ -158,7 +158,7 @@ extension LogJudge {
 
     /// A member's state machine was made from a snapshot.
     mutating func restored(_ stateHash: UInt64, at index: LogIndex, by member: Int) {
-        let known = committed[Int(index.rawValue)].stateHash
+        let known = installedHashes[index] ?? committed[Int(index.rawValue)].stateHash
         guard let known, known != 0, known != stateHash else { return }
         docket.noteDifference(
             "a snapshot gives the state that it was taken of",

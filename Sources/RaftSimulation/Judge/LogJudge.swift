@@ -120,6 +120,8 @@ struct LogJudge {
     /// Position 0 stands before the first entry.
     var committed = [Committed(mark: .start, committedIn: .zero, checksum: 0, stateHash: nil)]
     let docket: Docket
+    /// The states that a standby has installed. A member has the old state at that index until it reloads. Only looked up.
+    var installedHashes: [LogIndex: UInt64] = [:]
     /// By term; looked up only.
     var leaders: [Term: MemberID] = [:]
     /// By index: the first entry seen there. Others are looked up by index and term.

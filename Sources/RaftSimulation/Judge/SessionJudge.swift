@@ -29,7 +29,7 @@ struct SessionJudge {
     /// By client: how often its command was carried out.
     private var counts: [Int: Int] = [:]
     private var index = LogIndex.zero
-    private let docket: Docket
+    var docket: Docket
 
     init(_ profile: SessionProfile, docket: Docket) {
         self.docket = docket
@@ -45,6 +45,9 @@ struct SessionJudge {
         index = entry.index
         model.begin(entry)
     }
+
+    /// An entry that promotes a standby is committed.
+    mutating func promote(_ entry: LogEntry) { model.promote(at: entry.time) }
 
     /// What was reached since it was asked last.
     mutating func takeReached() -> [SimulationMark] {

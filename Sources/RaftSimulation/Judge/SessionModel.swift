@@ -54,13 +54,23 @@ struct SessionModel {
 
     /// An entry is committed.
     mutating func begin(_ entry: LogEntry) {
-        if entry.kind == .termStart {
+        begin(isTermStart: entry.kind == .termStart, at: entry.time)
+    }
+
+    private mutating func begin(isTermStart: Bool, at time: ClusterTime) {
+        if isTermStart {
             // Whoever was over when the last leader was heard of is so for good.
             sweep()
-            graceEnd = ClusterTime(milliseconds: entry.time.milliseconds + Self.grace)
+            graceEnd = ClusterTime(milliseconds: time.milliseconds + Self.grace)
         }
-        now = entry.time
+        now = time
         if now.milliseconds - lastSweep.milliseconds >= Self.sweepInterval { sweep() }
+    }
+
+    /// A promotion counts as a change of leader, and skips the ids that the source may have issued.
+    mutating func promote(at time: ClusterTime) {
+        lastID += 1 << 32
+        begin(isTermStart: true, at: time)
     }
 
     /// What an operation comes to.

@@ -132,6 +132,13 @@ struct TimeJudge {
         newest = (term, Bound(shown, at: now), clock)
     }
 
+    /// A leader has appended a promotion, which has the source's time if that is ahead.
+    mutating func promoted(with stamp: ClusterTime, at now: MonotonicTime) {
+        guard let old = bounds?.fastest else { return }
+        let value: Int = max(fastest(old, at: now), Int(stamp.milliseconds) * 1_000_000)
+        bounds?.fastest = Bound(value, at: now)
+    }
+
     /// A leader's clock shows this.
     mutating func shows(
         _ clock: ClusterTime, of member: MemberID, in term: Term, at now: MonotonicTime

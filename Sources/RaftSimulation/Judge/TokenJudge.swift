@@ -41,7 +41,7 @@ struct TokenJudge {
     private var reached: [SimulationMark] = []
     /// By number of a command that nobody else carries out: how often it was.
     private var counts: [Int: Int] = [:]
-    private let docket: Docket
+    var docket: Docket
 
     init(_ profile: SessionProfile, docket: Docket) {
         self.profile = profile

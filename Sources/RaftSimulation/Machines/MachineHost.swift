@@ -112,6 +112,11 @@ protocol MachineHost: AnyObject {
     /// Why the body of a snapshot is not that of a state; nil if it is.
     func problem(withBody body: [UInt8], of state: CapturedState) -> String?
 
+    // MARK: Log shipping
+
+    func standby(_ member: Int) -> (state: StandbyState, copy: CompletedCopy?)
+    func initialState(at origin: Origin) -> [UInt8]?
+
     // MARK: Sessions
 
     /// Whether clients with sessions have something to call.
@@ -195,6 +200,11 @@ struct ReferenceEntry {
     /// Whether any of them has to do with sessions.
     let hasSessions: Bool
     let stateHash: UInt64
+    /// The hash of the copy that replaces that state, if the entry installs one.
+    let installedHash: UInt64?
+    /// Whether the group was a standby before the entry, and the source's last entry that it had applied.
+    let wasStandby: Bool
+    let sourceIndex: LogIndex?
 }
 
 /// A call drawn from a workload, encoded.

@@ -36,6 +36,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     /// Not for machines behind servers, which are large, and whose members restart often enough.
     let twins: Twins<Machine>?
     let log: CommittedLog<Machine>
+    /// The committed entries with parts of a copy, since the last one was installed.
+    var copyParts: [LogEntry] = []
     private var codecs: CodecJudge
     let workload: SimulationWorkload<Machine>
     private let hasInvariants: Bool
@@ -203,6 +205,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func commit(_ entry: LogEntry) throws(RaftError) -> ReferenceEntry {
+        let wasStandby: Bool = reference.applier.standby.isStandby
+        let sourceIndex: LogIndex? = wasStandby ? reference.applier.standby.appliedIndex : nil
         var applied: Applier<Machine>.Applied? = try reference.applier.apply(
             entry, awaiting: nil, docket.precautions(for: entry))
         // A state machine may pause although it has steps left.
@@ -229,15 +233,19 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
             outcomes.append(output.outcome.record)
             if result.hasSessions { sizes.append(bytes.count) }
         }
+        let hash = stateHash(of: reference, at: entry.index)
+        let installedHash: UInt64? =
+            try followCopy(entry)
+            ? stateHash(of: reference, at: entry.index) : nil
         front?.committed(entry, result.outputs)
         for audit in audits { try audit.follow(entry) }
-        let hash = stateHash(of: reference, at: entry.index)
         let footprint = Footprint(answers: outputs, state: hash)
         log.append(entry, outputs: encoded, footprint)
         try twins?.follow(&reference.applier, entry, footprint, look)
         return ReferenceEntry(
             outputs: outputs, outcomes: outcomes, sizes: sizes, hasSessions: result.hasSessions,
-            stateHash: hash)
+            stateHash: hash, installedHash: installedHash, wasStandby: wasStandby,
+            sourceIndex: sourceIndex)
     }
 
     /// What an entry came to on a machine beside the members'.
@@ -317,7 +325,8 @@ final class Machines<Machine: StateMachine & ~Copyable>: MachineHost {
     }
 
     func nextDeadline(_ member: Int) -> ClusterTime? {
-        stations[member].applier.machine.nextDeadline
+        stations[member].applier.standby.isStandby
+            ? nil : stations[member].applier.machine.nextDeadline
     }
 
     func stateHash(_ member: Int) -> UInt64 {

@@ -43,7 +43,7 @@ final class SnapshotChecks: GroupPart {
     func runChecked(_ job: LogReader.Job, on member: SimulatedMember) -> LogReader.Done? {
         guard case .snapshot(let snapshotJob) = job else { return member.reader?.run(job) }
         switch snapshotJob {
-        case .write(.finish), .adopt, .keepOnly, .verify: break
+        case .write(.finish), .adopt, .keepOnly, .verify, .shipping(.install): break
         case .write, .read, .close, .lend, .receive, .find, .difference, .shipping:
             return member.reader?.run(job)
         }

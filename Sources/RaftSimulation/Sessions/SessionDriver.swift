@@ -7,6 +7,8 @@ final class SessionDriver: GroupPart {
     private var sessionClients: [SessionClient]
     private(set) var sessionJudge: SessionJudge
     private var tokenJudge: TokenJudge
+    /// Both checkers before each entry, if the run has another cluster. A standby continues from one of them.
+    private var history: [(SessionJudge, TokenJudge)] = []
     /// The command that each call with a token executes. Only looked up.
     private var namedCalls: [Int: Int] = [:]
     /// The stream whose stamped command was executed at each index. Only looked up.
@@ -91,6 +93,12 @@ final class SessionDriver: GroupPart {
 
     /// An entry was committed: its commands of sessions are judged.
     func checkSessions(_ entry: LogEntry, _ reference: ReferenceEntry) {
+        if world.peer != nil { history.append((sessionJudge, tokenJudge)) }
+        // A standby's own entries do not reach its sessions.
+        guard !reference.wasStandby else {
+            if entry.standbyAction == .promote { promote(entry, after: reference.sourceIndex) }
+            return
+        }
         sessionJudge.begin(entry)
         guard entry.kind == .commands, reference.hasSessions,
             let records = try? CommandRecord.all(in: entry)
@@ -114,6 +122,20 @@ final class SessionDriver: GroupPart {
             }
         }
         for mark in sessionJudge.takeReached() + tokenJudge.takeReached() { self.mark(mark) }
+    }
+
+    private func promote(_ entry: LogEntry, after sourceIndex: LogIndex?) {
+        let source: SimulatedGroup? = world.peer?.groups.first {
+            $0.isHosted == group.isHosted && $0.profile.options.group == profile.options.group
+        }
+        if let sourceIndex, let source = source?.sessions {
+            (sessionJudge, tokenJudge) =
+                source.history.dropFirst(Int(sourceIndex.rawValue)).first ?? (
+                    source.sessionJudge, source.tokenJudge
+                )
+            (sessionJudge.docket, tokenJudge.docket) = (docket, docket)
+        }
+        sessionJudge.promote(entry)
     }
 
     private func judge(

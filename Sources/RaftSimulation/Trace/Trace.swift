@@ -56,7 +56,7 @@ struct Trace {
         observer?(line)
     }
 
-    private mutating func mix(_ value: UInt64) {
+    mutating func mix(_ value: UInt64) {
         hash = (hash ^ value) &* 0x9E37_79B9_7F4A_7C15
         hash ^= hash >> 29
     }

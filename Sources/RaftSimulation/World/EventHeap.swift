@@ -19,6 +19,12 @@ struct EventHeap<Element> {
     /// How many things are to happen.
     var count: Int { items.count }
 
+    /// When the earliest happens.
+    var nextTime: MonotonicTime {
+        MonotonicTime(
+            nanoseconds: items.first.map { UInt64(truncatingIfNeeded: $0.rank >> 64) } ?? .max)
+    }
+
     /// Adds something.
     /// - Complexity: O(log n).
     mutating func push(_ element: Element, at time: MonotonicTime) {

@@ -15,6 +15,10 @@ package final class Scheduler {
     /// Called before time advances to the next event.
     var beforeEvent: (() -> Void)?
 
+    /// The scheduler of a second cluster, whose events this one runs between its own.
+    private weak var second: Scheduler?
+    /// The scheduler that runs this one's events.
+    private weak var first: Scheduler?
     private let eventLimit: Int
     /// The closures of the pending `task` events. Only looked up.
     private var tasks: [Int: () -> Void] = [:]
@@ -28,13 +32,19 @@ package final class Scheduler {
     }
 
     /// True once a property is violated or ``stop()`` was called. No event runs afterwards.
-    package var isOver: Bool { docket.isClosed }
+    package var isOver: Bool { (first ?? self).docket.isClosed }
     package var isTracing: Bool { trace.observer != nil }
 
     package func fail(_ failure: SimulationFailure) { docket.note(failure) }
 
     /// Ends the run without a failure.
-    package func stop() { docket.close() }
+    package func stop() { (first ?? self).docket.close() }
+
+    /// Makes a second cluster share this one's virtual time, trace hash and first failure.
+    func join(_ other: Scheduler) {
+        (second, other.first, other.now) = (other, self, now)
+        other.docket.report(to: docket, from: "cluster B")
+    }
 
     /// Adds a line to the trace, if somebody reads it.
     package func log(_ text: @autoclosure () -> String) { trace.noteObserver?(now, text()) }
@@ -56,10 +66,27 @@ package final class Scheduler {
     /// Runs the next event, unless it comes after `end` or the run is over.
     /// - Returns: True if an event ran.
     func step(before end: MonotonicTime) -> Bool {
+        if let first { return first.step(before: end) }
+        guard let second, second.heap.nextTime < heap.nextTime else {
+            return runOwnEvent(before: end)
+        }
+        defer {
+            events += exchange(&second.events, with: 0)
+            trace.mix(second.trace.hash)
+        }
+        return second.runOwnEvent(before: end)
+    }
+
+    private func advance(to time: MonotonicTime) {
+        now = time
+        (first ?? second)?.now = time
+    }
+
+    private func runOwnEvent(before end: MonotonicTime) -> Bool {
         guard !isOver, let (time, event) = heap.pop(before: end) else { return false }
         precondition(time >= now, "an event at \(time) after \(now)")
         beforeEvent?()
-        now = time
+        advance(to: time)
         handler(event)
         if events > eventLimit {
             docket.note(
@@ -77,7 +104,7 @@ package final class Scheduler {
         repeat {
             if isDone() { return true }
         } while step(before: end)
-        if !isOver { now = max(now, end) }
+        if !isOver { advance(to: max(now, end)) }
         return false
     }
 }

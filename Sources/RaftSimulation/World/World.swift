@@ -23,6 +23,8 @@ final class World {
     var tally: RunTally = RunTally()
     /// nil unless the hosts can run further groups.
     private(set) var hosting: Hosting?
+    /// The other cluster of a run with two regions.
+    weak var peer: World?
     private var recordingLimits: SimulationRecording.Limits?
 
     private(set) lazy var transports: HostTransports = HostTransports(primary)

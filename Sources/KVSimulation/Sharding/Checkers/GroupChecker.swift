@@ -35,6 +35,13 @@ final class GroupChecker {
     func observe(_ store: borrowing KVStore, of group: GroupNumber) {
         hashes[group, default: [nil]].append(store.stateHash)
         if group == .directory, let new = store.clusterMap { observe(new) }
+        // A standby's groups agree only at cuts, which the region checker checks.
+        guard !store.isStandby else {
+            if slots.removeValue(forKey: group) != nil {
+                (timeFloors[group], releaseTimes) = (nil, [:])
+            }
+            return
+        }
         let time: ClusterTime = store.clusterTime
         if let new = store.slots, new != slots[group] { observe(new, at: time) }
         if let floor = timeFloors[group], time < floor {
@@ -61,7 +68,8 @@ final class GroupChecker {
 
     private func observe(_ new: GroupSlots, at time: ClusterTime) {
         let old: GroupSlots? = slots.updateValue(new, forKey: new.group)
-        if let move = new.outgoing, move != old?.outgoing {
+        // A promoted group begins with the moves of its source.
+        if let old, let move = new.outgoing, move != old.outgoing {
             scheduler.log(
                 "group \(new.group): outgoing move \(move.id) of \(move.slots) is \(move.stage)")
             if case .aborted = move.stage { abortedCount += 1 }

@@ -120,7 +120,7 @@ final class ReplicationChecker {
         let isOld: Bool =
             cluster.leader(of: .directory)?.status.machineVersion ?? .first
             < StoreFeature.selfHealing.version
-        for group in cluster.groups.map?.groups ?? [] {
+        for group in cluster.groups.map?.groups ?? [] where !group.initialNodes.isEmpty {
             fewestPlanned[group.id] = min(
                 fewestPlanned[group.id] ?? .max, group.placement.nodes.count)
             for replica in group.replicas {

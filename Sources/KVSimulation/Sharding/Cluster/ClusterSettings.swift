@@ -13,6 +13,7 @@ struct ClusterSettings {
     /// Nodes are dealt to the zones in turn. 0 for no zones.
     var zoneCount: Int = 0
     var moves: MoveLimits = MoveLimits()
+    var region: RegionOptions = RegionOptions()
     var replaceAfter: Interval? = .seconds(600)
     var rebalancesAutomatically: Bool = false
     var dataset: DatasetOptions = GatewayOptions().dataset
@@ -63,6 +64,7 @@ struct ClusterSettings {
         if variesProcesses, random.isOne(in: 4) { options.historyBytes = 4 << 10 }
         options.machineVersion = StoreFeature.sharding.version
         options.moves = moves
+        options.region = region
         options.dataset = dataset
         return options
     }

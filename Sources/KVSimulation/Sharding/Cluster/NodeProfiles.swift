@@ -29,6 +29,8 @@ enum Hazard: String, CaseIterable {
     case smallDisks = "small disks"
     /// Nodes count as dead after so short a time that ordinary faults get their replicas rebuilt.
     case selfHealing = "self-healing"
+    /// Another cluster follows this one, and an operator changes their roles.
+    case secondRegion = "second region"
 }
 
 extension NamedProfile {
@@ -56,7 +58,10 @@ extension NamedProfile {
             profile.focusOnTransactions(SplitMix64(seed: seed).split("transactions"))
             return profile
         }
-        return [sharded, features, careless, transactions]
+        let regions: NamedProfile = NamedProfile(
+            "regions", summary: "a primary and a standby, with switches and promotions"
+        ) { .region(seed: $0) }
+        return [sharded, features, careless, transactions, regions]
     }
 }
 
@@ -106,6 +111,19 @@ extension SimulationProfile {
         profile.takeFaults(from: .swarm(seed: seed), &random)
         if random.isOne(in: 2) { profile.addMistakes(&random) }
         if random.isOne(in: 2) { profile.add(.selfHealing) }
+        return profile
+    }
+
+    /// One cluster of a pair of regions.
+    static func region(seed: UInt64) -> SimulationProfile {
+        var profile: SimulationProfile = .nodes(seed: seed, isSharded: nil)
+        profile.focusOnTransactions(SplitMix64(seed: seed).split("region"))
+        profile.features.removeAll(where: [Feature.backups, .eviction].map(\.rawValue).contains)
+        profile.add(.secondRegion)
+        (profile.duration, profile.clients.count) = (.seconds(4), 3)
+        // Only the newest machine version ships its log.
+        profile.versions.count = SimulationProfile().versions.count
+        profile.faults.rates.removeAll { $0.kind == .upgrade }
         return profile
     }
 

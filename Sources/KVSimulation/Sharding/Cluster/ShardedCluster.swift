@@ -18,6 +18,8 @@ final class ShardedCluster {
     var settings: ClusterSettings
     /// Called after the checkers have seen a committed entry of a group.
     var onCommit: (GroupNumber, borrowing KVStore) -> Void = { _, _ in }
+    /// Called after that, when the groups that the entry creates exist.
+    var onEntry: (LogEntry, GroupNumber) -> Void = { _, _ in }
     /// The port of each connection that no server has accepted yet. Only looked up.
     var ports: [Int: FrontEnd.Kind] = [:]
     /// The running nodes. Only looked up.
@@ -107,11 +109,14 @@ final class ShardedCluster {
             }
             if number == .directory { addNewGroups() }
             replication.observe(group.configuration, of: number)
+            onEntry(entry, number)
         }
     }
 
     private func addNewGroups() {
         for record in groups.map?.groups ?? [] where dataGroups[record.id] == nil {
+            // A standby lists a group before it has chosen its nodes.
+            guard !record.initialNodes.isEmpty else { continue }
             do throws(RaftError) {
                 let group: SimulatedCluster<KVStore> = try directory.addGroup(
                     GroupID(UInt64(record.id)), on: record.initialNodes,

@@ -15,8 +15,11 @@ final class VolumeMistakes {
         self.random = random
     }
 
-    func start() {
-        cluster.scheduler.after(.milliseconds(2000 + random.next(below: 6000))) { [unowned self] in
+    /// - Parameter times: When the nodes may restart, in milliseconds from now.
+    func start(within times: Range<UInt64> = 2000..<8000) {
+        cluster.scheduler.after(
+            .milliseconds(times.lowerBound + random.next(below: UInt64(times.count)))
+        ) { [unowned self] in
             guard isActive else { return }
             unmounted = cluster.nodeIDs.shuffled(using: &random).prefix(random.one(of: [1, 2, 2]))
                 .compactMap(cluster.host)

@@ -23,6 +23,15 @@ final class TwoPhaseChecker {
             (self.id, self.group, self.start) = (id, group, start)
             slots = keys.map { KeySlot.of($0) }
         }
+
+        /// Continues another cluster's span from before the first entry.
+        init(continuing span: Span) {
+            (id, group, slots, start) = (span.id, span.group, span.slots, 0)
+        }
+
+        func isOpen(at indexes: [GroupNumber: UInt64]) -> Bool {
+            indexes[group].map { start <= $0 && $0 < end ?? .max } ?? false
+        }
     }
 
     /// Called for each step, after its entry has been checked.
@@ -34,19 +43,22 @@ final class TwoPhaseChecker {
     /// Those that are open.
     private var locks: [Span] = []
     private var decisions: [Span] = []
+    private var allLocks: [Span] = []
     private var committed: [(decision: Span, locks: [Span])] = []
 
     init(_ scheduler: Scheduler, _ violations: Violations, _ findings: Findings) {
         (self.scheduler, self.violations, self.findings) = (scheduler, violations, findings)
     }
 
-    var committedCount: Int { committed.count }
+    private(set) var committedCount: Int = 0
 
     /// The groups in which a `prepare` holds a lock, once for each lock.
     var lockedGroups: [GroupNumber] { locks.map(\.group) }
 
     func observe(_ entry: LogEntry, _ store: borrowing KVStore, of group: GroupNumber) {
-        guard let table = store.transactions, let slots = store.slots else { return }
+        guard !store.isStandby, let table = store.transactions, let slots = store.slots else {
+            return
+        }
         let (steps, index): ([LoggedStep], UInt64) = (
             LoggedStep.all(in: entry), entry.index.rawValue
         )
@@ -61,13 +73,15 @@ final class TwoPhaseChecker {
                 !locks.contains(where: { $0.id == step.id && $0.group == group })
             {
                 locks.append(Span(step.id, group, step.keys, at: index))
+                allLocks += locks.suffix(1)
             }
             if step.kind == .decide, isDecided, !decisions.contains(where: { $0.id == step.id }) {
                 decide(Span(step.id, group, step.keys.prefix(1), at: index), in: table)
             }
         }
         // The home's own lock ends with the decision.
-        locks.removeAll { $0.group == group && table.isDecided($0.id) }
+        for lock in locks where lock.group == group && table.isDecided(lock.id) { lock.end = index }
+        locks.removeAll { $0.end != nil }
         for lock in locks where lock.group == group && table.locks[lock.id] == nil {
             release(
                 lock, at: index, isCommit: steps.contains { $0.id == lock.id && $0.kind == .commit }
@@ -101,6 +115,36 @@ final class TwoPhaseChecker {
         }
     }
 
+    /// Checks that the logs up to some indexes have no step of a transaction without the step that has caused it.
+    func checkCut(_ indexes: [GroupNumber: UInt64]) {
+        for (decision, locks) in committed {
+            for lock in locks {
+                guard let home = indexes[decision.group], let other = indexes[lock.group] else {
+                    continue
+                }
+                let steps: [Bool] = [
+                    lock.start <= other, decision.start <= home, lock.end ?? .max <= other,
+                    decision.end ?? .max <= home,
+                ]
+                guard steps.drop(while: { $0 }).contains(true) else { continue }
+                violations.report(
+                    "a cut never holds half a transaction",
+                    found:
+                        "prepare, decide, commit and finish of \(lock.id.label) are \(steps) at entry \(home) of group \(decision.group) and \(other) of \(lock.group)",
+                    expected: "no step without the earlier ones")
+            }
+        }
+    }
+
+    /// Goes on with the transactions that were open at some indexes of another cluster.
+    func adopt(from source: TwoPhaseChecker, at indexes: [GroupNumber: UInt64]) {
+        locks = source.allLocks.filter { $0.isOpen(at: indexes) }.map(Span.init(continuing:))
+        decisions = source.committed.map(\.decision).filter { $0.isOpen(at: indexes) }.map(
+            Span.init(continuing:))
+        allLocks = locks
+        committed = decisions.map { decision in (decision, locks.filter { $0.id == decision.id }) }
+    }
+
     private func decide(_ decision: Span, in table: TransactionTable) {
         let held: [Span] = locks.filter { $0.id == decision.id && $0.group != decision.group }
         if held.count != table.decisions.first(where: { $0.id == decision.id })?.commits.count {
@@ -110,6 +154,7 @@ final class TwoPhaseChecker {
         }
         decisions.append(decision)
         committed.append((decision, held))
+        committedCount += 1
     }
 
     private func release(_ lock: Span, at index: UInt64, isCommit: Bool) {

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Raft
+
+// Log shipping, for a world that is not generic.
+extension Machines where Machine: ~Copyable {
+    func standby(_ member: Int) -> (state: StandbyState, copy: CompletedCopy?) {
+        (stations[member].applier.standby, stations[member].applier.completedCopy)
+    }
+
+    func initialState(at origin: Origin) -> [UInt8]? {
+        Applier<Machine>.initialState(environment, at: origin)
+    }
+
+    /// Keeps the parts of a copy, and replaces the reference's state when an entry installs it.
+    /// - Returns: Whether it has replaced the state.
+    func followCopy(_ entry: LogEntry) throws(RaftError) -> Bool {
+        guard let action = entry.standbyAction else { return false }
+        if action == .copy { copyParts.append(entry) }
+        guard var copy = reference.applier.completedCopy else { return false }
+        var body: [UInt8] = copy.preamble
+        for part in exchange(&copyParts, with: []) where copy.entries.contains(part.index) {
+            body += copy.part(in: part)
+        }
+        do throws(DecodingFailure) {
+            reference.applier = try reference.applier.restored(
+                from: body, environment, sessions: limits)
+        } catch {
+            throw RaftError(
+                .undecodableEntry, "the copy at entry \(entry.index) cannot be read: \(error)")
+        }
+        log.close()
+        return true
+    }
+}

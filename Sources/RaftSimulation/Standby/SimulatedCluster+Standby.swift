@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Raft
+
+extension SimulatedCluster where Machine: ~Copyable {
+    /// The group's record of following another cluster, after the last committed entry.
+    package var standby: StandbyState { machines.reference.applier.standby }
+
+    /// Creates a cluster with its own hosts and network, in the same virtual time. Traces and failures call it B.
+    ///
+    /// Call it once, before this cluster starts. Each group may follow the group with the same id in the other cluster.
+    package func addCluster(seed: UInt64, profile: SimulationProfile) -> SimulatedCluster {
+        let other: SimulatedCluster = SimulatedCluster(
+            seed: seed, profile: profile, environment: machines.environment,
+            workload: machines.workload)
+        (world.peer, other.world.peer) = (other.world, world)
+        scheduler.join(other.scheduler)
+        if scheduler.isTracing {
+            other.observe { [weak scheduler] in scheduler?.log("B \($0)") }
+        }
+        return other
+    }
+}
