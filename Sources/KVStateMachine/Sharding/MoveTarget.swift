@@ -54,7 +54,8 @@ struct MoveTarget {
         state.slots.owners.assign(handover.slots, to: state.slots.group, epoch: id)
         store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: handover.time))
         if store.index.rawValue <= handover.revision {
-            store.revisionOffset += handover.revision + 1 - store.index.rawValue
+            // The offset is negative if the log of a promoted group is longer than that of its source.
+            store.revisionOffset &+= handover.revision + 1 - store.index.rawValue
             store.clock.index = LogIndex(handover.revision + 1)
         }
         var retries: ByteReader = ByteReader(state.incomingRetries)

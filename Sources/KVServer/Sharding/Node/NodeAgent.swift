@@ -125,7 +125,8 @@ final class NodeAgent {
         // A member that rebuilds its state applies old entries again.
         guard index >= mapIndex else { return }
         mapIndex = index
-        if backEnd.view.definitions?.isCurrent(in: store) != true {
+        // A copy of another history may have other definitions with the same version.
+        if !isNext || backEnd.view.definitions?.isCurrent(in: store) != true {
             let definitions: Definitions = Definitions(of: store, at: index)
             switchboard.definitions.withLock { $0 = definitions }
             // The leaders of the groups look at the definitions when they get a table.
