@@ -27,6 +27,13 @@ import Testing
         #expect(cut.time == 200 && stops(cut) == ["2.0", "2.0"])
     }
 
+    @Test func aFlushTenSecondsEarlierIsNotTakenForAPartOfTheNamedOne() throws {
+        let cut: Cut = try cut(
+            before: "1:2.0", [100: ["FLUSHALL"], 10_101: ["FLUSHALL"]],
+            [102: ["FLUSHALL"], 10_103: ["FLUSHALL"]])
+        #expect(cut.time == 10_102 && stops(cut) == ["2.0", "2.0"])
+    }
+
     @Test func aGroupIsCutExactlyIfNoOtherHasCommandsInThatMillisecond() throws {
         let cut: Cut = try cut(
             before: "1:1.2", [100: ["stamp", "SET a 1", "DEL a", "SET a 2"]], [100: ["stamp"]])

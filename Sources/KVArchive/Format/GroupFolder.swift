@@ -23,6 +23,7 @@ struct GroupFolder {
     let store: any ObjectStore
     let history: History
     let group: GroupNumber
+    var prefetcher: SegmentPrefetcher?
 
     var prefix: String { "\(history.prefix)\(group)/" }
 
@@ -76,12 +77,19 @@ struct GroupFolder {
         segment: Segment, entries: [TimedEntry]
     ) {
         let key: String = key(ofSegment: number)
-        let bytes: [UInt8] = try get(key, 0..<Segment.maximumBytes)
+        let prefetched: [UInt8]? = previous == nil ? nil : prefetcher?.segment(number, in: self)
+        let bytes: [UInt8] = try prefetched ?? get(key, 0..<Segment.maximumBytes)
         let (segment, length): (Segment, Int) = try decode(bytes, number)
         guard previous.map(segment.follows) ?? true else {
             throw ArchiveError.damaged(key: key, reason: "does not continue the object before it")
         }
         return (segment, try segment.entries(in: Array(bytes[length...]), key: key))
+    }
+
+    func has(_ snapshot: ArchivedSnapshot) throws -> Bool {
+        do { return try !store.get(key(of: snapshot), range: 0..<1).isEmpty } catch ObjectStoreError
+            .notFound
+        { return false }
     }
 
     /// Passes on a snapshot in parts. They are verified only when this returns.

@@ -22,11 +22,14 @@ package struct ArchivedHistory {
             }
     }
 
-    package init(_ history: History, in store: any ObjectStore) throws {
+    package init(
+        _ history: History, in store: any ObjectStore, prefetcher: SegmentPrefetcher? = nil
+    ) throws {
         self.history = history
         groups = try store.folders(in: history.prefix).compactMap { GroupNumber($0) }.sorted()
             .compactMap {
-                try ArchivedGroup(GroupFolder(store: store, history: history, group: $0))
+                try ArchivedGroup(
+                    GroupFolder(store: store, history: history, group: $0, prefetcher: prefetcher))
             }
     }
 

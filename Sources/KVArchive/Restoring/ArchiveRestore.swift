@@ -30,6 +30,10 @@ package struct ArchiveRestore {
         {
             warnings.append(
                 "the newest part of the archive cannot be restored: see kvcli archive verify")
+        } else if archive.lastTime > cut.time + 5000 {
+            warnings.append(
+                "the restore ends at \(Timestamp(milliseconds: cut.time)), because only some groups are archived until \(Timestamp(milliseconds: archive.lastTime))"
+            )
         }
     }
 

@@ -72,9 +72,11 @@ struct Cut {
     private mutating func stopAtFlush(
         of named: ArchivedGroup, at moment: Int64, in archive: ArchivedHistory
     ) throws -> Int64 {
-        func flushes(in group: ArchivedGroup) throws -> [(time: Int64, position: CommandPosition)] {
+        func flushes(in group: ArchivedGroup, since start: Int64) throws -> [(
+            time: Int64, position: CommandPosition
+        )] {
             var found: [(time: Int64, position: CommandPosition)] = []
-            try group.scan(moment - Self.flushSpread...moment + Self.flushSpread) { entry in
+            try group.scan(start...moment + Self.flushSpread) { entry in
                 for logged in LoggedCommand.all(in: entry) where logged.isFlush {
                     found.append(
                         (entry.time, CommandPosition(index: entry.index, offset: logged.offset)))
@@ -83,11 +85,15 @@ struct Cut {
             }
             return found
         }
-        let own: [Int64] = try flushes(in: named).map(\.time)
+        let start: Int64 = moment - Self.flushSpread
+        // An earlier flush can have entries on both sides of the start.
+        let own: [Int64] = try flushes(in: named, since: start - Self.flushSpread).map(\.time)
         var earliest: Int64 = moment
         for group in archive.groups where group.folder.group != named.folder.group {
             // An entry that is closer to an earlier flush of the named group belongs to that one.
-            let sibling: (time: Int64, position: CommandPosition)? = try flushes(in: group).first {
+            let sibling: (time: Int64, position: CommandPosition)? = try flushes(
+                in: group, since: start
+            ).first {
                 other in
                 !own.contains { $0 < moment && abs($0 - other.time) < abs(moment - other.time) }
             }

@@ -10,6 +10,8 @@ import SwiftRaftPlatform
 package protocol ArchiveHost: Sendable {
     var node: MemberID { get }
     func ledGroups() -> [GroupNumber]
+    /// The other groups of which the node has a replica.
+    func followedGroups() -> [GroupNumber]
     /// True if the cluster is empty, and was started to become a standby.
     func mayBecomeStandby() -> Bool
     func ship(_ request: ShipRequest) -> KVReply
@@ -64,6 +66,12 @@ struct GroupSource: Sendable {
     func read(_ read: GroupRead) throws -> GroupShipment {
         try GroupShipment(
             host.ask(.read(cluster: history.cluster, group: group, node: host.node, read)))
+    }
+
+    /// It asks for entries beyond the log's end, so that it does not delay compaction.
+    func appliedIndex() throws -> LogIndex {
+        try read(.entries(after: LogIndex(1 << 60), offset: 0, count: 1, heartbeat: nil)).header
+            .index
     }
 
     /// - Returns: nil if the committed log ends before the index.

@@ -22,6 +22,7 @@ package final class Archiver: Sendable {
         var errors: Int = 0
         /// Why groups that this node leads cannot begin, and since when.
         var obstacle: (text: String, since: Int64)?
+        var monitor: ArchiveMonitor = ArchiveMonitor()
     }
 
     private let host: any ArchiveHost
@@ -35,6 +36,9 @@ package final class Archiver: Sendable {
     package func start() {
         repeatForever("kvd-archive", every: 200) { $0.assignTasks() }
         repeatForever("kvd-archive-gc", every: min(60_000, schedule.retention / 2)) { $0.clean() }
+        repeatForever("kvd-archive-mon", every: min(60_000, max(3000, schedule.retention / 2))) {
+            $0.monitor()
+        }
         if schedule.verifyInterval > 0 {
             repeatForever("kvd-archive-vfy", every: 1000) { $0.verify() }
         }
@@ -50,13 +54,16 @@ package final class Archiver: Sendable {
             let group: GroupTask.State = task.state.withLock { $0 }
             sum.errors += group.errors
             guard group.isActive else { continue }
-            sum.lag = max(sum.lag, now - group.archivedUntil)
+            sum.lag = max(sum.lag, now - group.restorableUntil)
             sum.snapshotAge = max(sum.snapshotAge, now - group.snapshotTime)
             sum.gaps = max(sum.gaps, group.gaps.own, group.gaps.history)
             sum.damagedObjects += group.damagedObjects
             sum.problem =
                 sum.problem
                 ?? GroupTask.Activity.allCases.compactMap { group.problems[$0]?.text }.first
+        }
+        if let (text, since) = current.monitor.stall {
+            (sum.problem, sum.lag) = (sum.problem ?? text, max(sum.lag, now - since))
         }
         return sum
     }
@@ -123,6 +130,14 @@ package final class Archiver: Sendable {
             case .following, .promoting: false
             }
         return isOwn ? description.history : nil
+    }
+
+    /// The writers report it if the store or the cluster is unavailable.
+    private func monitor() {
+        for task in owningTasks { try? ArchiveMonitor.checkSnapshot(of: task) }
+        var monitor: ArchiveMonitor = state.withLock { $0.monitor }
+        try? monitor.checkLeaders(from: host)
+        state.withLock { $0.monitor = monitor }
     }
 
     private func clean() {

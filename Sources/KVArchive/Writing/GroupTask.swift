@@ -20,6 +20,8 @@ final class GroupTask: Sendable {
         /// True once this node has found that the archive is its cluster's.
         var isOwner: Bool = false
         var archivedUntil: Int64 = SystemClock.monotonicMilliseconds
+        /// It falls behind ``archivedUntil`` while the log has no snapshot to start from.
+        var restorableUntil: Int64 = SystemClock.monotonicMilliseconds
         /// When the task began, as long as no snapshot is known.
         var snapshotTime: Int64 = SystemClock.monotonicMilliseconds
         var needsSnapshot: Bool = false

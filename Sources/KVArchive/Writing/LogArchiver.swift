@@ -199,6 +199,8 @@ final class LogArchiver {
         task.succeed(.log)
         task.state.withLock { state in
             (state.isOwner, state.archivedUntil) = (true, buffer.takenUntil)
+            let isRestorable: Bool = tail.catalog.currentSnapshot != nil && !state.needsSnapshot
+            if isRestorable { state.restorableUntil = buffer.takenUntil }
             state.gaps.own = tail.catalog.gapCount
             if let newest = tail.catalog.snapshots.last {
                 state.snapshotTime = buffer.clock.at - (buffer.clock.time - newest.start.time)

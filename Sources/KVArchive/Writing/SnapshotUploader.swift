@@ -12,6 +12,8 @@ final class SnapshotUploader {
     private let task: GroupTask
     private var upload: (outcome: Outcome, run: LogPoint)?
     private var nextAttempt: Int64 = 0
+    /// It doubles after each failure, because an attempt makes the node write a whole snapshot.
+    private var retrySeconds: Int64 = 0
 
     init(_ task: GroupTask) { self.task = task }
 
@@ -40,8 +42,9 @@ final class SnapshotUploader {
         guard let (outcome, run) = upload, let result = outcome.withLock({ $0 }) else { return }
         switch result {
         case .failure(let error):
-            task.fail(.snapshot, error)
-            nextAttempt = SystemClock.monotonicMilliseconds + 5000
+            retrySeconds = min(max(5, 2 * retrySeconds), 300)
+            task.fail(.snapshot, ArchiveError.refused("\(error); retrying in \(retrySeconds) s"))
+            nextAttempt = SystemClock.monotonicMilliseconds + 1000 * retrySeconds
         case .success(var snapshot):
             // After another leader's later snapshot, this one may already have been deleted.
             guard run == segment.run,
@@ -51,6 +54,7 @@ final class SnapshotUploader {
             snapshot.start.time = min(snapshot.start.time, segment.end.time)
             segment.catalog.snapshots.append(snapshot)
             task.state.withLock { $0.needsSnapshot = false }
+            retrySeconds = 0
             task.succeed(.snapshot)
             task.log("uploaded a snapshot to the archive", ("index", "\(snapshot.start.index)"))
         }

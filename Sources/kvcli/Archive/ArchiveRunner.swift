@@ -64,7 +64,14 @@ struct ArchiveRunner {
                 "the archive has several histories; see kvcli archive list. Choose one of: \(Self.choices(all))",
                 .invalidInput)
         }
-        return try ArchivedHistory(all[0], in: store)
+        return try open(all[0])
+    }
+
+    private func open(_ history: History) throws -> ArchivedHistory {
+        let (url, settings): (String, ObjectStoreSettings) = (command.url, command.storeSettings)
+        return try ArchivedHistory(
+            history, in: store,
+            prefetcher: SegmentPrefetcher { try openObjectStore(url: url, settings: settings) })
     }
 
     private func list() throws {
@@ -134,7 +141,7 @@ struct ArchiveRunner {
         var (text, rows, count): (String, [JSON], Int) = ("", [], 0)
         for history in try histories() {
             let problems: [String]
-            do { problems = try ArchivedHistory(history, in: store).verify() } catch let error
+            do { problems = try open(history).verify() } catch let error
                 as ArchiveError
             { problems = ["\(error)"] }
             text += "\(history): \(problems.isEmpty ? "ok" : "FAILED")\n"

@@ -19,6 +19,8 @@ struct ArchivingNode: ArchiveHost, @unchecked Sendable {
 
     func ledGroups() -> [GroupNumber] { reports().filter { $0.leader == node }.map(\.group) }
 
+    func followedGroups() -> [GroupNumber] { reports().filter { $0.leader != node }.map(\.group) }
+
     func mayBecomeStandby() -> Bool {
         hasPrimary && reports().allSatisfy { $0.statistics.keys == 0 }
     }

@@ -136,7 +136,7 @@ class MinioArchive(Archive):
 
     KEY, SECRET = "archive-test", "archive-test-secret"
 
-    def __init__(self) -> None:
+    def __init__(self, uses_tls: bool = False) -> None:
         self._program = conda_tools.tool("minio")
         super().__init__()
         (self.root / "backups").mkdir(parents=True)
@@ -147,12 +147,25 @@ class MinioArchive(Archive):
             "archive_region": "us-east-1",
             "archive_credentials_file": self.folder / "credentials",
         }
+        if uses_tls:
+            self._enable_tls()
         self.write_credentials(self.SECRET)
         self.start()
 
     def __exit__(self, *_: object) -> None:
         self.stop()
         super().__exit__()
+
+    def _enable_tls(self) -> None:
+        folder = self.folder / ".minio" / "certs"
+        folder.mkdir(parents=True)
+        command = (
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=minio"
+            " -addext subjectAltName=IP:127.0.0.1 -keyout private.key -out public.crt"
+        )
+        subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+        self.access["archive_endpoint"] = f"https://{self._address}"
+        self.access["archive_ca_cert_file"] = folder / "public.crt"
 
     def write_credentials(self, secret: str) -> None:
         text = f"[default]\naws_access_key_id = {self.KEY}\naws_secret_access_key = {secret}\n"

@@ -5,11 +5,13 @@
 # topic = "regions"
 # tier = "nightly"
 # needs = ["binaries", "micromamba"]
-# seconds = 90
+# seconds = 120
 # cores = 1
 
 import argparse
 import json
+import re
+import threading
 
 import _harness  # noqa: F401
 from archives import MinioArchive, eventually, fetch, metric, now
@@ -17,6 +19,7 @@ from cluster import expect
 from regions import Transfers
 from script import run, say
 from sharded import TIMEOUT, add_check_names, expect_equal, run_checks, select_checks, slot_of
+from store_proxy import proxied
 
 
 def mistaken_flush(groups: int) -> None:
@@ -112,8 +115,73 @@ def wrong_settings() -> None:
             cluster.call("SET", "key", 1)
 
 
+def tls() -> None:
+    """kvd and kvcli reach the store over TLS, and kvcli refuses an unknown CA."""
+    with MinioArchive(uses_tls=True) as archive, archive.cluster() as cluster:
+        wanted = {b"key:%d" % number: b"x" * (500_000 + number) for number in range(20)}
+        cluster.start()
+        for key, value in wanted.items():
+            cluster.call("SET", key, value)
+        archive.catch_up(cluster)
+        archive.expect_restore(wanted)
+        del archive.access["archive_ca_cert_file"]
+        archive.expect_failure("TLS failed", "list")
+
+
+def slow_snapshot() -> None:
+    """The log is archived during a slow upload, and retention keeps what that snapshot needs."""
+    is_held, may_pass = threading.Event(), threading.Event()
+
+    def hold(data: bytes) -> None:
+        if re.match(rb"PUT \S+/snapshots/(?!0{12})", data):
+            is_held.set()
+            may_pass.wait(TIMEOUT)
+
+    with (
+        MinioArchive() as archive,
+        proxied(archive, hold),
+        archive.cluster(archive_retention="2s", archive_snapshot_interval="2s") as cluster,
+    ):
+        archive.catch_up(cluster.start())
+        eventually("an upload", is_held.is_set)
+        eventually(
+            "the window passes",
+            lambda: cluster.call("INCR", "count") and metric(cluster, "snapshot_age_seconds") > 6,
+        )
+        archive.catch_up(cluster)
+        archive.expect_restore(cluster.strings())
+        may_pass.set()
+        eventually("a deletion", lambda: not list(archive.root.glob("backups/*/*/1/0/log/*/*/000")))
+        wanted = cluster.strings()
+        cluster.end()
+        archive.ask("verify")
+        archive.expect_restore(wanted)
+
+
+def concurrent_reads() -> None:
+    """A restore requests later segments while it waits for an earlier one."""
+    has_later = threading.Event()
+    overlaps = []
+
+    def hold(data: bytes) -> None:
+        if re.match(rb"GET \S+/000/002 ", data):
+            has_later.set()
+        if re.match(rb"GET \S+/000/001 ", data):
+            overlaps.append(has_later.wait(10))
+
+    with MinioArchive() as archive, archive.cluster() as cluster:
+        cluster.start()
+        for _ in range(4):
+            cluster.call("INCR", "count")
+            archive.catch_up(cluster)
+        with proxied(archive, hold):
+            archive.expect_restore({b"count": b"4"})
+        expect_equal(overlaps, [True], "whether the requests overlapped")
+
+
 def body(options: argparse.Namespace) -> None:
-    run_checks(select_checks([unsharded, sharded, wrong_settings], options.names))
+    checks = [unsharded, sharded, wrong_settings, tls, slow_snapshot, concurrent_reads]
+    run_checks(select_checks(checks, options.names))
 
 
 if __name__ == "__main__":
