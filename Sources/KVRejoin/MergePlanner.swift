@@ -12,7 +12,7 @@ package enum Decision: String, CaseIterable {
         switch self {
         case .merge: "chosen for the merge"
         case .equal: "the same on both clusters"
-        case .saved: "not merged: needs --merge, or is not a write to a key"
+        case .saved: "not merged: no --merge, or a user, function or index"
         case .conflict: "not merged: the new primary has changed a key of the unit"
         case .prefix: "not merged: a key of the unit is outside --prefix"
         case .removal: "not merged: would carry over a flush, expiry or eviction"
@@ -100,7 +100,7 @@ struct MergePlanner {
             return true
         }
         // A hash that was filled again after a flush lacks its earlier fields.
-        return replacesValue && (!flushes.isEmpty || record.wasEvicted)
+        return replacesValue && (!flushes.isEmpty || record.wasEvicted || record.hasExpiry)
             && !Self.overwrites.contains(write.command.name)
     }
 

@@ -43,12 +43,18 @@ package struct RegionRecord: Codable, Equatable, Sendable {
     package var oldGroups: [GroupNumber] = []
     /// All groups have stored the source's entries before this order time, and apply exactly those.
     package var cut: Int64 = 0
+    /// True until the cut has moved after a copy.
+    package var isFirstCut: Bool = false
     /// The latest promotion.
     package var promotion: Promotion?
     /// The history of which the cluster holds a copy, or held one at its promotion; nil if the data is its own.
     package var parent: History?
     /// True until the old primary has learned of the promotion.
     package var notifiesPeer: Bool = false
+    /// The cluster that has logged the record. One that is restored from its backup has another id.
+    package var owner: String?
+    /// Why a standby keeps its data as it is, until an operator promotes it or names a primary.
+    package var hold: String?
 
     package init() {}
 

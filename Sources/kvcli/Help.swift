@@ -93,6 +93,7 @@ enum Help {
         ("  [--output DIR]", "Where to save. Default: the current directory."),
         ("  [--memory BYTES]", "Memory for values. Default: 1024mb."),
         ("  [--no-wait]", "Do not wait for the new copy."),
+        ("  [--old-cluster ID]", "Rejoin a recovered cluster, or a second primary."),
         (
             "  [--primary LIST]",
             "The other cluster, also for switch and promote. If its login differs, add --primary-user, --primary-password-file, --primary-cacert, --primary-cert or --primary-key."

@@ -128,6 +128,8 @@ final class MemberState {
     /// The role that a connection sees.
     func replicationRole(for client: ClientView) -> ReplicationRole {
         let offset = appliedIndex.rawValue
+        // A health check for the master must fail in this region.
+        if isStandby { return .replica(offset: offset, master: nil, isConnected: false) }
         if let table = view.routing {
             return client.isClusterClient
                 ? ClusterTopology(table).role(offset: offset)

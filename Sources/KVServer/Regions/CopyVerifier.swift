@@ -12,7 +12,13 @@ final class CopyVerifier {
 
     private var hashes: [GroupShipment.StateHash] = []
 
-    func add(_ hash: GroupShipment.StateHash) {
+    /// - Parameter received: The last entry that the standby had when it asked.
+    func add(_ header: GroupShipment.Header, after received: LogIndex) {
+        if header.index < received {
+            failure =
+                "the primary's log ends at entry \(header.index), but it has shipped entry \(received)"
+        }
+        guard let hash = header.hash else { return }
         if hash.index > hashes.last?.index ?? verifiedIndex { hashes = hashes.suffix(15) + [hash] }
     }
 

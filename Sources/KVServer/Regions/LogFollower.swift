@@ -82,7 +82,9 @@ final class LogFollower {
         (progress.sourceIndex, progress.copiedBytes) = (
             state.appliedIndex?.rawValue ?? 0, state.copiedBytes ?? 0
         )
-        progress.verifiedIndex = verifier.verifiedIndex.rawValue
+        (progress.verifiedIndex, progress.divergence) = (
+            verifier.verifiedIndex.rawValue, verifier.failure
+        )
         let isLost: Bool = note.isInstalled && state.position == nil
         progress.mustStartOver = state.failure != nil || failure != nil || isLost
         let isFetching: Bool = order.task == .copy || order.task == .follow
@@ -115,7 +117,7 @@ final class LogFollower {
         }
         guard order.task == .copy || order.task == .follow else { return }
         if note.isInstalled { verifier.check(state, on: member.node) }
-        failure = failure ?? verifier.failure
+
         let next: GroupRead? = nextRead(order, state, note)
         if fetched?.read != next { fetched = nil }
         if !steps.isBusy { step(order, state, note) }
@@ -143,7 +145,9 @@ final class LogFollower {
         -> GroupRead?
     {
         let count: Int = member.options.region.shipmentBytes
-        guard state.failure == nil, failure == nil, !state.hasEnded else { return nil }
+        guard state.failure == nil, failure == nil, verifier.failure == nil, !state.hasEnded else {
+            return nil
+        }
         if let position = state.position {
             return .entries(
                 after: position.index, offset: position.offset, count: count, heartbeat: 20)
@@ -240,9 +244,11 @@ final class LogFollower {
             return client.pause(until: member.now + 1000)
         }
         (obstacle, fetched) = (nil, (read, shipment))
-        guard case .entries(_, _, let count, _) = read else { return }
+        guard case .entries(let index, _, let count, _) = read else { return }
+        verifier.add(shipment.header, after: index)
+        guard verifier.failure == nil else { return }
         tail = (shipment.header.index, shipment.header.time)
-        shipment.header.hash.map(verifier.add)
+
         if shipment.bytes.isEmpty { fetched = nil }
         if shipment.bytes.count < count / 2 { client.pause(until: start + Self.pollMilliseconds) }
     }

@@ -23,6 +23,7 @@ final class RegionCoordinator {
     private var stage: (record: RegionRecord, since: UInt64)?
     /// When the copy, or the directory's log, was first seen to be complete.
     private var completedAt: UInt64?
+
     private var request: (change: RegionChange, since: UInt64, answer: (KVReply?) -> Void)?
     /// The number of copies that have failed in a row, and why the last one has.
     private var failures: (count: UInt64, reason: String?) = (0, nil)
@@ -66,14 +67,15 @@ final class RegionCoordinator {
                 record: record, cluster: member.clusterName, map: source,
                 groups: ids.map { ($0, progress[$0]) })
         }
+        if let held = plan().holding() { return log(held) }
         if let order = order(plan()) {
+            if record.phase != .promoting || ids.dropFirst().allSatisfy({ progress[$0] != nil }) {
+                follower.take(order)
+            }
             progress[.directory] = follower.progress(of: order)
             // Until the directory has installed its copy, its map does not say which groups there are.
             if record.phase != .following || progress[.directory]?.isInstalled == true {
                 for id in ids.dropFirst() { send(order, to: id) }
-            }
-            if record.phase != .promoting || ids.dropFirst().allSatisfy({ progress[$0] != nil }) {
-                follower.take(order)
             }
         }
         let planner: RegionPlanner = plan()
@@ -89,9 +91,10 @@ final class RegionCoordinator {
 
     private func enterStage(of record: RegionRecord) {
         var current: RegionRecord = record
-        current.cut = 0
+        (current.cut, current.isFirstCut) = (0, false)
         guard current != stage?.record else { return }
         (stage, progress, completedAt) = ((current, member.now), [:], nil)
+
         monitor.client.reset()
         if record.phase != .copying {
             failures = (0, nil)
@@ -113,7 +116,8 @@ final class RegionCoordinator {
         return task.map {
             StandbyOrder(
                 generation: record.generation, task: $0,
-                cut: $0 == .copy ? planner.copyCut : record.cut, source: record.peer)
+                cut: $0 == .copy ? planner.copyCut : record.cut,
+                source: record.hold == nil ? record.peer : RegionRecord.Peer())
         }
     }
 
@@ -137,6 +141,11 @@ final class RegionCoordinator {
                 "the old primary has not learned of the promotion: \($0)"
             }
             return notifyPeer(record)
+        }
+        if let hold = record.hold {
+            problem =
+                "\(hold): run kvcli region promote to use this data, or KV.REGION FOLLOW to replace it"
+            return record.layout == nil ? nil : planner.startingOver()
         }
         let isComplete: Bool =
             planner.isCopyComplete
@@ -180,7 +189,7 @@ final class RegionCoordinator {
             let pause: UInt64 = failures.count == 0 ? 0 : 250 << min(8, failures.count)
             guard let source, member.now >= (stage?.since ?? 0) + pause, progress[.directory] != nil
             else { return nil }
-            return planner.copying(source)
+            return planner.copying(source, at: member.options.region.addresses(of: record.peer))
         }
         let hasChanged: Bool =
             source.map { $0.layout != layout || $0.record.epoch != record.peer.epoch } ?? false
@@ -215,7 +224,9 @@ final class RegionCoordinator {
         monitor.client.send(.promoted(notice), to: record.peer) {
             $0
         } completion: { [weak self] result in
-            guard let self, case .success = result, stage?.record == record else { return }
+            guard let self, case .success = result, stage?.record.epoch == record.epoch,
+                stage?.record.notifiesPeer == true
+            else { return }
             completedAt = member.now
         }
         return nil
@@ -248,7 +259,10 @@ final class RegionCoordinator {
         settings.cluster = member.status?.cluster?.high
         settings.replicaCount = replicaCount ?? min(3, max(1, member.status?.voters.count ?? 1))
         let stops: Bool = record.phase != .primary && !member.node.standby.isStandby
-        follower.steps.submit(stops ? .stop(.encoding(settings)) : .annotate) { $0.record = record }
+        follower.steps.submit(stops ? .stop(.encoding(settings)) : .annotate) {
+            $0.record = record
+            $0.record?.owner = member.clusterName
+        }
     }
 
     private func report(_ planner: RegionPlanner, problem: String?) {
@@ -268,6 +282,8 @@ final class RegionCoordinator {
             status.replicatedTime = max(
                 cut, progress[.directory]?.replicatedTime ?? member.node.inspect { $0.orderTime })
         }
+        // Operators wait for this state before they read.
+        if planner.isInstalling { status.record.phase = .copying }
         self.status = status
     }
 }

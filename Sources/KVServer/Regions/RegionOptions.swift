@@ -19,6 +19,8 @@ package struct RegionOptions: Sendable {
     package var links: (any RegionLinks)?
     /// `--standby-of`. It makes a new cluster a standby.
     package var primaryAddresses: [String] = []
+    /// False if the cluster was created without that option.
+    package var mayBecomeStandby: Bool = true
     /// The most bytes of one shipment.
     package var shipmentBytes: Int = 4 << 20
     /// How much a group fetches ahead of the cut. It may hold 16 times as much to reach the next cut.

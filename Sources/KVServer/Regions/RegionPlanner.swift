@@ -9,6 +9,8 @@ enum RegionChange: Codable, Equatable, Sendable {
     case yield(to: RegionRecord.Peer)
     case follow(RegionRecord.Peer)
     case promoted(PromotionNotice)
+    /// The old primary will never return.
+    case forget
 }
 
 /// Derives the next ``RegionRecord`` from what the directory's leader knows. docs/internals/log-shipping.md has the protocol.
@@ -64,6 +66,12 @@ struct RegionPlanner {
         }
     }
 
+    /// True while some groups have yet to load the new copy.
+    var isInstalling: Bool {
+        record.phase == .following && record.isFirstCut
+            && groups.contains { $0.progress?.isInstalled != true }
+    }
+
     var mustStartOver: Bool { answers.contains(where: \.mustStartOver) }
 
     /// True if the standby has applied everything that its source has ever executed.
@@ -79,12 +87,28 @@ struct RegionPlanner {
         let cut: Int64 = min(frontiers.min() ?? 0, nextPlan.map { $0 + 1 } ?? .max)
         guard cut > record.cut, cut == .max || map?.groups.isEmpty == false else { return nil }
         var next: RegionRecord = record
-        next.cut = cut
+        (next.cut, next.isFirstCut) = (cut, false)
         return next
     }
 
-    func copying(_ source: ClusterDescription) -> RegionRecord {
+    /// The record that stops all contact with the peer, if the data must not follow it any more.
+    func holding() -> RegionRecord? {
         var next: RegionRecord = record
+        if record.owner ?? cluster != cluster {
+            (next.peer, next.notifiesPeer, next.owner) = (RegionRecord.Peer(), false, cluster)
+            if record.phase == .copying || record.phase == .following {
+                next.hold = "this cluster was restored from the data of a standby"
+            }
+        } else if record.hold == nil, record.phase == .copying || record.phase == .following {
+            next.hold = answers.lazy.compactMap(\.divergence).first
+        }
+        return next == record ? nil : next
+    }
+
+    /// - Parameter addresses: They are recorded, so that the old primary is still told of a promotion without `--standby-of`.
+    func copying(_ source: ClusterDescription, at addresses: [String]) -> RegionRecord {
+        var next: RegionRecord = record
+        next.peer.addresses = Array(addresses.prefix(RegionCommands.maximumAddresses))
         (next.peer.cluster, next.peer.epoch, next.layout) = (
             source.cluster, source.record.epoch, source.layout
         )
@@ -96,7 +120,7 @@ struct RegionPlanner {
         (next.phase, next.cut, next.layout, next.oldGroups) = (
             .following, groups.count > 1 ? copyCut : 0, nil, []
         )
-        (next.epoch, next.hasData) = (record.peer.epoch, true)
+        (next.epoch, next.hasData, next.isFirstCut) = (record.peer.epoch, true, true)
         next.parent = record.peer.cluster.map { History(cluster: $0, epoch: record.peer.epoch) }
         return next
     }
@@ -114,7 +138,7 @@ struct RegionPlanner {
         else { return nil }
         next.epoch = max(record.epoch, record.peer.epoch) + 1
         next.promotion = Promotion(epoch: next.epoch, isForced: isForced, groups: completeGroups)
-        next.notifiesPeer = record.peer.cluster != nil
+        (next.notifiesPeer, next.hold) = (record.peer.cluster != nil, nil)
         return next
     }
 
@@ -142,6 +166,13 @@ struct RegionPlanner {
             peer.epoch = record.epoch + 1
             return stopping(.yielding, for: peer)
         case .follow(let peer): return try following(peer)
+        case .forget:
+            guard record.phase == .primary else {
+                throw KVError("ERR this cluster is not a primary; not executed")
+            }
+            var next: RegionRecord = record
+            next.notifiesPeer = false
+            return next
         case .promoted(let notice): return try learning(notice)
         }
     }
@@ -157,9 +188,11 @@ struct RegionPlanner {
         case .primary, .promoting:
             throw KVError(
                 "ERR this cluster is a primary: use kvcli region switch or rejoin; not executed")
-        case .copying, .following: if record.peer.cluster != peer.cluster { next = startingOver() }
+        case .copying, .following:
+            if record.peer.cluster != peer.cluster || record.hold != nil { next = startingOver() }
         case .yielding, .superseded: next = startingOver()
         }
+        next?.hold = nil
         next?.peer = RegionRecord.Peer(
             cluster: peer.cluster, epoch: record.peer.epoch, addresses: peer.addresses)
         return next
@@ -168,6 +201,13 @@ struct RegionPlanner {
     private func learning(_ notice: PromotionNotice) throws(KVError) -> RegionRecord? {
         guard notice.oldCluster == cluster, notice.primary.cluster != cluster else {
             throw KVError("ERR this is cluster \(cluster), not the old primary")
+        }
+        if record.phase != .primary, record.phase != .promoting, let other = record.peer.cluster,
+            other != notice.primary.cluster
+        {
+            throw KVError(
+                "ERR cluster \(other) has also taken over from the old primary: keep one of the two, and rejoin the other"
+            )
         }
         guard notice.primary.epoch > record.epoch else { return record }
         let peer: RegionRecord.Peer = RegionRecord.Peer(

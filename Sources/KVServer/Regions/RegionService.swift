@@ -46,7 +46,8 @@ final class RegionService {
 
     /// True while a new cluster has yet to become the standby that `--standby-of` asks for.
     var awaitsRole: Bool {
-        !member.options.region.primaryAddresses.isEmpty && !hasIgnoredOption && record == nil
+        !member.options.region.primaryAddresses.isEmpty && member.options.region.mayBecomeStandby
+            && !hasIgnoredOption && record == nil
             && member.node.inspect { $0.statistics.keys == 0 && !$0.isSharded }
     }
 
@@ -65,7 +66,7 @@ final class RegionService {
             !exchange(&hasIgnoredOption, with: true)
         else { return }
         services.log(
-            "ignoring --standby-of because this cluster has data; create a standby in empty directories",
+            "ignoring --standby-of because this cluster was created as a primary; create a standby in empty directories",
             isWarning: true, [:])
     }
 
@@ -272,6 +273,8 @@ final class RegionService {
                     "peer": status.record.peer.cluster ?? "unknown",
                 ])
             nextWarning = 0
+            // Watchers and subscribers would wait in silence.
+            if status.record.phase == .superseded { backEnd.clients.broadcast(.closeAll) }
         }
         if let problem = status.problem, member.now >= nextWarning {
             nextWarning = member.now + 30_000

@@ -66,6 +66,8 @@ struct StandbyProgress: Codable, Equatable, Sendable {
     var copiedBytes: Int = 0
     /// True if the group cannot go on without a new copy.
     var mustStartOver: Bool = false
+    /// Set if the source does not have the history that the group has applied. The group's data may be the better one.
+    var divergence: String?
     var problem: String?
 }
 

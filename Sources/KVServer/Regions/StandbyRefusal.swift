@@ -14,6 +14,8 @@ extension Request {
         case .log(let command): isRead = command.readConsistency != nil
         case .other:
             if case .other(.users) = details { return nil }
+            let hasStopped: Bool = member.regions?.record?.phase == .superseded
+            if hasStopped, case .other(.watchChanges) = details { return ErrorText.standbyRead }
             return needsCurrentState(details) ? ErrorText.standbyWrite : nil
         }
         if needsCurrentState(details) {

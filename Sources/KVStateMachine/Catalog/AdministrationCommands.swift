@@ -81,6 +81,7 @@ extension CommandSpec {
                 PROMOTE
                 YIELD cluster-id address [address ...]
                 FOLLOW cluster-id address [address ...]
+                FORGET
                 """,
             complexity: subcommand),
         gateway(

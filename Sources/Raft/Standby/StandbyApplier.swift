@@ -74,7 +74,7 @@ final class StandbyApplier<Machine: StateMachine & ~Copyable> {
         case .promote:
             holder.table.standby.discard()
             (holder.table.standby.isStandby, holder.table.standby.source) = (false, nil)
-            holder.table.skipSessionIDs()
+            holder.table.skipSessionIDs(salt: entry.checksum)
             holder.table.begin(.termStart, at: entry.time)
             applier.machine.adopt(applier.versions.machine)
             let context: ApplyContext = context(of: applier)

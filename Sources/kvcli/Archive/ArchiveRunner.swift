@@ -53,7 +53,7 @@ struct ArchiveRunner {
         guard chosen.isEmpty else { return chosen }
         throw Complaint(
             all.isEmpty
-                ? "\(store.url) holds no archive"
+                ? "\(store.url) holds no archive: use the URL of kvd --archive, with its prefix"
                 : "no such history. Choose one of: \(Self.choices(all))", .notFound)
     }
 
@@ -110,7 +110,9 @@ struct ArchiveRunner {
     private func find(_ search: CommandSearch, limit: Int) throws {
         let matches: [CommandSearch.Match] = try search.run(in: onlyHistory(), limit: limit + 1)
         guard !matches.isEmpty else {
-            throw Complaint("no command in the archive matches", .notFound)
+            throw Complaint(
+                "no command in the archive matches. The last second may not be archived yet",
+                .notFound)
         }
         let width: Int =
             (format == .table ? 46 : 52)

@@ -19,7 +19,7 @@ struct RegionCommand: Equatable {
             case .rejoin:
                 primaryOptions + [
                     "--dry-run", "--merge", "--prefer", "--prefix", "--output", "--memory",
-                    "--no-wait",
+                    "--no-wait", "--old-cluster",
                 ]
             }
         }
@@ -95,7 +95,8 @@ struct RegionCommand: Equatable {
             case .rejoin:
                 try await RegionRejoin(
                     old: link, new: primary(status, arguments), options: rejoin,
-                    waits: values["--no-wait"] == nil, console: console
+                    waits: values["--no-wait"] == nil, oldCluster: values["--old-cluster"],
+                    console: console
                 ).run()
             }
             return .success

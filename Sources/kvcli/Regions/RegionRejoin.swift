@@ -12,6 +12,8 @@ struct RegionRejoin {
     let new: RegionLink
     let options: Rejoin.Options
     let waits: Bool
+    /// The old primary's id, if the operator vouches that the new primary replaces it.
+    let oldCluster: String?
     let console: RegionConsole
 
     func run() throws {
@@ -60,13 +62,15 @@ struct RegionRejoin {
             if own.cluster == primary.cluster {
                 "--endpoints and --primary name the same cluster"
             } else if primary.record.phase != .primary {
-                "cluster \(primary.cluster) is not a primary: its state is \(primary.record.phase). Name the old primary with --endpoints"
+                "cluster \(primary.cluster) is not a primary: its state is \(primary.record.phase). A rejoin follows a promotion: --endpoints names the old primary, and --primary the promoted cluster"
             } else if isStandby(own) {
                 isKnown ? nil : "this cluster is the standby of another primary"
-            } else if !isKnown, primary.record.peer.cluster != own.cluster {
-                "cluster \(primary.cluster) was not promoted from cluster \(own.cluster): check --primary"
-            } else if primary.record.epoch <= own.record.epoch {
-                "\(primary.history) is not newer than \(own.history). Name the old primary with --endpoints"
+            } else if let oldCluster, oldCluster != own.cluster {
+                "--old-cluster is not the id of the cluster at --endpoints, which is \(own.cluster)"
+            } else if oldCluster == nil, !isKnown, primary.record.peer.cluster != own.cluster {
+                "cluster \(primary.cluster) was not promoted from cluster \(own.cluster): check --primary. If it does replace that cluster, add --old-cluster with that id"
+            } else if oldCluster == nil, primary.record.epoch <= own.record.epoch {
+                "\(primary.history) is not newer than \(own.history). A rejoin follows a promotion: --endpoints names the old primary, and --primary the promoted cluster"
             } else if primary.machineVersion > own.machineVersion, !options.isDryRun {
                 "the new primary runs machine version \(primary.machineVersion): upgrade the old primary first"
             } else { nil }
@@ -74,12 +78,16 @@ struct RegionRejoin {
     }
 
     private func stop(_ own: ClusterDescription, for primary: ClusterDescription) throws {
-        try old.ship(
-            .promoted(
-                PromotionNotice(
-                    oldCluster: own.cluster, primary: primary.history,
-                    isForced: primary.record.promotion?.isForced ?? true,
-                    addresses: primary.addresses)))
+        if oldCluster == nil {
+            try old.ship(
+                .promoted(
+                    PromotionNotice(
+                        oldCluster: own.cluster, primary: primary.history,
+                        isForced: primary.record.promotion?.isForced ?? true,
+                        addresses: primary.addresses)))
+        } else if own.record.phase == .primary {
+            try old.region(["YIELD", primary.cluster] + primary.addresses)
+        }
         // The directory has stopped now, so its list of groups is final.
         for group in try old.describe().layout.groups {
             guard

@@ -39,18 +39,39 @@ struct RegionSwitch {
             stopped.map { " Writes were stopped for at most \($0.grouped) ms." } ?? ""
         try finish(
             own,
-            "is now the primary.\(pause) Send your clients to it. The old primary takes a new copy and becomes the standby: check it with kvcli region status.",
+            "is now the primary.\(pause) Send your clients to it. The old primary takes a new copy and becomes the standby: check it with kvcli region status.\(warning())",
             stopped: stopped)
+    }
+
+    /// Waits briefly for the old primary to reach the new one.
+    private func warning() -> String {
+        var problem: String = ""
+        let hasBegun: Bool? = try? console.wait(atLeast: .zero) {
+            let record: RegionRecord = try primary.describe().record
+            problem = try primary.status().text("problem")
+            return record.phase == .following || record.layout != nil
+        }
+        guard hasBegun == false, !problem.isEmpty else { return "" }
+        return " Warning: it cannot follow yet (\(problem)). Its nodes need the --standby options."
     }
 
     /// - Returns: True if the primary has already yielded.
     private func check(_ own: ClusterDescription) throws -> Bool {
+        guard own.record.phase != .copying else {
+            throw refusal("the standby has not finished its copy: see kvcli region status")
+        }
         guard own.record.phase == .following else {
             throw refusal(
                 "--endpoints must name a standby that follows its primary, but this cluster's state is \(own.record.phase)"
             )
         }
-        let source: ClusterDescription = try primary.describe()
+        let source: ClusterDescription
+        do { source = try primary.describe() } catch let error as Complaint {
+            throw Complaint(
+                error.message
+                    + ". Nothing was changed. If its CA or login differs, add --primary-cacert and --primary-password-file. If it is lost, use kvcli region promote",
+                error.code)
+        }
         guard let parent = own.record.parent, parent == source.history else {
             throw refusal(
                 "the primary's address leads to \(source.history), but the standby follows \(own.record.parent?.description ?? "another one")"

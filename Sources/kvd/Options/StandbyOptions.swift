@@ -16,6 +16,14 @@ struct StandbyOptions: Equatable {
         "standby-of", "standby-user", "standby-password-file", "standby-ca-cert-file",
     ]
 
+    /// True if the directory's first start had `--standby-of`. An empty folder records that, in case that start is interrupted.
+    func mayBecomeStandby(in directory: String) -> Bool {
+        let isNew: Bool = !["identity", "backup"].contains { Files.exists("\(directory)/\($0)") }
+        // If this fails, so does the member's start.
+        if isNew, !primary.isEmpty { try? Files.makeDurableDirectory(directory + "/standby") }
+        return Files.exists(directory + "/standby")
+    }
+
     init(_ settings: Settings, tls own: TLSSettings?) throws(OptionsError) {
         user = try settings["standby-user"]?.text() ?? "default"
         passwordFile = try settings["standby-password-file"]?.text()

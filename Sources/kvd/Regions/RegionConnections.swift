@@ -44,7 +44,10 @@ final class RegionConnections: RegionLinks {
     }
 
     private func makeWorker(for channel: GroupNumber) -> Worker<Request> {
-        let connection: RegionConnection = RegionConnection(options, startingAt: Int(channel))
+        // The addresses of the option come first, and are the likeliest to be reachable.
+        let connection: RegionConnection = RegionConnection(
+            options,
+            startingAt: Int(channel) % (options.primary.isEmpty ? .max : options.primary.count))
         return Worker(name: "kvd-region", capacity: 2) { requests in
             for request in requests {
                 request.completion(connection.call(request.bytes, at: request.addresses))
@@ -80,6 +83,11 @@ private final class RegionConnection: @unchecked Sendable {
             problem = "\(address): \(explain(text))"
         } catch let broken as ServerLink.Broken {
             problem = "cannot reach \(address): \(broken.reason)"
+            if broken.reason.split(separator: " ").contains(where: {
+                $0.hasPrefix("certificate") || $0 == "protocol"
+            }) {
+                problem += "; check --standby-ca-cert-file, and that this is a client port"
+            }
         } catch is Complaint {
             problem =
                 "\(address) has rejected the password of user '\(options.user)': check --standby-user and --standby-password-file"

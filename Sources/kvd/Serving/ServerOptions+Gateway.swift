@@ -49,6 +49,8 @@ extension ServerOptions {
         gateway.process.randomHexadecimal = { SystemRandom.hexadecimal(byteCount: $0) }
         gateway.region.links = RegionConnections(standby)
         gateway.region.primaryAddresses = standby.primary
+        gateway.region.mayBecomeStandby =
+            !standby.primary.isEmpty && standby.mayBecomeStandby(in: dataDirectory)
         return gateway
     }
 

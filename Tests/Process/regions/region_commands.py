@@ -44,6 +44,7 @@ def body(_: argparse.Namespace) -> None:
         second.call("SET", "key", "unshipped")
         Report(second, first, "--merge").expect(merge="key")
         expect_equal(first.call("GET", "key"), b"unshipped", "the merged key")
+        expect_equal(first.count_in_logs("unshipped"), 0, "merged values in the log")
         second.expect_copy_of(first)
 
 

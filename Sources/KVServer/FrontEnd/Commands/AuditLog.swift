@@ -19,7 +19,8 @@ enum AuditLog {
             || arguments.matches(0, "CONFIG")
                 && (isRefused
                     || (2..<arguments.count).contains { arguments.matches($0, "REQUIREPASS") })
-        let count = mayHaveSecret ? 3 : maximumWords
+        // The payload of `RESTORE` is a user's value.
+        let count = mayHaveSecret || arguments.matches(0, "RESTORE") ? 3 : maximumWords
         let words = (0..<min(arguments.count, count)).map { index in
             index == 0
                 ? arguments.string(at: 0).uppercased()

@@ -12,6 +12,7 @@ enum RegionCommands {
         let word: String = arguments.string(at: 1).lowercased()
         switch (word, arguments.count) {
         case ("status", 2): return connection.ask(.region(.status))
+        case ("forget", 2): return connection.ask(.region(.change(.forget)))
         case ("promote", 2): return connection.ask(.region(.change(.promote)))
         case ("yield", 4...3 + maximumAddresses), ("follow", 4...3 + maximumAddresses):
             let cluster: String = arguments.string(at: 2)
@@ -24,7 +25,7 @@ enum RegionCommands {
             let peer: RegionRecord.Peer = RegionRecord.Peer(cluster: cluster, addresses: addresses)
             return connection.ask(
                 .region(.change(word == "yield" ? .yield(to: peer) : .follow(peer))))
-        case ("status", _), ("promote", _), ("yield", _), ("follow", _):
+        case ("status", _), ("promote", _), ("forget", _), ("yield", _), ("follow", _):
             return connection.refuse(ErrorText.wrongArity("kv.region"))
         case _: return connection.refuse(ErrorText.unknownSubcommand(arguments, of: "KV.REGION"))
         }
@@ -59,9 +60,9 @@ enum RegionCommands {
 extension ErrorText {
     /// It begins as the error of Redis does, which clients look for.
     static let standbyWrite: String =
-        "READONLY You can't write against a read only replica. This cluster is a standby: use the primary; not executed"
+        "READONLY You can't write against a read only replica. This cluster is a standby or a former primary: use the primary; not executed"
     static let standbyRead: String =
-        "READONLY this cluster is a standby, and serves only stale reads: send READONLY first, or use the primary"
+        "READONLY this cluster is not the primary, and serves only stale reads: send READONLY first, or use the primary"
     static let standbyIsEmpty: String =
         "LOADING the standby's first copy is not complete: see kvcli region status"
 }

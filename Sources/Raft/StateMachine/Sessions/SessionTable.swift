@@ -310,7 +310,8 @@ package struct SessionTable: Sendable {
     // MARK: Restoring
 
     /// Leaves out the ids that a lost source may have issued after its last shipped entry.
-    mutating func skipSessionIDs() { nextSession &+= 1 << 32 }
+    /// - Parameter salt: Differs between clusters that are promoted from the same state.
+    mutating func skipSessionIDs(salt: UInt32) { nextSession &+= 1 << 32 + UInt64(salt) << 10 }
 
     mutating func restore(
         nextSession: UInt64, graceEnd: ClusterTime, lastSweep: ClusterTime, time: ClusterTime
