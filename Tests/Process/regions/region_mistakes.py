@@ -34,10 +34,10 @@ def two_promotions(first: Region, second: Region) -> None:
     expect_equal(first.call("ROLE")[0], b"slave", "the role of a stopped primary")
     with first.proxy() as watcher:
         expect_error(watcher, "KV.WATCH", "READONLY")
-    session = second.call("KV.SESSION", "OPEN")
+    session = second.call("KV.SESSION", "NEW")
     second.end()
     first.promote()
-    expect(first.call("KV.SESSION", "OPEN") != session, "both primaries have issued one session id")
+    expect(first.call("KV.SESSION", "NEW") != session, "both primaries have issued one session id")
     first.wait_problem("has not learned")
     first.call("KV.REGION", "FORGET")
     first.wait_region("no problem", lambda status: status["problem"] is None)
