@@ -29,6 +29,10 @@ export async function call(cluster, request, parameters = {}, options = {}) {
   }
   if (response.ok) return response
   const {error, message, outcome} = await response.json().catch(() => ({message: `the response has status ${response.status}`}))
+  // A standby serves only stale reads.
+  if (error === 'READONLY' && !isWrite && !parameters.consistency) {
+    return call(cluster, request, {...parameters, consistency: 'stale'}, options)
+  }
   throw Object.assign(new Error(sentence(message) + (outcome === 'unknown' ? ' Check before you try again.' : '')), {code: error})
 }
 

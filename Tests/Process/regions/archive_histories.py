@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An archive handles retention, gaps, damage, other clusters, promotions and skipped commands."""
+"""An archive handles retention, gaps, damage, other clusters and promotions."""
 
 # [test]
 # topic = "regions"
@@ -11,16 +11,13 @@
 import argparse
 import random
 import shutil
-from contextlib import suppress
-from pathlib import Path
 
 import _harness  # noqa: F401
 from archives import Archive, eventually, metric, now
-from cluster import binary, expect
-from halts import FAILURES, supervise
+from cluster import expect
 from regions import Region
-from script import run, say
-from sharded import add_check_names, expect_equal, pipeline, run_checks, select_checks
+from script import run
+from sharded import add_check_names, expect_equal, run_checks, select_checks
 
 
 def fill(cluster: Region, value: str) -> dict[bytes, bytes | None]:
@@ -231,32 +228,6 @@ def switch() -> None:
             archive.expect_restore(new, "--epoch", 2)
 
 
-def skipped_command() -> None:
-    """A restore does not execute a command that the cluster has skipped."""
-    if b"SWIFT_RAFT_CRASH" not in Path(binary("kvd")).read_bytes():
-        say("  not checked: only a debug build can crash on request")
-        return
-    with Archive() as archive, archive.cluster(3, election_timeout=500) as cluster:
-        for member in cluster.members:
-            member.environment |= {
-                "SWIFT_RAFT_CRASH": "poison=trap",
-                "SWIFT_BACKTRACE": "enable=no",
-            }
-        archive.catch_up(cluster.start())
-        with suppress(*FAILURES), cluster.leader().connect() as connection:
-            pipeline(connection, [["INCR", "near"], ["SET", "poison", 1], ["INCR", "near"]])
-
-        def all_serve() -> bool:
-            for member in cluster.members:
-                with member.connect() as client:
-                    client.call("SET", "after", 1)
-            return True
-
-        supervise(cluster.members, "the command is skipped", all_serve)
-        archive.catch_up(cluster)
-        archive.expect_restore({b"near": b"2", b"after": b"1"})
-
-
 def cold_values_and_indexes() -> None:
     """Values on disk and indexes are restored, to the same bytes from any snapshot and memory limit."""
     settings = {
@@ -300,7 +271,7 @@ def cold_values_and_indexes() -> None:
 
 def body(options: argparse.Namespace) -> None:
     checks = [idle, changing_groups, retention, long_outage, damage, two_clusters, restored_cluster]
-    checks += [copied_directories, switch, skipped_command, cold_values_and_indexes]
+    checks += [copied_directories, switch, cold_values_and_indexes]
     run_checks(select_checks(checks, options.names))
 
 

@@ -131,7 +131,30 @@ def promotion_during_moves(groups: int) -> None:
             expect_whole(new)
 
 
-CHECKS = [there_and_back, lost_primary, growth, promotion_during_moves]
+def evictions_and_caches(groups: int) -> None:
+    limits = {"max_memory": "1mb", "max_memory_policy": "allkeys-lru"}
+    with pair(groups, sizes=(1, 1), **limits) as (old, new), old.proxy() as cache:
+
+        def overfill(region: Region, name: str) -> None:
+            with region.proxy() as connection:
+                for number in range(300):
+                    connection.call("SET", f"{name}:{number}", "v" * 10_000)
+            expect(region.call("DBSIZE") < 150, "keys are evicted")
+
+        overfill(old, "old")
+        new.expect_copy_of(old)
+        identifier = cache.call("CLIENT", "ID")
+        cache.call("SUBSCRIBE", "__redis__:invalidate")
+        with old.proxy() as reader:
+            reader.call("CLIENT", "TRACKING", "ON", "REDIRECT", identifier)
+            reader.call("GET", "cached")
+            old.yield_to(new)
+            expect_equal(cache.receive()[2], None, "the invalidation of all keys")
+        overfill(new, "new")
+        old.expect_copy_of(new)
+
+
+CHECKS = [evictions_and_caches, there_and_back, lost_primary, growth, promotion_during_moves]
 
 
 def body(options: argparse.Namespace) -> None:
