@@ -47,7 +47,7 @@ struct SessionJudge {
     }
 
     /// An entry that promotes a standby is committed.
-    mutating func promote(_ entry: LogEntry) { model.promote(at: entry.time) }
+    mutating func promote(_ entry: LogEntry) { model.promote(by: entry) }
 
     /// What was reached since it was asked last.
     mutating func takeReached() -> [SimulationMark] {

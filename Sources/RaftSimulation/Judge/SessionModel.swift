@@ -68,9 +68,9 @@ struct SessionModel {
     }
 
     /// A promotion counts as a change of leader, and skips the ids that the source may have issued.
-    mutating func promote(at time: ClusterTime) {
-        lastID += 1 << 32
-        begin(isTermStart: true, at: time)
+    mutating func promote(by entry: LogEntry) {
+        lastID += 1 << 32 + UInt64(entry.checksum) << 10
+        begin(isTermStart: true, at: entry.time)
     }
 
     /// What an operation comes to.
