@@ -123,7 +123,7 @@ final class ReplicaManager {
         switch (replica.state, states[name]) {
         case (.planned, nil)
         where isCurrent && !hasReconciled
-            && !(replica.addedAt == 0 && (group.isRestored || group.repair != nil)):
+            && !(replica.addedAt == 0 && needsInitialMembers(group)):
             // An earlier process may have created it on a volume that is not mounted. A member must not have two directories.
             states[name] = .missing(until: .max)
         case (.planned, nil): if isCurrent { create(name, replica, of: group) }
@@ -150,6 +150,11 @@ final class ReplicaManager {
         case (_, .damaged): if replica.state != .lost { report(.lost) }
         case (_, .running), (_, .stopping), (_, .changing): break
         }
+    }
+
+    /// True if no other group could take this one's place, should it never start. A standby's groups have the primary's numbers.
+    private func needsInitialMembers(_ group: ClusterMap.Group) -> Bool {
+        group.isRestored || group.repair != nil || member.isStandby && group.leader == nil
     }
 
     /// Looks now and then for a directory that the map has recorded.

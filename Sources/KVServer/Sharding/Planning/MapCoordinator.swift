@@ -76,7 +76,10 @@ struct MapCoordinator {
                 changes.propose(.nodeOffline(node.id, true))
             }
         }
-        if let plan = healer.review(map, health, at: member.now), changes.propose(.plan(plan)) {
+        if let plan = healer.review(
+            map, health, at: member.now, mayCreateGroups: !member.isStandby),
+            changes.propose(.plan(plan))
+        {
             for new in plan.placements
             where Set(new.nodes) != Set(map.group(new.group)?.placement.nodes ?? []) {
                 let old: [MemberID] = map.group(new.group)?.placement.nodes ?? []

@@ -27,8 +27,11 @@ struct ReplicaHealer {
         (self.replaceAfter, self.survey) = (replaceAfter, survey)
     }
 
+    /// - Parameter mayCreateGroups: False on a standby.
     /// - Returns: The new plan; nil if nothing has to change.
-    mutating func review(_ map: ClusterMap, _ health: NodeHealth, at now: UInt64) -> ClusterPlan? {
+    mutating func review(
+        _ map: ClusterMap, _ health: NodeHealth, at now: UInt64, mayCreateGroups: Bool = true
+    ) -> ClusterPlan? {
         failingNodes.subtract(health.absent)
         var planner: ClusterPlanner = ClusterPlanner(map, absent: health.absent)
         for succession in health.successions where map.node(succession.new) != nil {
@@ -49,7 +52,7 @@ struct ReplicaHealer {
         let dead: [MemberID] = replaceAfter.map(health.unreachable) ?? []
         let gone: Set<MemberID> = health.absent.subtracting(map.nodes.map(\.id)).union(dead)
         for group in map.groups
-        where !group.placement.isRetiring && group.cannotStart(without: gone)
+        where mayCreateGroups && !group.placement.isRetiring && group.cannotStart(without: gone)
             && survey.refresh(present)
         {
             planner.room = survey.room.expectingMoves(of: map)
