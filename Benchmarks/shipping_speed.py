@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the lag of a standby and an archive, their cost to the primary, and a planned switch.
 
-The primary has three nodes, and the standby one. Their link has a round trip of 80 ms.
+The primary has three nodes, and the standby one. For the lag and the switch, they are 80 ms apart.
 """
 
 # [test]
@@ -25,11 +25,11 @@ import wire
 from archives import MinioArchive, metric
 from cluster import expect
 from distant_regions import long_link
-from regions import Region, Transfers
+from regions import Region, Transfers, pair
 from script import run, say, spread, target
 
 CONNECTIONS = 50
-SECONDS = 5
+SECONDS = 4
 
 
 def write(cluster: Region, rate: float | None = None) -> float:
@@ -94,8 +94,8 @@ def distant(groups: int) -> Iterator[tuple[Region, Region]]:
         yield primary, standby
 
 
-def measure_standby(primary: Region, standby: Region, plain: Region) -> None:
-    peak, lags = compare("standby", primary, plain), []
+def measure_standby(primary: Region, standby: Region, peak: float) -> None:
+    lags = []
     with primary.proxy() as writer, standby.proxy() as reader:
         reader.call("READONLY")
         for number in during_load(primary, peak / 2):
@@ -126,13 +126,18 @@ def measure_archive(groups: int, plain: Region) -> None:
 
 
 def body(_: argparse.Namespace) -> None:
+    peaks = {}
     for groups in (1, 4):
         say(f"groups: {groups}")
         with Region(3, groups) as plain:
             plain.start()
-            with distant(groups) as (primary, standby):
-                measure_standby(primary, standby, plain)
+            with pair(groups, sizes=(3, 1)) as (primary, _standby):
+                peaks[groups] = compare("standby", primary, plain)
             measure_archive(groups, plain)
+    for groups, peak in peaks.items():
+        say(f"groups: {groups}, 80 ms apart")
+        with distant(groups) as (primary, standby):
+            measure_standby(primary, standby, peak)
 
 
 if __name__ == "__main__":
