@@ -66,5 +66,6 @@ final class RegionFaults {
     private func forgetSteps() {
         guard cluster.directory.profile.has(.lateSteps) else { return }
         lateSteps = LateSteps(cluster, random: SplitMix64(seed: random.next()))
+        lateSteps?.addsStamps = true
     }
 }

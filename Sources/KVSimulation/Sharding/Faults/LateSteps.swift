@@ -10,11 +10,15 @@ internal import RaftSimulation
 /// It also aborts moves, as a timeout does, and asks targets to verify a wrong checksum.
 final class LateSteps {
     var isActive: Bool = true
+    /// True if the log is shipped. A late `finishMove` can be the first, so it then carries its sender's order time.
+    var addsStamps: Bool = false
 
     private unowned let cluster: ShardedCluster
     private var random: SplitMix64
     private var steps: [(group: GroupNumber, command: KVCommand)] = []
     private var handovers: [UInt32: Handover] = [:]
+    /// The highest order time at which a move has been seen to change.
+    private var orderTime: Int64 = 0
 
     init(_ cluster: ShardedCluster, random: SplitMix64) {
         self.cluster = cluster
@@ -24,6 +28,7 @@ final class LateSteps {
     /// Takes a change of a group's record.
     func observe(_ old: GroupSlots?, _ new: GroupSlots) {
         guard isActive else { return }
+        orderTime = max(orderTime, cluster.group(new.group)?.peekAtReference { $0.orderTime } ?? 0)
         if let move = new.outgoing, move != old?.outgoing { observe(move, of: new.group) }
         if let move = new.incoming,
             move.id != old?.incoming?.id || move.stage != old?.incoming?.stage
@@ -32,7 +37,10 @@ final class LateSteps {
         }
         guard !steps.isEmpty, random.isOne(in: 4) else { return }
         let (group, command) = random.one(of: random.isOne(in: 2) ? steps.suffix(6) : steps)
-        propose([command], in: group, after: random.next(below: 20_000))
+        let stamps: [KVCommand] =
+            addsStamps && group == .directory
+            ? [OrderStamp.command(orderTime, isHeartbeat: false)] : []
+        propose(stamps + [command], in: group, after: random.next(below: 20_000))
     }
 
     /// Takes a step of a transaction, and sometimes repeats it during the transaction or long after it.
