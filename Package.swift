@@ -122,9 +122,11 @@ let package = Package(
             swiftSettings: strict + unchecked),
         .target(name: "RESP", dependencies: ["SwiftRaftDoubleText"], swiftSettings: strict),
         .target(name: "SwiftRaftHTTP", path: "Sources/HTTP", swiftSettings: strict),
-        .target(name: "KVShipping", dependencies: ["KVStateMachine", "Raft"], swiftSettings: strict),
-.target(
-            name: "KVServer", dependencies: ["KVShipping","Raft", "RESP", "KVStateMachine", "SwiftRaftSlots"],
+        .target(
+            name: "KVShipping", dependencies: ["KVStateMachine", "Raft"], swiftSettings: strict),
+        .target(
+            name: "KVServer",
+            dependencies: ["KVShipping", "Raft", "RESP", "KVStateMachine", "SwiftRaftSlots"],
             swiftSettings: strict + unchecked),
         .target(
             name: "KVWeb",
@@ -174,7 +176,8 @@ let package = Package(
             name: "kvd",
             dependencies: [
                 "KVArchive", "SwiftRaftObjectStore",
-                "KVBackup", "KVServer", "KVWeb", "KVShipping", "KVCLISupport", "KVStateMachine", "RESP", "Raft", "RaftTransport",
+                "KVBackup", "KVServer", "KVWeb", "KVShipping", "KVCLISupport", "KVStateMachine",
+                "RESP", "Raft", "RaftTransport",
                 "SwiftRaftPlatform",
             ],
             swiftSettings: common + unchecked),
@@ -182,7 +185,8 @@ let package = Package(
             name: "kvcli",
             dependencies: [
                 "KVArchive", "SwiftRaftObjectStore",
-                "KVBackup", "KVClient", "KVShipping", "KVStateMachine", "Linearizability", "RESP", "Raft",
+                "KVBackup", "KVClient", "KVShipping", "KVStateMachine", "Linearizability", "RESP",
+                "Raft",
                 "KVCLISupport", "KVImportExport", "SwiftRaftPlatform", "SwiftRaftLineEditor",
                 "SwiftRaftJSON", "SwiftRaftSlots", "KVRejoin",
             ],
