@@ -4,6 +4,7 @@ internal import KVCLISupport
 internal import KVShipping
 internal import KVStateMachine
 internal import Raft
+internal import SwiftRaftPlatform
 
 /// The current states of both clusters, and how they got there from the fork: the last state that they shared.
 struct Divergence {
@@ -32,7 +33,7 @@ struct Divergence {
         gap = forks.problem ?? Self.gap(in: old, after: forks.old)
         baseDefinitions = try DefinitionList(of: old)
         let shared: Set<TransactionID> = gap == nil ? Set(old.decisions.map(\.id)) : []
-        (oldJournal, newJournal) = (Journal(shared: shared), Journal(shared: shared))
+        oldJournal = Journal(shared: shared)
         try Self.replay(old, into: oldJournal)
         isOldSettled = try old.finishOpenWork()
         if oldJournal.hasGap {
@@ -41,8 +42,9 @@ struct Divergence {
         if !isOldSettled { gap = gap ?? "it has a move or a transaction that cannot be completed" }
         gap = gap ?? Self.removedGroup(of: old, since: baseMap)
 
-        new = try Self.load(newSide, at: forks.new, scratch, share)
-        try Self.replay(new, into: newJournal)
+        (new, newJournal) = try Self.replay(afterCompleting: shared) {
+            try Self.load(newSide, at: forks.new, scratch, share)
+        }
         guard new.locateSlots() else {
             throw Complaint(
                 "slots are moving on the new primary: repeat the command when kvcli group status shows no plan",
@@ -88,6 +90,25 @@ struct Divergence {
                         memoryBytes: memoryBytes)
                 }
             })
+    }
+
+    /// Waits until the new primary has completed the transactions that it inherited. That changes
+    /// the revisions of their keys, which a merge would take for a client's write.
+    private static func replay(
+        afterCompleting shared: Set<TransactionID>, load: () throws -> ReplayedCluster
+    ) throws -> (ReplayedCluster, Journal) {
+        for _ in 0..<20 {
+            let (cluster, journal): (ReplayedCluster, Journal) = (
+                try load(), Journal(shared: shared)
+            )
+            try replay(cluster, into: journal)
+            guard shared.contains(where: cluster.holdsLocks) else { return (cluster, journal) }
+            for group in cluster.groups { group.download.folder.remove() }
+            Thread.pause(milliseconds: 500)
+        }
+        throw Complaint(
+            "the new primary is still completing transactions from before its promotion: repeat the command later",
+            .failure)
     }
 
     private static func replay(_ cluster: ReplayedCluster, into journal: Journal) throws {

@@ -24,6 +24,10 @@ final class ReplayedCluster {
         groups.flatMap { $0.inspect { $0.transactions?.decisions ?? [] } }
     }
 
+    func holdsLocks(of transaction: TransactionID) -> Bool {
+        groups.contains { $0.inspect { $0.transactions?.locks[transaction] != nil } }
+    }
+
     /// Completes the released moves and the decided transactions, as the cluster would have done.
     /// - Returns: False if that is impossible, as in a snapshot from after the stop.
     func finishOpenWork() throws -> Bool {

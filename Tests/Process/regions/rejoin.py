@@ -215,7 +215,10 @@ def open_transactions(groups: int) -> None:
             threading.Thread(target=write, args=(client,), daemon=True).start()
         wait_until("writes", lambda: all(counts), TIMEOUT)
         split(old, new)
-        Report(old, new, "--merge", "--no-wait").expect(conflict="")
+        report = Report(old, new, "--merge", "--no-wait")
+        report.expect(conflict="")
+        results = (report.folder / "merge.txt").read_text().splitlines()
+        expect_equal([line for line in results if not line.startswith("merged")], [], "refusals")
         for client, count in enumerate(counts):
             found = set(map(int, new.call("MGET", *keys(client))))
             expect(found in ({count}, {count + 1}), f"{found} after {count} transactions")
