@@ -146,6 +146,9 @@ package final class FrontEnd {
         return next == .max ? nil : MonotonicTime(nanoseconds: next * 1_000_000)
     }
 
+    /// True if this front end has learned that the member accepts data commands.
+    package var isServing: Bool { context.view.isServing }
+
     /// True if every command has been answered and every reply sent.
     package var isIdle: Bool {
         connections.all.allSatisfy { $0.replies.isEmpty && !$0.input.isStalled }

@@ -57,6 +57,11 @@ struct SettlementChecker {
         if let node = cluster.nodeIDs.first(where: { cluster.processes[$0] == nil }) {
             return "node \(node) is down"
         }
+        for node in cluster.nodeIDs
+        where cluster.processes[node]?.directory.gateway.frontEnds.allSatisfy(\.isServing) == false
+        {
+            return "a front end of node \(node) does not serve yet"
+        }
         guard let map = cluster.groups.map else {
             return cluster.settings.groupCount > 1
                 ? "the cluster is not sharded" : unfinishedWork(in: .directory)
