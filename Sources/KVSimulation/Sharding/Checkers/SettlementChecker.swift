@@ -57,9 +57,10 @@ struct SettlementChecker {
         if let node = cluster.nodeIDs.first(where: { cluster.processes[$0] == nil }) {
             return "node \(node) is down"
         }
-        for node in cluster.nodeIDs
-        where cluster.processes[node]?.directory.gateway.frontEnds.allSatisfy(\.isServing) == false
-        {
+        for node in cluster.nodeIDs {
+            guard let gateway = cluster.processes[node]?.directory.gateway,
+                gateway.backEnd.isServing, !gateway.frontEnds.allSatisfy(\.isServing)
+            else { continue }
             return "a front end of node \(node) does not serve yet"
         }
         guard let map = cluster.groups.map else {
