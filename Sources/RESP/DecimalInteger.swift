@@ -56,6 +56,14 @@ public enum DecimalInteger {
             out.append(ASCII.zero + UInt8(truncatingIfNeeded: value))
             return
         }
+        if value >= 10 && value < 1000 {
+            // The length of most values.
+            let short: UInt16 = UInt16(truncatingIfNeeded: value)
+            if short >= 100 { out.append(ASCII.zero &+ UInt8(truncatingIfNeeded: short / 100)) }
+            out.append(ASCII.zero &+ UInt8(truncatingIfNeeded: short / 10 % 10))
+            out.append(ASCII.zero &+ UInt8(truncatingIfNeeded: short % 10))
+            return
+        }
         var digits = InlineArray<20, UInt8>(repeating: 0)
         var start = 20
         var rest = value.magnitude

@@ -37,10 +37,15 @@ struct ValueDigest: Equatable {
         assert(WorkProbe.note(bytes: max(0, min(end, value.count) - offset)))
         var sum = rawValue
         var at = offset & ~(Self.blockBytes - 1)
-        while at <= value.count - Self.blockBytes, at < end {
-            sum &+= Self.mix(
-                value.load(UInt64.self, at: at), value.load(UInt64.self, at: at + 8), at)
-            at += Self.blockBytes
+        let limit: Int = min(value.count - Self.blockBytes + 1, end)
+        precondition(at >= 0, "a digest from offset \(offset)")
+        if at < limit, let base = unsafe value.buffer.baseAddress {
+            repeat {
+                let (low, high): (UInt64, UInt64) = unsafe base.loadUnaligned(
+                    fromByteOffset: at, as: (UInt64, UInt64).self)
+                sum &+= Self.mix(UInt64(littleEndian: low), UInt64(littleEndian: high), at)
+                at &+= Self.blockBytes
+            } while at < limit
         }
         if at < min(end, value.count) { sum &+= Self.block(of: value, at: at) }
         rawValue = sum

@@ -60,6 +60,11 @@ static inline int clinux_fallocate(int fd, int mode, off_t offset, off_t length)
     return fallocate(fd, mode, offset, length);
 }
 
+static inline int clinux_set_direct(int fd, _Bool is_direct) {
+    int flags = fcntl(fd, F_GETFL);
+    return flags < 0 ? flags : fcntl(fd, F_SETFL, is_direct ? flags | __O_DIRECT : flags & ~__O_DIRECT);
+}
+
 static inline int clinux_setname(pthread_t thread, const char *name) {
     return pthread_setname_np(thread, name);
 }

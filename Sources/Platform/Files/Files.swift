@@ -182,6 +182,13 @@ public enum Files {
         }
     }
 
+    /// Asks the kernel to remove a range from the page cache. Pages that are not synced stay.
+    package static func evict(_ fd: FileDescriptor, _ range: Range<Int>) {
+        guard !range.isEmpty else { return }
+        _ = posix_fadvise(
+            fd.rawValue, off_t(range.lowerBound), off_t(range.count), POSIX_FADV_DONTNEED)
+    }
+
     /// The size of the file in bytes.
     public static func size(_ fd: FileDescriptor) throws(SystemError) -> Int {
         var information = stat()

@@ -202,9 +202,34 @@ extension SystemError {
     }
 }
 
-extension POSIXFileSystem: PreallocatingFileSystem {
+extension POSIXFileSystem: BulkFileSystem {
     func preallocate(_ file: FileHandle, _ part: Range<Int>) -> Bool {
         let descriptor: FileDescriptor = FileDescriptor(rawValue: file.rawValue)
         return (try? Files.fallocate(descriptor, offset: part.lowerBound, count: part.count)) != nil
+    }
+
+    func evict(_ file: FileHandle, _ part: Range<Int>) {
+        Files.evict(FileDescriptor(rawValue: file.rawValue), part)
+    }
+
+    func uncachedWriter(for file: FileHandle) -> (any UncachedWriter)? {
+        DirectWriter(FileDescriptor(rawValue: file.rawValue), blockBytes: Storage.bytesPerSync)
+            .map { Uncached(fileSystem: self, file: file, writer: $0) }
+    }
+
+    private struct Uncached: UncachedWriter {
+        let fileSystem: POSIXFileSystem
+        let file: FileHandle
+        let writer: DirectWriter
+
+        func append(_ bytes: [UInt8]) throws(FileError) {
+            try fileSystem.attempt("write", file) { _ throws(SystemError) in
+                try writer.append(bytes)
+            }
+        }
+
+        func finish() throws(FileError) {
+            try fileSystem.attempt("write", file) { _ throws(SystemError) in try writer.finish() }
+        }
     }
 }

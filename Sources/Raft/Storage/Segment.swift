@@ -8,6 +8,21 @@ struct Segment: Sendable {
     let capacity: Int
     /// Where the next batch goes, after what.
     var end: LogMark
+    /// The bytes before this offset have been removed from the page cache.
+    var evictedBytes: Int = 0
+
+    /// Removes the synced bytes from the page cache, except for the newest, which log shipping may still read.
+    ///
+    /// The next writes then reuse those pages, which is much cheaper than using new ones.
+    mutating func evict(keeping keptBytes: Int, in fileSystem: any FileSystem) {
+        let (step, largestFolio): (Int, Int) = (256 << 10, 2 << 20)
+        let offset: Int = (end.position.offset - keptBytes) / step * step
+        guard offset > evictedBytes else { return }
+        // The kernel frees only whole folios, so the range overlaps the previous one.
+        let start: Int = evictedBytes / largestFolio * largestFolio
+        (fileSystem as? any BulkFileSystem)?.evict(file, start..<offset)
+        evictedBytes = offset
+    }
 
     /// Creates a segment that is durable when this returns: its zeros, its header, what batches it
     /// begins with, and only then its name.
@@ -74,7 +89,7 @@ extension WriteAheadLog {
                 ? try fileSystem.replace(path) : try fileSystem.open(path, .update)
             defer { fileSystem.close(file) }
             if writesZeros
-                || (fileSystem as? any PreallocatingFileSystem)?.preallocate(file, part) != true
+                || (fileSystem as? any BulkFileSystem)?.preallocate(file, part) != true
             {
                 try fileSystem.fill(file, part, isBesideLog: true)
             }
@@ -128,6 +143,7 @@ extension WriteAheadLog {
             previous: lastSync, sealed: life.start, base: state)
         let next = try Segment.create(in: fileSystem, header: header, useSpare: useSpare)
         if useSpare { hasSpare = false }
+        if hasBulkWrites { segment.evict(keeping: 0, in: fileSystem) }
         let ended = segment
         segment = next
         lastSync = next.end

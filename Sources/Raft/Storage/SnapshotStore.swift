@@ -32,6 +32,10 @@ struct SnapshotStore: Sendable {
         /// If the state is to be read where it lies: where it begins, and what is needed to check it.
         var stateStart: Int?
         var pages = PageChecksums()
+        var uncached: (any UncachedWriter)?
+
+        /// Uncached writes have left the disk's queue already, so they delay a log sync less.
+        var bytesPerSync: Int { (uncached == nil ? 1 : 4) * Storage.bytesPerSync }
     }
 
     /// Set while the snapshot that is being written is a manifest.
@@ -155,6 +159,10 @@ extension SnapshotStore {
         let head = Snapshot.head(origin, of: identity)
         writing = Writing(
             file: file, last: origin.last, stateStart: preamble.map { head.count + $0 })
+        // Unless the state machine reads from it, a snapshot is usually deleted without having been read.
+        if preamble == nil, let bulk = fileSystem as? any BulkFileSystem {
+            writing?.uncached = bulk.uncachedWriter(for: file)
+        }
         try append(head)
     }
 
@@ -178,11 +186,15 @@ extension SnapshotStore {
         // In place: a copy of what is being written would have all checksums copied with each part.
         if writing?.stateStart != nil { writing?.pages.add(bytes) }
         guard var writing else { return }
-        try fileSystem.write(writing.file, at: writing.length, bytes)
+        if let uncached = writing.uncached {
+            try uncached.append(bytes)
+        } else {
+            try fileSystem.write(writing.file, at: writing.length, bytes)
+        }
         writing.checksum = CRC32C.checksum(
             bytes, in: 0..<bytes.count, continuing: writing.checksum)
         writing.length += bytes.count
-        if writing.length - writing.synced >= Storage.bytesPerSync {
+        if writing.length - writing.synced >= writing.bytesPerSync {
             try fileSystem.sync(writing.file)
             writing.synced = writing.length
         }
@@ -201,6 +213,7 @@ extension SnapshotStore {
         guard let checksum = writing?.checksum, let pages = writing?.pages else { return nil }
         trailer = ByteWriter()
         trailer.write(checksum)
+        try body.uncached?.finish()
         try fileSystem.write(body.file, at: body.length + 8, trailer.bytes)
         try fileSystem.sync(body.file)
         try keep(Self.nextPath, as: body.last.index)

@@ -104,6 +104,7 @@ package struct WriteAheadLog: Sendable {
         isMarked = false
         lastWriteBytes = bytes
         averageWriteBytes += (min(bytes, 1 << 20) - averageWriteBytes) / 16
+        if hasBulkWrites { segment.evict(keeping: 2 << 20, in: fileSystem) }
         return LogJobsDone(through: jobs[jobs.count - 1].sequence, placements: placements)
     }
 

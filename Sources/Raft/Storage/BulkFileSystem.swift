@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A file system that can make large sequential writes cheaper. None of this changes what is durable.
+protocol BulkFileSystem: FileSystem {
+    /// Extends a file by a range that reads as zeros, and that later writes find space for.
+    /// - Returns: False if that has failed, so that the caller has to write zeros.
+    func preallocate(_ file: FileHandle, _ part: Range<Int>) -> Bool
+
+    /// Removes a synced range from the page cache.
+    func evict(_ file: FileHandle, _ part: Range<Int>)
+
+    /// Returns a writer for an empty file that bypasses the page cache, or nil if that is not supported.
+    func uncachedWriter(for file: FileHandle) -> (any UncachedWriter)?
+}
+
+/// Writes a file from its start. One thread at a time may use it, and not after an error.
+protocol UncachedWriter: Sendable {
+    /// May keep the last bytes in memory.
+    func append(_ bytes: [UInt8]) throws(FileError)
+    /// Writes the remaining bytes. The file then takes ordinary writes again.
+    func finish() throws(FileError)
+}
