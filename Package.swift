@@ -38,6 +38,7 @@ let package = Package(
         .library(name: "KVClient", targets: ["KVClient"]),
         .executable(name: "kvd", targets: ["kvd"]),
         .executable(name: "kvcli", targets: ["kvcli"]),
+        .executable(name: "kvd-operator", targets: ["kvd-operator"]),
         .executable(name: "raftsim", targets: ["raftsim"]),
     ],
     // Module names are global to a user's build, so internal modules have a prefix that their folders lack.
@@ -191,6 +192,17 @@ let package = Package(
                 "SwiftRaftJSON", "SwiftRaftSlots", "KVRejoin",
             ],
             swiftSettings: common),
+        // The Kubernetes operator. It uses kvd only through its ports.
+        .target(
+            name: "KVOperator",
+            dependencies: [
+                "KVCLISupport", "RESP", "SwiftRaftHTTPClient", "SwiftRaftJSON", "SwiftRaftPlatform",
+                "SwiftRaftSupport",
+            ],
+            swiftSettings: strict),
+        .executableTarget(
+            name: "kvd-operator", dependencies: ["KVOperator", "Raft", "SwiftRaftPlatform"],
+            swiftSettings: common),
         .target(
             name: "KVSimulation",
             dependencies: [
@@ -241,6 +253,9 @@ let package = Package(
             swiftSettings: common),
         .testTarget(
             name: "LinearizabilityTests", dependencies: ["Linearizability"], swiftSettings: common),
+        .testTarget(
+            name: "OperatorTests", dependencies: ["KVOperator", "SwiftRaftJSON"],
+            swiftSettings: common),
         .testTarget(
             name: "KVTests",
             dependencies: [

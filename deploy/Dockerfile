@@ -6,14 +6,14 @@ COPY . .
 RUN packaging/build-binaries .build-image
 
 FROM debian:bookworm-slim
-# kvd and kvcli load OpenSSL at run time for TLS.
+# The programs load OpenSSL at run time for TLS. An archive in a public object store needs the CAs.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libssl3 \
+    && apt-get install -y --no-install-recommends ca-certificates libssl3 \
     && rm -r /var/lib/apt/lists/*
 RUN groupadd --gid 6379 kvd \
     && useradd --uid 6379 --gid kvd --home-dir /data --shell /usr/sbin/nologin kvd \
     && install -d -o kvd -g kvd /data
-COPY --from=build /source/.build-image/kvd /source/.build-image/kvcli /usr/local/bin/
+COPY --from=build /source/.build-image/kvd /source/.build-image/kvcli /source/.build-image/kvd-operator /usr/local/bin/
 COPY deploy/start-member /usr/local/bin/
 # Numeric, so that Kubernetes can verify runAsNonRoot.
 USER 6379:6379

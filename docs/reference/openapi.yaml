@@ -1191,6 +1191,7 @@ components:
             properties:
               group: {type: integer}
               serving: {type: boolean, description: Whether the replica has caught up since it started.}
+              voter: {type: boolean, description: Whether the replica has a vote in its group.}
               leader: {type: [integer, "null"], description: The id of the member that leads the group.}
               term: {type: integer}
               commitIndex: {type: integer}

@@ -54,6 +54,7 @@ package struct ShardingReport: Sendable {
             replicas.map { report, status in
                 .object([
                     ("group", .integer(report.group)), ("serving", .bool(report.isServing)),
+                    ("voter", .bool(status.voters.contains(status.member))),
                     ("leader", .integer(report.leader?.rawValue)),
                     ("term", .integer(status.term.rawValue)),
                     ("commitIndex", .integer(status.commitIndex.rawValue)),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
 internal import SwiftRaftJSON
 
 /// A RESP2 reply whose strings may be truncated.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Raft
 internal import SwiftRaftHTTP
 
 /// Who a request says that it is from.

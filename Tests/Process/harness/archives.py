@@ -132,15 +132,16 @@ class Archive:
 
 
 class MinioArchive(Archive):
-    """An archive in a MinIO server on the loopback interface."""
+    """An archive in a MinIO server, by default on the loopback interface."""
 
     KEY, SECRET = "archive-test", "archive-test-secret"
 
-    def __init__(self, uses_tls: bool = False) -> None:
+    def __init__(self, uses_tls: bool = False, host: str = "127.0.0.1") -> None:
         self._program = conda_tools.tool("minio")
         super().__init__()
         (self.root / "backups").mkdir(parents=True)
-        self._address = f"127.0.0.1:{free_ports(1)[0]}"
+        self._host = host
+        self._address = f"{host}:{free_ports(1)[0]}"
         self.url = "s3://backups/kvd"
         self.access = {
             "archive_endpoint": f"http://{self._address}",
@@ -161,7 +162,7 @@ class MinioArchive(Archive):
         folder.mkdir(parents=True)
         command = (
             "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=minio"
-            " -addext subjectAltName=IP:127.0.0.1 -keyout private.key -out public.crt"
+            f" -addext subjectAltName=IP:{self._host} -keyout private.key -out public.crt"
         )
         subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
         self.access["archive_endpoint"] = f"https://{self._address}"

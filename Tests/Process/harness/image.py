@@ -21,7 +21,7 @@ def binaries_option(parser):
         "--binaries",
         type=lambda text: Path(text).resolve(),
         metavar="DIR",
-        help="skip the build, and use the kvd and kvcli in DIR (with the Swift runtime linked in)",
+        help="skip the build, and use the programs in DIR (with the Swift runtime linked in)",
     )
 
 

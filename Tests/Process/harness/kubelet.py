@@ -68,20 +68,7 @@ class Kubelet(ExitStack):
 
     def _probe(self, name, kind):
         self.processes[name].has_logged("")
-        container = self.pods[name]["spec"]["containers"][0]
-        probe = container[kind]["httpGet"]
-        port = next(p["containerPort"] for p in container["ports"] if p["name"] == probe["port"])
-        connection = http.client.HTTPConnection(self.addresses[name], port, timeout=5)
-        if probe["scheme"] == "HTTPS":
-            # A kubelet does not verify the certificate.
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-            connection = http.client.HTTPSConnection(
-                connection.host, port, timeout=5, context=context
-            )
-        with suppress(OSError, http.client.HTTPException):
-            connection.request("GET", probe["path"])
-            return connection.getresponse().status == 200
+        return passes(self.pods[name]["spec"]["containers"][0], kind, self.addresses[name], 5)
 
     def _prepare(self, pod, container):
         name, spec = pod["metadata"]["name"], pod["spec"]
@@ -90,7 +77,7 @@ class Kubelet(ExitStack):
         services = [item for (kind, _), item in objects.items() if kind == "Service"]
         hostname = spec.get("hostname", name)
         self._register(pod, services)
-        variables = {"HOSTNAME": hostname} | _variables(pod, container, services)
+        variables = {"HOSTNAME": hostname} | container_variables(pod, container, services)
         security = spec["securityContext"]
         volumes = {volume["name"]: volume for volume in spec["volumes"]}
         mounts = {"/etc/hosts": self.folder / "hosts"}
@@ -111,7 +98,7 @@ class Kubelet(ExitStack):
             network=self.network.places[list(self.addresses).index(name)],
         )
         words = container.get("command", self.image.entrypoint) + container.get("args", [])
-        return [_expanded(word, variables) for word in words], sandbox
+        return [expanded(word, variables) for word in words], sandbox
 
     def _register(self, pod, services):
         """Gives a new pod an address, and the DNS names of the Services that select it."""
@@ -152,7 +139,23 @@ class Kubelet(ExitStack):
         return folder
 
 
-def _variables(pod, container, services):
+def passes(container, kind, address, timeout):
+    """Whether one of a container's HTTP probes succeeds."""
+    probe = container[kind]["httpGet"]
+    port = next(p["containerPort"] for p in container["ports"] if p["name"] == probe["port"])
+    connection = http.client.HTTPConnection(address, port, timeout=timeout)
+    if probe["scheme"] == "HTTPS":
+        # A kubelet does not verify the certificate.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        connection = http.client.HTTPSConnection(address, port, timeout=timeout, context=context)
+    with suppress(OSError, http.client.HTTPException):
+        connection.request("GET", probe["path"])
+        return connection.getresponse().status == 200
+    return False
+
+
+def container_variables(pod, container, services):
     api = {"clusterIP": "10.96.0.1", "ports": [{"name": "https", "port": 443}]}
     variables = _service_links("kubernetes", api)
     for service in services if pod["spec"]["enableServiceLinks"] else []:
@@ -166,7 +169,7 @@ def _variables(pod, container, services):
                 pod[section][key].get(label, "") if label else pod[section][key]
             )
         else:
-            variables[entry["name"]] = _expanded(entry.get("value", ""), variables)
+            variables[entry["name"]] = expanded(entry.get("value", ""), variables)
     return variables
 
 
@@ -182,5 +185,5 @@ def _service_links(name, spec):
     return {f"{name}_{key}".upper().replace("-", "_"): str(value) for key, value in links.items()}
 
 
-def _expanded(text, variables):
+def expanded(text, variables):
     return re.sub(r"\$\((\w+)\)", lambda match: variables.get(match[1], match[0]), text)

@@ -52,8 +52,9 @@ def release(output, binaries):
     for path in sorted(output.glob("kvd*")):
         expect(version in path.name, f"{path.name} lacks the version {version}")
         say(f"{path.name}: {path.stat().st_size / 1e6:.1f} MB")
-    chart = call(tool("helm"), "template", output / f"kvd-chart-{version}.tgz")
-    expect(f'image: "localhost/kvd:{version}"' in chart, "the chart has another image tag")
+    for name in ("kvd", "kvd-operator"):
+        chart = call(tool("helm"), "template", output / f"{name}-chart-{version}.tgz")
+        expect(f'image: "localhost/kvd:{version}"' in chart, f"{name} has another image tag")
     return version
 
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Bytes as letters (RFC 4648 §4).
-enum Base64 {
+/// The Base64 encoding (RFC 4648 §4).
+package enum Base64 {
     private static let digits = Array(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
     /// Writes bytes, with `=` at the end where their number is no multiple of three.
-    static func encode(_ bytes: [UInt8]) -> String {
+    package static func encode(_ bytes: [UInt8]) -> String {
         var text: [UInt8] = []
         for start in stride(from: 0, to: bytes.count, by: 3) {
             let group = bytes[start..<min(start + 3, bytes.count)]
@@ -20,8 +20,8 @@ enum Base64 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Reads them; nil if there is something else.
-    static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+    /// Returns nil if the text has an invalid character.
+    package static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         var decoded: [UInt8] = []
         var bits: UInt32 = 0
         var count = 0

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftJSON
+
+/// The permission for pods without data to form a new cluster.
+///
+/// It ends when the cluster has formed. After that, a pod without data can only join, so lost
+/// volumes never turn into an empty cluster that answers clients.
+struct Bootstrap {
+    /// The number of initial members. kvd bootstraps only if all of them are empty.
+    let nodes: Int
+
+    init?(_ seen: Observation) {
+        guard !seen.hasFormed else { return nil }
+        if seen.configMap.isPresent {
+            // Running pods have read this number, so it cannot change.
+            guard let text = seen.configMap["data"]["INITIAL_NODES"].asString,
+                let count = Int(text), 1...KvdCluster.maximumUnshardedNodes ~= count
+            else { return nil }
+            nodes = count
+        } else if seen.cluster.spec["restore"].isPresent {
+            // One member restores, because a backup volume may attach to only one Kubernetes node.
+            guard seen.claimedPodCount <= 1 else { return nil }
+            nodes = 1
+        } else {
+            let count: Int = max(seen.cluster.nodes, seen.claimedPodCount)
+            nodes = count > KvdCluster.maximumUnshardedNodes ? 7 : count
+        }
+    }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftJSON
+
+/// Reads the Kubernetes objects of a cluster. It uses no cache, because an outdated pod list could allow two restarts at once.
+struct Observer {
+    static let selector: String = "app.kubernetes.io/name=kvd,app.kubernetes.io/component=member"
+
+    let api: APIClient
+
+    func observe(_ cluster: KvdCluster) throws(RequestFailure) -> Observation {
+        let namespace: String = cluster.namespace
+        var seen: Observation = Observation(cluster: cluster)
+        seen.statefulSet = try api.get(Kind.statefulSet.path(in: namespace, cluster.name))
+        seen.configMap = try api.get(
+            Kind.configMap.path(in: namespace, Manifests.configMapName(of: cluster)))
+        let key: String = "app.kubernetes.io/instance"
+        let instance: String? = seen.statefulSet["spec"]["selector"]["matchLabels"][key].asString
+        let selector: String = Self.selector + (instance.map { ",\(key)=\($0)" } ?? "")
+        try api.list(Kind.pod.path(in: namespace), selector: selector) { object in
+            guard let ordinal = cluster.ordinal(ofPod: object.name) else { return }
+            seen.pods.append(Pod(ordinal: ordinal, object: object))
+        }
+        // A StatefulSet creates a claim before its pod, and finds it by name, whatever its labels.
+        try api.list(Kind.claim.path(in: namespace), selector: "") { object in
+            guard let ordinal = cluster.ordinal(ofClaim: object.name) else { return }
+            seen.claims.append(Claim(ordinal: ordinal, object: object))
+        }
+        seen.claims.sort { $0.ordinal < $1.ordinal }
+        seen.pods.sort { $0.ordinal < $1.ordinal }
+        return seen
+    }
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftJSON
+internal import SwiftRaftPlatform
+internal import SwiftRaftSupport
+
+/// What the operator needs to connect to the nodes of one cluster.
+struct Credentials: Sendable {
+    struct Login: Sendable {
+        let user: String
+        let password: [UInt8]
+    }
+
+    /// In the order in which to try them.
+    let logins: [Login]
+    /// The CA certificates in PEM format; nil without TLS.
+    let authorities: [UInt8]?
+}
+
+/// Reads and checks the Secrets that a `KvdCluster` names, and generates the one for a new cluster.
+struct SecretReader {
+    let writer: APIWriter
+    let seen: Observation
+
+    private var cluster: KvdCluster { seen.cluster }
+
+    /// - Throws: A ``Progress`` if a Secret is missing or incomplete, or a ``RequestFailure``.
+    func credentials() throws -> Credentials {
+        try generateIfNew()
+        let auth: JSON = try data(of: cluster.authSecret, keys: ["password", "cluster-secret"])
+        var logins: [Credentials.Login] = ["password", "previous-password"].compactMap { key in
+            Self.secret(auth[key]).map { Credentials.Login(user: "default", password: $0) }
+        }
+        if let user = Self.secret(auth["operator-user"]),
+            let password = Self.secret(auth["operator-password"])
+        {
+            let name: String = String(decoding: user, as: UTF8.self)
+            logins.insert(Credentials.Login(user: name, password: password), at: 0)
+        }
+        // A pod that is restarted without one of these would not come back.
+        if let name = cluster.spec["archive"]["secret"].asString {
+            _ = try data(of: name, keys: ["credentials"])
+        }
+        if let name = cluster.spec["standby"]["secret"].asString {
+            _ = try data(of: name, keys: ["password", "ca.crt"])
+        }
+        let tls: JSON? = try cluster.tlsSecret.map {
+            try data(of: $0, keys: ["tls.crt", "tls.key", "ca.crt"])
+        }
+        return Credentials(logins: logins, authorities: tls.flatMap { Self.bytes($0["ca.crt"]) })
+    }
+
+    /// The Secret has no owner, because the volumes outlive the resource and clients need the same password.
+    private func generateIfNew() throws(RequestFailure) {
+        guard !cluster.spec["authSecret"].isPresent, cluster.clusterID == nil,
+            !seen.statefulSet.isPresent, cluster.spec["paused"] != true,
+            try !writer.api.get(Kind.secret.path(in: cluster.namespace, cluster.name)).isPresent
+        else { return }
+        let labels: JSON = [
+            "app.kubernetes.io/name": "kvd", "app.kubernetes.io/instance": "\(cluster.name)",
+        ]
+        let data: JSON = [
+            "password": .string(SystemRandom.hexadecimal(byteCount: 16)),
+            "cluster-secret": .string(SystemRandom.hexadecimal(byteCount: 32)),
+        ]
+        try writer.create(
+            .secret,
+            ["metadata": ["name": "\(cluster.name)", "labels": labels], "stringData": data])
+    }
+
+    private func data(of name: String, keys: [String]) throws -> JSON {
+        let secret: JSON = try writer.api.get(Kind.secret.path(in: cluster.namespace, name))
+        let missing: [String] = keys.filter { Self.bytes(secret["data"][$0])?.isEmpty != false }
+        guard missing.isEmpty else {
+            let problem: String = secret.isPresent ? "lacks" : "does not exist: create it with"
+            throw Progress.stalled(
+                .invalidSecret, "Secret \(name) \(problem) \(missing.joined(separator: ", "))")
+        }
+        return secret["data"]
+    }
+
+    private static func bytes(_ value: JSON) -> [UInt8]? {
+        value.asString.flatMap { Base64.decode(Array($0.utf8)[...]) }
+    }
+
+    private static func secret(_ value: JSON) -> [UInt8]? {
+        bytes(value).map { SecretFile(contents: $0).literal }
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SwiftRaftJSON
+
+/// Takes the next step of a plan. It delays the steps that were refused, so that they do not block the others.
+struct StepRunner {
+    private struct Refusal {
+        let outcome: Progress
+        var backoff: Backoff
+        let retryAt: Int
+    }
+
+    /// By the message of the step.
+    private var refusals: [String: Refusal] = [:]
+
+    /// Takes at most one step, and replaces each failed step in `differences` with its outcome.
+    /// - Returns: The step that was taken.
+    mutating func advance(
+        _ differences: inout [Progress], _ writer: APIWriter, _ nodes: NodeClient?
+    )
+        throws(RequestFailure) -> Progress?
+    {
+        refusals = refusals.filter { message, _ in differences.contains { $0.message == message } }
+        for (index, step) in differences.enumerated() {
+            guard let action = step.action else { continue }
+            if let refusal = refusals[step.message], Clock.now < refusal.retryAt {
+                differences[index] = refusal.outcome
+                continue
+            }
+            do {
+                try perform(action, writer, nodes)
+                return step
+            } catch {
+                guard error.cause == .refused else {
+                    throw RequestFailure(
+                        cause: error.cause, description: "\(step.message): \(error)",
+                        retryAfter: error.retryAfter)
+                }
+                var backoff: Backoff = refusals[step.message]?.backoff ?? Backoff()
+                let retryAt: Int = Clock.now + backoff.next()
+                differences[index] = .stalled(.refused, "\(step.message): \(error)")
+                refusals[step.message] = Refusal(
+                    outcome: differences[index], backoff: backoff, retryAt: retryAt)
+            }
+        }
+        return nil
+    }
+
+    private func perform(_ action: Action, _ writer: APIWriter, _ nodes: NodeClient?)
+        throws(RequestFailure)
+    {
+        switch action {
+        case .patch(let kind, let object, let changes):
+            try writer.patch(kind, object, with: changes)
+        case .delete(let kind, let object): try writer.delete(kind, object)
+        case .evict(let pod): try writer.evict(pod)
+        case .rebalance(_, let ordinal):
+            try perform(.command(["KV.GROUP", "REBALANCE"], to: ordinal), writer, nodes)
+        case .command(let words, let ordinal):
+            try writer.leadership.write { () throws(RequestFailure) in
+                try nodes?.send(words, to: ordinal)
+            }
+        }
+    }
+}

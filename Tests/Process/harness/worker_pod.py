@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One pod on the `Worker`: its volumes, its process, its readiness probe and its status."""
+
+import base64
+import os
+import subprocess
+import threading
+import time
+
+import kubelet
+from control_plane import ADDRESS
+
+#: The shortest time between two starts of a container, in seconds.
+RESTART_DELAY = 1
+
+
+def path_of(item, plural):
+    return f"/api/v1/namespaces/{item['metadata']['namespace']}/{plural}/{item['metadata']['name']}"
+
+
+def replace_file(path, content):
+    if not path.exists() or path.read_bytes() != content:
+        path.with_suffix(".new").write_bytes(content)
+        path.with_suffix(".new").chmod(0o444)
+        path.with_suffix(".new").rename(path)
+
+
+def make_volume(folder):
+    folder.mkdir(parents=True, exist_ok=True)
+    os.chown(folder, 0, 6379)
+    folder.chmod(0o2775)
+    return folder
+
+
+class WorkerPod:
+    def __init__(self, worker, pod, place):
+        self.worker, self.pod, self.place = worker, pod, place
+        self.name, self.namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
+        self.uid, self.address = pod["metadata"]["uid"], f"10.0.0.{place + 1}"
+        self.folder = worker.folder / self.uid
+        self.log = worker.folder / f"{self.namespace}.{self.name}.log"
+        self.process, self.is_ready, self.stop_deadline = None, False, None
+        self._containers = pod["spec"].get("initContainers", []) + pod["spec"]["containers"]
+        self._stage, self._exit_code, self._next_start, self._reported = 0, None, 0, None
+
+    @property
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def sync(self, objects):
+        """Starts or restarts the next container, and reports the status."""
+        if self.process and not self.is_running:
+            self._exit_code, self.process, self.is_ready = self.process.returncode, None, False
+            if self._exit_code == 0 and self._stage < len(self._containers) - 1:
+                self._stage, self._exit_code = self._stage + 1, None
+        container = self._containers[self._stage]
+        reason = "CrashLoopBackOff"
+        try:
+            volumes = {v["name"]: self._volume(v, objects) for v in self.pod["spec"]["volumes"]}
+            variables = self._variables(container, objects)
+        except KeyError:
+            reason = "ContainerCreating"
+        else:
+            if container["image"] not in self.worker.images:
+                reason = "ImagePullBackOff"
+            elif not self.process and time.monotonic() >= self._next_start:
+                self._start(container, volumes, variables)
+        self._report(reason)
+
+    def stop(self):
+        """Sends SIGTERM, and SIGKILL after the grace period. Returns True once the process is gone."""
+        if self.is_running and not self.stop_deadline:
+            grace = self.pod["spec"]["terminationGracePeriodSeconds"]
+            self.stop_deadline = time.monotonic() + grace
+            self.process.terminate()
+        elif self.is_running and time.monotonic() > self.stop_deadline:
+            self.kill()
+        return not self.is_running
+
+    def kill(self):
+        if process := self.process:
+            process.kill()
+            process.wait()
+
+    def renew_token(self, **spec):
+        account = self.pod["spec"]["serviceAccountName"]
+        path = f"/api/v1/namespaces/{self.namespace}/serviceaccounts/{account}/token"
+        token = self.worker.plane.request("POST", path, {"spec": spec})["status"]["token"]
+        replace_file(self.folder / "account/token", token.encode())
+
+    def _volume(self, volume, objects):
+        if claim := volume.get("persistentVolumeClaim"):
+            return self.worker.volume(objects["claim", self.namespace, claim["claimName"]])
+        folder = make_volume(self.folder / ("account" if "projected" in volume else volume["name"]))
+        if secret := volume.get("secret"):
+            data = objects["secret", self.namespace, secret["secretName"]]["data"]
+            for key, value in data.items():
+                replace_file(folder / key, base64.b64decode(value))
+        elif "projected" in volume and not (folder / "token").exists():
+            authority = self.worker.plane.folder / "apiserver.crt"
+            replace_file(folder / "ca.crt", authority.read_bytes())
+            replace_file(folder / "namespace", self.namespace.encode())
+            self.renew_token()
+        return folder
+
+    def _variables(self, container, objects):
+        variables = {}
+        for source in container.get("envFrom", []):
+            variables |= objects["configmap", self.namespace, source["configMapRef"]["name"]][
+                "data"
+            ]
+        variables |= kubelet.container_variables(self.pod, container, [])
+        return variables | {"KUBERNETES_SERVICE_HOST": ADDRESS, "KUBERNETES_SERVICE_PORT": "6443"}
+
+    def _start(self, container, volumes, variables):
+        worker, security = self.worker, self.pod["spec"]["securityContext"]
+        mounts = {"/etc/hosts": worker.folder / "hosts"} | worker.images[container["image"]]
+        read_only = ["/"] if container["securityContext"].get("readOnlyRootFilesystem") else []
+        for mount in container["volumeMounts"]:
+            # /var/run is an absolute link, which would lead out of the image's directory.
+            path = mount["mountPath"].replace("/var/run/", "/run/")
+            mounts[path] = volumes[mount["name"]]
+            read_only += [path] if mount.get("readOnly") else []
+        sandbox = worker.image.sandbox(
+            variables,
+            user=f"{security['runAsUser']}:{security['runAsGroup']}",
+            mounts=mounts,
+            read_only=read_only,
+            hostname=self.name,
+            network=worker.network.places[self.place],
+        )
+        words = container.get("command", worker.image.entrypoint) + container.get("args", [])
+        command = worker.image.root.command(
+            [kubelet.expanded(w, variables) for w in words], sandbox
+        )
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
+        self._next_start = time.monotonic() + RESTART_DELAY
+        if "readinessProbe" in container:
+            threading.Thread(
+                target=self._probe, args=(container, self.process), daemon=True
+            ).start()
+        else:
+            self.is_ready = container is self._containers[-1]
+
+    def _probe(self, container, process):
+        failures = 0
+        while process.poll() is None:
+            if kubelet.passes(container, "readinessProbe", self.address, 1):
+                failures, self.is_ready = 0, process is self.process
+            elif (failures := failures + 1) >= container["readinessProbe"]["failureThreshold"]:
+                self.is_ready &= self.name in self.worker.always_ready
+            time.sleep(2 if self.is_ready else 0.3)
+
+    def _report(self, reason):
+        statuses = []
+        for stage, container in enumerate(self._containers):
+            status = {"name": container["name"], "image": container["image"], "imageID": ""}
+            status |= {"ready": self.is_ready, "restartCount": 0}
+            if stage < self._stage:
+                status["state"] = {"terminated": {"exitCode": 0}}
+            elif stage > self._stage:
+                status["state"] = {"waiting": {"reason": "PodInitializing"}}
+            else:
+                status["state"] = (
+                    {"running": {}} if self.process else {"waiting": {"reason": reason}}
+                )
+                if self._exit_code is not None:
+                    code = self._exit_code if self._exit_code >= 0 else 128 - self._exit_code
+                    status["lastState"] = {"terminated": {"exitCode": code}}
+            statuses.append(status)
+        has_started = self._stage == len(statuses) - 1 and self._next_start
+        status = {
+            "phase": "Running" if has_started else "Pending",
+            "podIP": self.address,
+            "conditions": [{"type": "Ready", "status": str(self.is_ready)}],
+            "initContainerStatuses": statuses[:-1],
+            "containerStatuses": statuses[-1:],
+        }
+        if status != self._reported:
+            patch = {"metadata": {"uid": self.uid}, "status": status}
+            self.worker.plane.request("PATCH", path_of(self.pod, "pods") + "/status", patch)
+            self._reported = status
