@@ -41,6 +41,26 @@ struct OperatorRestartTests {
         #expect(seen.steps == ["delete kvd-0", "delete kvd-1"])
     }
 
+    @Test mutating func aCrashedPodKeepsItsTemplateWhileTheNewOneFails() {
+        seen.pods[2].object["metadata"]["labels"]["controller-revision-hash"] = "2"
+        seen.crash(2)
+        seen.crash(1)
+        #expect(seen.steps == [])
+    }
+
+    @Test mutating func aRolloutNeverReleasesADeletedClaim() {
+        seen.survey.map?.groups[0].nodes = [3]
+        seen.claims[2].object["metadata"]["deletionTimestamp"] = "now"
+        #expect(!Plan(seen).differences.contains { $0.message.contains("delete pod kvd-2") })
+        seen.crash(2)
+        #expect(seen.steps == [])
+    }
+
+    @Test mutating func aRolloutWithoutAnyReadyPodAsksTheUser() {
+        for ordinal in 0..<3 { seen.pods[ordinal].object["status"]["conditions"] = .null }
+        #expect(seen.steps == [] && seen.stalls == [.restarting])
+    }
+
     @Test mutating func anOutdatedRevisionOfTheStatefulSetRestartsNothing() {
         seen.statefulSet["metadata"]["generation"] = 2
         #expect(seen.steps == [] && !Plan(seen).differences.isEmpty)
@@ -133,5 +153,23 @@ struct OperatorVolumeTests {
         #expect(seen.steps == ["patch kvd"])
         seen.spec["deletionPolicy"] = "Delete"
         #expect(seen.steps == ["delete data-kvd-0"])
+        var orphaned = seen
+        orphaned.statefulSet["metadata"]["ownerReferences"] = .null
+        seen.cluster.object["metadata"]["finalizers"] = [.string(KvdCluster.finalizer), "orphan"]
+        #expect(seen.steps == ["patch kvd"] && orphaned.steps == ["patch kvd"])
+    }
+
+    @Test func aClaimThatTheUserHasPreparedIsKeptAndUsed() {
+        var seen = Observation.healthy()
+        seen.add(claim: ["metadata": ["name": "data-kvd-3"]])
+        seen.spec["nodes"] = 4
+        #expect(seen.steps == [] && seen.plannedPods == 4)
+    }
+
+    @Test func aNewResourceWaitsForTheDeletedClaimsOfItsPredecessor() {
+        var seen = Observation.healthy()
+        (seen.cluster.object["status"], seen.statefulSet) = (.null, .null)
+        seen.claims[0].object["metadata"]["deletionTimestamp"] = "now"
+        #expect(seen.plannedPods == nil)
     }
 }

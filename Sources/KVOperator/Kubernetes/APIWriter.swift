@@ -38,7 +38,15 @@ struct APIWriter {
             // An eviction changes the pod's status first, so it cannot require a version.
             "deleteOptions": ["preconditions": ["uid": pod.uid]],
         ]
-        _ = try send("POST", Kind.pod.path(in: namespace, pod.name) + "/eviction", eviction)
+        do {
+            _ = try send("POST", Kind.pod.path(in: namespace, pod.name) + "/eviction", eviction)
+        } catch {
+            // An eviction answers 500 if several disruption budgets select the pod.
+            guard error.description.contains("more than one PodDisruptionBudget") else {
+                throw error
+            }
+            throw RequestFailure(cause: .refused, description: error.description)
+        }
     }
 
     /// Logs an event and records it on the resource. Losing the record does no harm.

@@ -45,20 +45,20 @@ final class NodeClient: Sendable {
                 break
             } catch {
                 survey.answers.removeAll { $0.ordinal == leader }
-                survey.failures[leader] = error.description
+                survey.failures[leader] = error
             }
         }
         return survey
     }
 
     private func ask(_ ordinals: [Int], _ survey: inout Survey) {
-        let results: Locked<[Int: Result<JSON, RequestFailure>]> = Locked([:])
+        let results: Locked<[Int: Result<JSON, Survey.Failure>]> = Locked([:])
         let queue: Locked<[Int]> = Locked(ordinals)
         let workers: [Gate] = ordinals.prefix(Self.parallelRequests).map { _ in Gate() }
         for finished in workers {
             Thread.spawn(name: "survey") {
                 while let ordinal = queue.withLock({ $0.popLast() }) {
-                    let result: Result<JSON, RequestFailure> = Result { () throws(RequestFailure) in
+                    let result: Result<JSON, Survey.Failure> = Result { () throws(Survey.Failure) in
                         try self.get("/v1/cluster", from: ordinal)
                     }
                     results.withLock { $0[ordinal] = result }
@@ -72,20 +72,19 @@ final class NodeClient: Sendable {
             switch result.map(NodeReport.init) {
             case .success(let report?):
                 survey.answers.append(Survey.Answer(ordinal: ordinal, report: report))
-            case .success(nil): survey.failures[ordinal] = "is not a member yet"
-            case .failure(let failure): survey.failures[ordinal] = failure.description
+            case .success(nil):
+                survey.failures[ordinal] = Survey.Failure(text: "is not a member yet")
+            case .failure(let failure): survey.failures[ordinal] = failure
             }
         }
     }
 
-    /// - Throws: A failure whose description continues a sentence about the pod.
-    private func get(_ path: String, from ordinal: Int) throws(RequestFailure) -> JSON {
-        func failure(_ text: String) -> RequestFailure {
-            RequestFailure(cause: .temporary, description: text)
-        }
+    private func get(_ path: String, from ordinal: Int) throws(Survey.Failure) -> JSON {
         let url: String =
             "\(authorityFile == nil ? "http" : "https")://\(cluster.host(ordinal)):8080"
-        guard let endpoint = HTTPEndpoint(url: url) else { throw failure("has an invalid name") }
+        guard let endpoint = HTTPEndpoint(url: url) else {
+            throw Survey.Failure(text: "has an invalid name")
+        }
         var timeouts: HTTPClient.Timeouts = HTTPClient.Timeouts()
         (timeouts.connect, timeouts.call) = (2000, 3000)
         for login in logins {
@@ -98,17 +97,22 @@ final class NodeClient: Sendable {
                     .send(request, bodyLimit: 2 << 20)
             } catch {
                 // The details of other errors vary, and each change would rewrite the status.
-                guard case .tls = error else { throw failure("does not answer on port 8080") }
-                throw failure("cannot be reached: \(error)")
+                guard case .tls = error else {
+                    throw Survey.Failure(text: "does not answer on port 8080: see its log")
+                }
+                throw Survey.Failure(text: "cannot be reached: \(error)", isDenial: true)
             }
             guard response.status != 401 else { continue }
             let body: JSON = JSON(parsing: response.body) ?? .null
             guard response.status == 200, body.isPresent else {
-                throw failure("answers \(response.status) \(body["message"].asString ?? "")")
+                throw Survey.Failure(
+                    text: "answers \(response.status) \(body["message"].asString ?? "")",
+                    isDenial: response.status == 403)
             }
             return body
         }
-        throw failure("rejects the password in Secret \(cluster.authSecret)")
+        throw Survey.Failure(
+            text: "rejects the password in Secret \(cluster.authSecret)", isDenial: true)
     }
 
     func send(_ command: [String], to ordinal: Int) throws(RequestFailure) {

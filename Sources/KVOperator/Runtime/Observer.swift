@@ -22,10 +22,7 @@ struct Observer {
             seen.pods.append(Pod(ordinal: ordinal, object: object))
         }
         // A StatefulSet creates a claim before its pod, and finds it by name, whatever its labels.
-        try api.list(Kind.claim.path(in: namespace), selector: "") { object in
-            guard let ordinal = cluster.ordinal(ofClaim: object.name) else { return }
-            seen.claims.append(Claim(ordinal: ordinal, object: object))
-        }
+        try api.list(Kind.claim.path(in: namespace), selector: "") { seen.add(claim: $0) }
         seen.claims.sort { $0.ordinal < $1.ordinal }
         seen.pods.sort { $0.ordinal < $1.ordinal }
         return seen

@@ -10,7 +10,7 @@ import time
 import kubelet
 from control_plane import ADDRESS
 
-#: The shortest time between two starts of a container, in seconds.
+#: The time between a container's exit and its next start, in seconds.
 RESTART_DELAY = 1
 
 
@@ -51,6 +51,7 @@ class WorkerPod:
         """Starts or restarts the next container, and reports the status."""
         if self.process and not self.is_running:
             self._exit_code, self.process, self.is_ready = self.process.returncode, None, False
+            self._next_start = time.monotonic() + RESTART_DELAY
             if self._exit_code == 0 and self._stage < len(self._containers) - 1:
                 self._stage, self._exit_code = self._stage + 1, None
         container = self._containers[self._stage]
@@ -137,7 +138,6 @@ class WorkerPod:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
-        self._next_start = time.monotonic() + RESTART_DELAY
         if "readinessProbe" in container:
             threading.Thread(
                 target=self._probe, args=(container, self.process), daemon=True
@@ -171,7 +171,7 @@ class WorkerPod:
                     code = self._exit_code if self._exit_code >= 0 else 128 - self._exit_code
                     status["lastState"] = {"terminated": {"exitCode": code}}
             statuses.append(status)
-        has_started = self._stage == len(statuses) - 1 and self._next_start
+        has_started = self._stage == len(statuses) - 1 and (self.process or self._next_start)
         status = {
             "phase": "Running" if has_started else "Pending",
             "podIP": self.address,

@@ -38,6 +38,7 @@ def impossible_requests(bench):
         ({"storage": {"size": "20GB"}}, "spec.storage.size"),
         ({"settings": {"data-dir": "/tmp"}}, "the operator sets"),
         ({"settings": {"tls-auth-clients": "yes"}}, "probes"),
+        ({"settings": {"leases": "true"}}, "include max-memory"),
         ({"authSecret": "../other"}, "spec.authSecret"),
         ({"restore": {}}, "either backup or archive"),
     ):
@@ -82,6 +83,11 @@ def deletion(bench):
     cluster.change(deletionPolicy="Retain").delete()
     cluster.create(nodes=1, deletionPolicy="Delete").wait().verify()
     cluster.expect_size(1)
+    bench.kubectl("delete", "kvd", cluster.name, "--cascade=orphan")
+    cluster.create(nodes=1, deletionPolicy="Delete", adopt=True).wait().verify()
+    bench.kubectl("delete", "kvd", cluster.name)
+    cluster.create(nodes=1, deletionPolicy="Delete").wait()
+    expect(cluster.call("DBSIZE") == 0, "the data was not deleted")
     cluster.delete()
     bench.wait("the claims are gone", lambda: not bench.items(CLAIMS))
 
@@ -113,6 +119,8 @@ def renewals(bench):
     bench.wait("the certificate is in use", lambda: all(map(is_renewed, cluster.pods.values())))
     cluster.change(nodes=4).wait().change(nodes=3).wait()
     expect(bench.uids("pods") == pods, "the renewal has restarted a pod")
+    bench.put_secret("kvd", auth | {"password": "new"})
+    cluster.wait("Stalled", text="rejects the password").wait("Available", "Unknown")
     bench.put_secret("kvd", auth | {"password": "new", "previous-password": "old"})
     bench.kubectl("rollout", "restart", "statefulset/kvd")
     bench.wait("all pods restart", lambda: not pods.items() & bench.uids("pods").items())
@@ -155,6 +163,29 @@ def restore_from_backup(bench):
     expect("backups" not in json.dumps(bench.items("pods")), "a pod still mounts the backups")
 
 
+def recovery(bench):
+    """The manual's recovery makes a new cluster from one surviving volume."""
+    old = ManagedCluster(bench).create().wait().fill()
+    old.call("DBSIZE", pod=old.pods["kvd-0"])
+    spec = old.pods["kvd-0"].pod["spec"]
+    old.delete()
+    container = {k: spec["containers"][0][k] for k in ("name", "image", "securityContext")}
+    script = "kvd recover --data-dir /data --yes && echo saved; exec sleep 99"
+    container["command"] = ["sh", "-c", script]
+    container["volumeMounts"] = [{"name": "data", "mountPath": "/data"}]
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "rescue"}}
+    bench.kubectl(
+        "create", "-f", "-", text=json.dumps(pod | {"spec": spec | {"containers": [container]}})
+    )
+    log = bench.folder / f"{bench.namespace}.rescue.log"
+    bench.wait("the backup is saved", lambda: log.exists() and "\nsaved\n" in log.read_text())
+    bench.kubectl("delete", "pod", "rescue")
+    new = ManagedCluster(bench, "new")
+    new.password, new.acknowledged = old.password, old.acknowledged
+    backup = {"claim": "data-kvd-0", "file": "backup"}
+    new.create(authSecret="kvd", restore={"backup": backup}).wait().verify()
+
+
 def restore_from_archive(bench):
     """A sharded cluster writes an archive, and a new cluster starts from it."""
     with MinioArchive(uses_tls=True, host=ADDRESS) as store:
@@ -191,7 +222,7 @@ def adoption(bench):
         bench.kubectl("delete", "kvd", cluster.name)
         cluster.create(adopt=True).wait("Stalled", text="KVD_MAX_CLIENTS is 500")
         expect(not stops, "pods were restarted before the adoption")
-        cluster.change(settings={"max-clients": 500}).wait()
+        cluster.change(settings={"max-clients": 500, "max-memory": "768mi"}).wait()
         bench.kubectl("delete", "secret", "-l", "owner=helm,name=shop")
         after = (cluster.members(), bench.uids(CLAIMS), bench.uids("services"))
         expect(after == before and len(stops) == 3, f"{before} became {after}; stopped {stops}")
@@ -206,6 +237,7 @@ CHECKS = [
     renewals,
     standby,
     restore_from_backup,
+    recovery,
     restore_from_archive,
     adoption,
 ]

@@ -161,6 +161,11 @@ def failed_rollout(bench):
     cluster = ManagedCluster(bench).create().wait()
     with cluster.load(), cluster.orderly_stops() as stops:
         cluster.change(image="localhost/kvd:typo").wait("Ready", "False", "ImagePullBackOff")
+        survivor = next(pod for pod in cluster.pods.values() if pod.is_ready)
+        survivor.kill()
+        cluster.wait_reconciled(5)
+        expect(survivor in cluster.pods.values(), "a crashed pod got the wrong image")
+        cluster.wait_for_writes()
         cluster.change(image=NEXT_IMAGE, settings={"max-memory": "much"})
         cluster.wait("Ready", "False", "exited with code 2").wait_reconciled()
         expect(len(set(stops)) == 1, f"the failed rollout stopped {stops}")

@@ -91,7 +91,9 @@ def sharded_with_kills(bench):
 
 def cold_with_kills(bench):
     """The same works for an unsharded cluster with cold values."""
-    live_with_kills(bench, settings={"resident-memory": "256mi", "value-cache": 0})
+    live_with_kills(
+        bench, settings={"max-memory": "4gi", "resident-memory": "256mi", "value-cache": 0}
+    )
 
 
 if __name__ == "__main__":

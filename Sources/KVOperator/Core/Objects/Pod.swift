@@ -11,6 +11,9 @@ struct Pod {
     var revision: JSON { object.labels["controller-revision-hash"] }
     var isScheduled: Bool { object["spec"]["nodeName"].isPresent }
     var isRunning: Bool { container["state"]["running"].isPresent }
+    /// True between a crash and the kubelet's restart, unless the kubelet is backing off.
+    var hasJustExited: Bool { container["state"]["terminated"].isPresent }
+    var hasRestarted: Bool { container["lastState"]["terminated"].isPresent }
     var isReady: Bool { condition("Ready")["status"] == "True" && !object.isBeingDeleted }
 
     /// Why kvd does not run, as far as Kubernetes knows.

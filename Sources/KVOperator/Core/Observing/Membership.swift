@@ -20,6 +20,12 @@ struct Membership {
     /// - Throws: If there is no leader, or the cluster is not one that the operator can manage.
     init(_ seen: Observation) throws(Progress) {
         guard let leader = seen.survey.leader else {
+            let denied: Pod? = seen.pods.first {
+                seen.survey.failures[$0.ordinal]?.isDenial == true
+            }
+            if let denied, let problem = seen.problem(ofPod: denied.ordinal) {
+                throw .stalled(.invalidSecret, problem)
+            }
             let problems: [String] = (0..<seen.podCount).compactMap(seen.problem(ofPod:))
             let details: [String] = ["no pod reports that it is the leader"] + problems.prefix(3)
             throw .waiting(

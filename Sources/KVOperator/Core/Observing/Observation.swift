@@ -19,6 +19,8 @@ struct Observation {
     /// The number of pods that the StatefulSet asks for; 0 if it does not exist.
     var podCount: Int { min(statefulSet["spec"]["replicas"].asCount ?? 0, KvdCluster.maximumNodes) }
 
+    var ownsStatefulSet: Bool { statefulSet.controller["uid"] == cluster.object.uid }
+
     /// The number of pods that all existing volumes need.
     var claimedPodCount: Int {
         claims.last { !$0.object.isBeingDeleted }.map { $0.ordinal + 1 } ?? 0
@@ -39,6 +41,15 @@ struct Observation {
         return pods.filter { $0.revision != statefulSet["status"]["updateRevision"] }
     }
 
+    /// Ignores the claims of other clusters, and those that the user has prepared for later nodes.
+    mutating func add(claim object: JSON) {
+        guard let ordinal = cluster.ordinal(ofClaim: object.name) else { return }
+        let claim: Claim = Claim(ordinal: ordinal, object: object)
+        let hasBeenUsed: Bool =
+            claim.clusterID != nil || object.labels["app.kubernetes.io/component"] == "member"
+        if ordinal < podCount || hasBeenUsed { claims.append(claim) }
+    }
+
     func pod(_ ordinal: Int) -> Pod? { pods.first { $0.ordinal == ordinal } }
     func claim(_ ordinal: Int) -> Claim? { claims.first { $0.ordinal == ordinal } }
 
@@ -48,6 +59,6 @@ struct Observation {
         guard let pod = pod(ordinal) else {
             return "\(name) does not exist yet: see kubectl describe statefulset \(cluster.name)"
         }
-        return (pod.problem ?? survey.failures[ordinal]).map { "\(name) \($0)" }
+        return (pod.problem ?? survey.failures[ordinal]?.text).map { "\(name) \($0)" }
     }
 }

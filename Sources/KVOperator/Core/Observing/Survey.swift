@@ -7,9 +7,16 @@ struct Survey {
         var report: NodeReport
     }
 
+    struct Failure: Error {
+        /// Continues a sentence about the pod.
+        let text: String
+        /// True if the pod has refused the operator's login, or the TLS handshake has failed.
+        var isDenial: Bool = false
+    }
+
     var answers: [Answer] = []
     /// Why a pod has not answered, by ordinal.
-    var failures: [Int: String] = [:]
+    var failures: [Int: Failure] = [:]
     /// The leader's map; nil for an unsharded cluster.
     var map: GroupMap?
     /// Each group's highest commit index when the survey began.

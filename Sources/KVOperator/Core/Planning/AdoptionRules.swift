@@ -2,14 +2,20 @@
 
 internal import SwiftRaftJSON
 
-/// Decides whether the operator may take over a StatefulSet that it did not create.
+/// Decides whether the operator may take over a StatefulSet or claims that it did not create.
 struct AdoptionRules {
     let seen: Observation
 
-    /// nil if the StatefulSet is the operator's own, can be adopted, or does not exist.
+    /// nil if the operator may go on.
     var obstacle: Progress? {
         let (set, cluster): (JSON, KvdCluster) = (seen.statefulSet, seen.cluster)
-        guard set.isPresent, set.controller["uid"] != cluster.object.uid else { return nil }
+        // The claims of a deleted predecessor would look like those of a cluster that has formed.
+        if !set.isPresent, cluster.clusterID == nil,
+            let claim = seen.claims.first(where: \.object.isBeingDeleted)
+        {
+            return .waiting(.creating, "claim \(claim.name) is being deleted")
+        }
+        guard set.isPresent, !seen.ownsStatefulSet else { return nil }
         guard !set.controller.isPresent, set.labels["app.kubernetes.io/name"] == "kvd" else {
             return .stalled(.nameInUse, "StatefulSet \(set.name) belongs to something else")
         }

@@ -18,7 +18,13 @@ struct DeletionRules {
             !$0.object.isBeingDeleted && seen.cluster.clusterID != nil
                 && ($0.clusterID == nil || $0.clusterID == seen.cluster.clusterID)
         }
-        guard hasFinalizer, seen.cluster.deletesVolumes, let own else { return setFinalizer(false) }
+        // `--cascade=orphan` keeps the pods. The garbage collector removes its finalizer after the references.
+        let keepsPods: Bool =
+            seen.cluster.finalizers.contains("orphan")
+            || seen.statefulSet.isPresent && !seen.ownsStatefulSet
+        guard hasFinalizer, seen.cluster.deletesVolumes, !keepsPods, let own else {
+            return setFinalizer(false)
+        }
         return [.step(.deleting, "deleting claim \(own.name)", .delete(.claim, object: own.object))]
     }
 

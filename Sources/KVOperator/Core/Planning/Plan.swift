@@ -29,6 +29,8 @@ struct Plan {
         differences = DeletionRules(seen: seen).updateFinalizer()
         let restarts: RestartRules = RestartRules(seen: seen)
         let volumes: VolumeRules = VolumeRules(seen: seen)
+        // A full disk can be what the other steps wait for.
+        differences += volumes.resize().filter { $0.action != nil }
         do {
             let members: Membership = try Membership(seen)
             let scaling: ScalingRules = ScalingRules(seen: seen, members: members)
@@ -45,6 +47,7 @@ struct Plan {
             manifests = Manifests(seen, podCount: count, bootstrap: bootstrap)
             differences += restarts.replaceStoppedPods() + [error]
         }
-        differences += volumes.recreateMissingClaims() + volumes.resize()
+        differences +=
+            volumes.recreateMissingClaims() + volumes.resize().filter { $0.action == nil }
     }
 }

@@ -6,17 +6,40 @@ internal import SwiftRaftJSON
 struct RestartRules {
     let seen: Observation
 
+    /// Deleting a pod would release its deleted claim, so only ``VolumeRules`` may do that.
     private var outdated: [Pod] {
-        seen.outdatedPods.filter { !$0.object.isBeingDeleted && $0.ordinal < seen.podCount }
+        seen.outdatedPods.filter {
+            !$0.object.isBeingDeleted && $0.ordinal < seen.podCount
+                && seen.claim($0.ordinal)?.object.isBeingDeleted != true
+        }
+    }
+
+    /// True while a pod of the current template has yet to start, or fails to.
+    private var isTemplateInDoubt: Bool {
+        (0..<seen.podCount).contains { ordinal in
+            guard let pod = seen.pod(ordinal), !pod.object.isBeingDeleted else { return true }
+            let isCurrent: Bool = !seen.outdatedPods.contains { $0.ordinal == ordinal }
+            return isCurrent && !pod.isReady && (!pod.isRunning || pod.hasRestarted)
+        }
     }
 
     /// A pod that does not run helps no group. Replacing it at once lets a corrected spec end a failed rollout.
     func replaceStoppedPods() -> [Progress] {
         let hasNeverServed: Bool =
             !seen.hasFormed && seen.survey.answers.isEmpty && !seen.pods.contains(where: \.isReady)
-        return outdated.filter {
-            hasNeverServed || !$0.isRunning && seen.survey.report(of: $0.ordinal) == nil
-        }.map(recreation)
+        if hasNeverServed { return outdated.map(recreation) }
+        // A pod that has crashed must be able to return with its old template, which is known to work.
+        let stopped: [Pod] = outdated.filter {
+            !$0.isRunning && !$0.hasJustExited && seen.survey.report(of: $0.ordinal) == nil
+        }
+        if !stopped.isEmpty, !isTemplateInDoubt { return stopped.map(recreation) }
+        guard let pod = outdated.last, !seen.pods.contains(where: \.isReady) else { return [] }
+        return [
+            .stalled(
+                .restarting,
+                "no pod is ready, so no restart is known to be safe: if the new spec is the remedy, run kubectl delete pod \(pod.name)"
+            )
+        ]
     }
 
     func next(_ members: Membership) -> [Progress] {
@@ -28,7 +51,7 @@ struct RestartRules {
             let pod = outdated.last(where: { !$0.isReady })
                 ?? outdated.last(where: { $0.ordinal != members.leader.ordinal }) ?? outdated.last
         else {
-            return seen.outdatedPods.map { .waiting(.restarting, "\($0.name) is stopping") }
+            return seen.outdatedPods.map { .waiting(.restarting, "\($0.name) is being replaced") }
         }
         if let obstacle = obstacle(toStopping: pod, members) { return [obstacle] }
         guard pod.isReady else { return [recreation(of: pod)] }

@@ -18,6 +18,7 @@ spec:
         - {name: Nodes, type: integer, jsonPath: .spec.nodes}
         - {name: Ready, type: integer, jsonPath: .status.readyNodes}
         - {name: Groups, type: integer, jsonPath: .status.groups}
+        - {name: Replicas, type: integer, jsonPath: .status.replicasPerGroup}
         - {name: Version, type: string, jsonPath: .status.version}
         - {name: Status, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
@@ -127,6 +128,8 @@ spec:
                   maxProperties: 100
                   additionalProperties: {x-kubernetes-int-or-string: true}
                   x-kubernetes-validations:
+                    - rule: "'max-memory' in self"
+                      message: your settings replace the default, so include max-memory (768mi for a pod with 2Gi)
                     - rule: self.all(k, k.matches('^[a-z][a-z-]*$'))
                       message: the name of a setting has only lowercase letters and dashes
                     - rule: >-
@@ -258,6 +261,7 @@ spec:
                 nodes: {description: The number of members., type: integer}
                 readyNodes: {description: The number of ready pods., type: integer}
                 groups: {description: The number of data groups., type: integer}
+                replicasPerGroup: {description: The number of copies of each key., type: integer}
                 version: {description: The releases that the members run., type: string}
                 role: {description: The state that KV.REGION STATUS reports., type: string}
                 balancedLayout: {description: The zones and replica counts at the last rebalance., type: string}
