@@ -115,7 +115,9 @@ class Worker:
                     return
         if name in self.unschedulable:
             return
-        zone = "abc"[int(pod["metadata"]["labels"].get("apps.kubernetes.io/pod-index", 0)) % 3]
+        zone = "abc"[
+            int(pod["metadata"].get("labels", {}).get("apps.kubernetes.io/pod-index", 0)) % 3
+        ]
         self.plane.request("PATCH", path_of(pod, "pods"), {"metadata": {"labels": {ZONE: zone}}})
         binding = {"metadata": {"name": name, "uid": pod["metadata"]["uid"]}}
         binding["target"] = {"kind": "Node", "name": "worker"}
@@ -126,7 +128,7 @@ class Worker:
         for own in self.pods.values():
             domain = own.pod["spec"].get("subdomain")
             service = objects.get(("service", own.namespace, domain), {}).get("spec", {})
-            labels = own.pod["metadata"]["labels"].items()
+            labels = own.pod["metadata"].get("labels", {}).items()
             if service.get("publishNotReadyAddresses") and service["selector"].items() <= labels:
                 lines[own.place] = f"{own.address} {own.name}.{domain}.{own.namespace}.svc"
         # The pods have mounted the file, so it is changed in place, and no line moves.

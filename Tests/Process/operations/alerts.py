@@ -153,6 +153,19 @@ def stopped_replicas(cluster, count, entries=0):
         member.resume()
 
 
+@contextmanager
+def undecided_transaction(cluster):
+    cluster.admin("REBALANCE", "REPLICAS", 1, "CONFIRM")
+    cluster.settle()
+    asked = cluster.leader()
+    home, participant = (group for group in cluster.groups() if asked.id not in group.members)
+    with cluster.proxy(asked) as proxy:
+        cluster.node(home.leader).pause()
+        proxy.send("MSET", home.key("first"), 1, participant.key("locked"), 1)
+        yield
+    cluster.node(home.leader).resume()
+
+
 def check_all(cluster, reasons, text):
     rules = cluster.folder / "rules.yml"
     rules.write_text(re.sub(r"\[\d+m\]", "[15s]", re.sub(r"for: \d+[sm]", "for: 2s", text)))
@@ -176,6 +189,11 @@ def check_sharded(text):
             ({"KvdGroupBearsNoMoreFailure", "KvdReplicaIsBehind"}, stopped_replicas(cluster, 1, entries=10_100)),
             ({"KvdGroupHasNoLeader"}, stopped_replicas(cluster, 2)),
         ], text)
+
+
+def check_transactions(text):
+    with with_http(Sharded(groups=3)) as cluster:
+        return check_all(cluster.start(), [({"KvdTransactionIsStuck"}, undecided_transaction(cluster))], text)
 
 
 @contextmanager
@@ -354,7 +372,7 @@ def body(_):
         ]
         caused = check_all(cluster, reasons, text)
     alerts = set(re.findall(r"alert: (\w+)", text))
-    uncaused = alerts - caused - check_sharded(text) - check_certificates(text) - check_containment(text) - check_damage(text) - check_shipping(text)
+    uncaused = alerts - caused - check_sharded(text) - check_transactions(text) - check_certificates(text) - check_containment(text) - check_damage(text) - check_shipping(text)
     expect(not uncaused, f"nothing here causes {uncaused}")
     say(f"all {len(alerts)} alerts went off for their reasons, and ended with them")
 
