@@ -91,8 +91,8 @@ class Bench:
         def kill():
             while not stopped.wait(0.05):
                 for pod in self.operators:
-                    deadline = time.monotonic() + random.uniform(0.1, 4)
-                    steps = pod.log.read_text().count("cluster changed") + random.randint(1, 2)
+                    deadline = time.monotonic() + random.uniform(0.1, 10)
+                    steps = pod.log.read_text().count("cluster changed") + random.randint(1, 3)
                     while time.monotonic() < deadline and not stopped.wait(0.01):
                         if pod.log.read_text().count("cluster changed") >= steps:
                             break

@@ -115,4 +115,4 @@ def one_namespace(bench):
 
 
 if __name__ == "__main__":
-    run_checks(__doc__, [idle, token_rotation, leader_election, one_namespace, api_outage])
+    run_checks(__doc__, [idle, token_rotation, api_outage, leader_election, one_namespace])
