@@ -109,6 +109,15 @@ struct OperatorScalingTests {
         #expect(seen.steps == [] && seen.plannedPods == 5)
     }
 
+    @Test(arguments: [["adopt": true], ["nodes": 12], ["replicasPerGroup": 3]] as [JSON])
+    func aMistakenSpecCreatesNoPods(mistake: JSON) {
+        var seen = Observation(cluster: Observation.healthy().cluster)
+        seen.cluster.object["status"] = .null
+        #expect(seen.plannedPods == 3)
+        seen.spec = seen.spec.merging(mistake)
+        #expect(seen.plannedPods == nil && seen.stalls == [.invalidSpec])
+    }
+
     @Test func aNewClusterFormsOnlyIfNothingRecordsAnOldOne() {
         var seen = Observation.healthy()
         seen.cluster.object["status"] = .null

@@ -122,6 +122,9 @@ def renewals(bench):
     bench.put_secret("kvd", auth | {"password": "new"})
     cluster.wait("Stalled", text="rejects the password").wait("Available", "Unknown")
     bench.put_secret("kvd", auth | {"password": "new", "previous-password": "old"})
+    cluster.change(podAnnotations={"restart": "1"}).wait()
+    expect(not pods.items() & bench.uids("pods").items(), "Ready was true before all restarts")
+    pods = bench.uids("pods")
     bench.kubectl("rollout", "restart", "statefulset/kvd")
     bench.wait("all pods restart", lambda: not pods.items() & bench.uids("pods").items())
     cluster.password = "new"

@@ -17,6 +17,7 @@ struct Claim {
     var isBound: Bool { object["status"]["phase"] == "Bound" }
     /// True if the PersistentVolume no longer exists.
     var isLost: Bool { object["status"]["phase"] == "Lost" }
-    var request: Double { Quantity.bytes(object["spec"]["resources"]["requests"]["storage"]) }
+    var size: JSON { object["spec"]["resources"]["requests"]["storage"] }
+    var request: Double { Quantity.bytes(size) }
     var capacity: Double { Quantity.bytes(object["status"]["capacity"]["storage"]) }
 }

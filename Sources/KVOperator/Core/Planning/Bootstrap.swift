@@ -10,6 +10,26 @@ struct Bootstrap {
     /// The number of initial members. kvd bootstraps only if all of them are empty.
     let nodes: Int
 
+    /// Why the operator should not start to create this cluster.
+    static func obstacle(_ seen: Observation) -> Progress? {
+        let cluster: KvdCluster = seen.cluster
+        guard !seen.hasFormed, !seen.statefulSet.isPresent, seen.claims.isEmpty else { return nil }
+        if cluster.spec["adopt"] == true {
+            return .stalled(
+                .invalidSpec,
+                "there is no StatefulSet \(cluster.name) to adopt: see kubectl get statefulsets")
+        }
+        let inheritsGroups: Bool =
+            cluster.spec["restore"].isPresent || cluster.spec["standby"]["of"].isPresent
+        guard !inheritsGroups, cluster.groups ?? 1 == 1,
+            cluster.replicasPerGroup != nil || cluster.nodes > KvdCluster.maximumUnshardedNodes
+        else { return nil }
+        return .stalled(
+            .invalidSpec,
+            "replicasPerGroup and more than \(KvdCluster.maximumUnshardedNodes) nodes need a sharded cluster: set spec.groups to 2 or more"
+        )
+    }
+
     init?(_ seen: Observation) {
         guard !seen.hasFormed else { return nil }
         if seen.configMap.isPresent {

@@ -22,7 +22,7 @@ struct Plan {
             differences = [.waiting(.paused, "spec.paused is true")]
             return
         }
-        if let obstacle = AdoptionRules(seen: seen).obstacle {
+        if let obstacle = AdoptionRules(seen: seen).obstacle ?? Bootstrap.obstacle(seen) {
             differences = [obstacle]
             return
         }

@@ -106,7 +106,7 @@ struct VolumeRules {
             if claim.request > bytes {
                 return .stalled(
                     .invalidSpec,
-                    "claim \(claim.name) is larger than \(size.plainText), and cannot shrink: raise spec.storage.size"
+                    "claim \(claim.name) has \(claim.size.plainText), and cannot shrink: raise spec.storage.size"
                 )
             }
             if claim.request < bytes {

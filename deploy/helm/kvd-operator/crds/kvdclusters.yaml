@@ -109,7 +109,7 @@ spec:
                   enum: [Retain, Delete]
                   default: Retain
                 resources:
-                  description: As in a container. The memory limit must fit the max-memory setting.
+                  description: As in a container. kvd logs a warning if the memory limit is too low for max-memory.
                   type: object
                   default: {requests: {cpu: 500m, memory: 2Gi}, limits: {memory: 2Gi}}
                   properties:
