@@ -42,6 +42,7 @@ extension Member {
         case .preparedSegment(let freeBytes):
             hasRoom(for: .spare)
             warnIfScarce(freeBytes)
+            replica?.snapshots.local.noteFreeSpace(freeBytes ?? 0)
             actions.append(.write(.spare(.ready)))
         case .failedToPrepareSegment(let error):
             if error.reason == .noSpace { return lacksRoom(for: .spare, at: now) }

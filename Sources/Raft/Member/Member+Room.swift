@@ -6,6 +6,7 @@
 extension Member {
     /// Something found no room.
     mutating func lacksRoom(for need: DiskRoom.Need, at now: Moment) {
+        replica?.snapshots.local.noteFreeSpace(0)
         let isMakingRoom = takesPart && replica?.makeRoom(at: now) ?? false
         changeRoom { $0.lacks(need, isMakingRoom: isMakingRoom, at: now.monotonic) }
     }

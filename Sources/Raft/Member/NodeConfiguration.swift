@@ -159,6 +159,7 @@ public struct NodeConfiguration: Sendable {
             ("windowBytes", options.windowBytes, 0...Int.max),
             ("outboxBytes", options.outboxBytes, 0...Int.max),
             ("snapshotLogBytes", options.snapshotLogBytes, 0...Int.max),
+            ("extendedLogBytes", options.extendedLogBytes, 0...Int.max),
             ("snapshotPartBytes", options.snapshotPartBytes, 1...LogEntry.maximumLength),
             ("commandBytes", options.commandBytes, 1...ReplicaOptions().commandBytes),
             ("unwrittenBytes", options.core.unwrittenBytes, positive),

@@ -83,7 +83,8 @@ package struct Replica: Sendable {
         snapshots = SnapshotState(
             local: LocalSnapshots(
                 newest: recovered.state?.snapshot, logBytes: recovered.byteCount,
-                minimumLogBytes: options.snapshotLogBytes),
+                minimumLogBytes: options.snapshotLogBytes,
+                extendedLogBytes: options.extendedLogBytes),
             sender: SnapshotSender(partBytes: options.snapshotPartBytes))
         membership = MembershipState(calls: MembershipCalls(incarnation: recovered.boot))
         admissions = Admissions(isCommand: isCommand)

@@ -30,6 +30,12 @@ public struct ReplicaOptions: Sendable, Hashable {
     /// The log must also have grown by the size of the previous snapshot. The threshold is lower on
     /// a small file system.
     public var snapshotLogBytes = 32 << 20
+    /// The log growth, in bytes, up to which a snapshot may be postponed. The default, 0, never postpones one.
+    ///
+    /// A snapshot waits only while the log is less than three times the previous snapshot and a 64th
+    /// of the free disk space, and took less than a second to apply. This saves up to two thirds of
+    /// the snapshots when large values are overwritten. It has no effect with value files.
+    public var extendedLogBytes: Int = 0
     /// The interval at which members compare state checksums, in cluster time.
     ///
     /// Use the same value on all members. A state machine without a ``StateMachine/stateHash`` must

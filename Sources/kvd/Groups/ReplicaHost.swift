@@ -220,6 +220,8 @@ final class ReplicaHost: NodeServices, RestoreServices, RepairServices, @uncheck
 
 extension ServerOptions {
     fileprivate static let windowBytes: Int = 32 << 20
+    /// Bounds the additional log that a restart has to read.
+    private static let extendedLogBytes: Int = 512 << 20
 
     /// The settings that the directory and the data groups have in common.
     func nodeConfiguration(member: MemberID, budget: MemoryBudget?) -> NodeConfiguration {
@@ -233,8 +235,13 @@ extension ServerOptions {
         configuration.memoryBudget = budget
         configuration.scrubInterval = scrub.interval
         residentMemory?.fit(&configuration.options, among: 1)
-        configuration.options.snapshotLogBytes = snapshotLogBytes
-        configuration.segmentBytes = min(configuration.segmentBytes, snapshotLogBytes)
+        if let snapshotLogBytes {
+            configuration.options.snapshotLogBytes = snapshotLogBytes
+        } else {
+            configuration.options.extendedLogBytes = Self.extendedLogBytes
+        }
+        configuration.segmentBytes = min(
+            configuration.segmentBytes, configuration.options.snapshotLogBytes)
         return configuration
     }
 }

@@ -131,7 +131,8 @@ enum Help {
                                       clients (default: 256mb, or an eighth of
                                       --resident-memory if that is less).
           --snapshot-log BYTES        Take a snapshot when the log exceeds both this
-                                      size and the last snapshot (default: 32mb).
+                                      size and the last snapshot (default: 32mb to
+                                      512mb, depending on data size and free space).
 
         Another region:
           --standby-of LIST           Make a new cluster a standby of the primary with

@@ -46,8 +46,8 @@ struct ServerOptions: Equatable {
     var evictionPolicy: EvictionPolicy
     /// nil to keep all data in memory.
     var residentMemory: ResidentMemoryOptions?
-    /// After how many bytes of log a snapshot is taken.
-    var snapshotLogBytes: Int
+    /// The log size that triggers a snapshot; nil to adapt it to the data and the free disk space.
+    var snapshotLogBytes: Int?
     var scrub: ScrubOptions
     var standby: StandbyOptions
     var archive: ArchiveOptions?
@@ -168,7 +168,7 @@ struct ServerOptions: Equatable {
             throw setting.error("needs a --max-memory-policy that says which keys to evict")
         }
         clientMemory = try Self.clientMemory(settings["client-memory"], under: residentMemory)
-        snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40) ?? 32 << 20
+        snapshotLogBytes = try settings["snapshot-log"]?.bytes(in: 1 << 20...1 << 40)
         archive = try ArchiveOptions(settings)
         scrub = try ScrubOptions(settings)
         standby = try StandbyOptions(settings, tls: try TLSSettings(settings))

@@ -17,6 +17,10 @@ has it, and then works by itself.
 # arguments.nightly = "--commit 762ec3ee"
 # arguments.release = "--commit 762ec3ee"
 #
+# [variant.cold]
+# arguments.nightly = "--commit 762ec3ee --cold"
+# arguments.release = "--commit 762ec3ee --cold"
+#
 # [variant.ff76d86]
 # tier = "release"
 # seconds = 300
@@ -27,13 +31,14 @@ has it, and then works by itself.
 # seconds = 300
 # arguments.release = "--commit 022ab0df3cff"
 
+import os
 import subprocess
 
 import _harness  # noqa: F401
 import load
 import wire
 
-from cluster import Cluster, binary, expect, free_ports, wait_until
+from cluster import RESIDENT_MEMORY, VALUE_CACHE, Cluster, binary, expect, free_ports, wait_until
 from counting import wait_counting
 from member_changes import Group, clients, kvcli
 from script import run, say, spread
@@ -162,7 +167,13 @@ def upgrade_from(older):
         upgrade.stage("a newer leader", upgrade.newer_leads)
         expect(upgrade.has_hashes() == (int(before) >= HASH_VERSION), "HSET must work if and only if all members know it")
         expect(upgrade.version() == before, "the machine version has risen before its time")
+        if RESIDENT_MEMORY in os.environ:
+            wait_until("all members have cold values",
+                       lambda: all(int(member.info("all")["cold_value_bytes"]) for member in cluster.members), 30)
         upgrade.stage("all newer", upgrade.others_follow)
+        with cluster.leader().connect() as connection:
+            values = connection.call("MGET", *(f"filled:{number}" for number in range(50)))
+        expect(values == [VALUE.encode()] * 50, "long values have changed")
         wait_until("HSET works", upgrade.has_hashes, 10)
         newest = cluster.leader().info()["raft_machine_versions"].split("-")[-1]
         expect(int(newest) > int(before), f"both programs have machine version {before}")
@@ -173,6 +184,8 @@ def upgrade_from(older):
 
 
 def body(options):
+    if options.cold:
+        os.environ.update({RESIDENT_MEMORY: "256mi", VALUE_CACHE: "0"})
     if options.program:
         return upgrade_from(options.program)
     for commit in options.commit or COMMITS:
@@ -181,6 +194,7 @@ def body(options):
 
 
 def options(parser):
+    parser.add_argument("--cold", action="store_true", help="keep values on disk (0.2.0 and later)")
     parser.add_argument("--commit", action="append", help=f"build the older kvd from this commit (default: {', '.join(COMMITS)})")
     parser.add_argument("--program", help="an existing older kvd, instead of one that is built")
 

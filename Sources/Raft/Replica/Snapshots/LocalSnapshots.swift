@@ -26,6 +26,7 @@ struct LocalSnapshots: Sendable {
     private var needsReplacement = false
     /// See ``ReplicaOptions/snapshotLogBytes``.
     private let minimumLogBytes: Int
+    private var logExtension: LogExtension
     private var inProgress: InProgress?
     /// The time spent applying entries since the last snapshot began.
     private var applyTime = Interval(nanoseconds: 0)
@@ -42,7 +43,8 @@ struct LocalSnapshots: Sendable {
     private static let maximumDeferredCompactions = 4
     private static let maximumUnwrittenParts = 4
 
-    init(newest: Snapshot?, logBytes: Int, minimumLogBytes: Int) {
+    init(newest: Snapshot?, logBytes: Int, minimumLogBytes: Int, extendedLogBytes: Int = 0) {
+        logExtension = LogExtension(maximumBytes: extendedLogBytes)
         self.newest = newest
         self.logBytes = logBytes
         self.minimumLogBytes = minimumLogBytes
@@ -85,6 +87,8 @@ extension LocalSnapshots {
         applyTime = Interval(nanoseconds: applyTime.nanoseconds + time.nanoseconds)
     }
 
+    mutating func noteFreeSpace(_ bytes: Int) { logExtension.freeBytes = bytes }
+
     mutating func request() { needsFresh = true }
 
     /// What the snapshot in progress needs next; nil if there is none.
@@ -99,7 +103,10 @@ extension LocalSnapshots {
     ///   - isSending: Whether a follower is being sent a snapshot.
     ///   - rank: This member's position in the configuration. Thresholds grow with it, so that members take turns.
     func isDue(isSending: @autoclosure () -> Bool, rank: Int) -> Bool {
-        let isLong = logBytes >= minimumLogBytes && logBytes >= logThreshold(rank)
+        let isLong: Bool =
+            logBytes >= minimumLogBytes && logBytes >= logThreshold(rank)
+            && !logExtension.allows(
+                logBytes: logBytes, applyTime: applyTime, after: newest, rank: rank)
         guard isLong || applyTime >= replayThreshold(rank) else { return false }
         return mayReplaceNewest(isSending: isSending(), rank: rank)
     }

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// SPDX-License-Identifier: Apache-2.0
+
+/// Decides whether a snapshot that is due by size can wait, because the log is cheap to keep and to replay.
+///
+/// Under steady overwrites, snapshots otherwise write as many bytes as the log. See ``ReplicaOptions/extendedLogBytes``.
+struct LogExtension: Sendable {
+    let maximumBytes: Int
+    /// The free disk space at the last measurement; 0 if it is unknown or the disk is full.
+    var freeBytes: Int = 0
+
+    private static let snapshotMultiple: Int = 3
+    /// The log of two snapshot intervals is kept, and many groups may share the disk.
+    private static let freeSpaceDivisor: Int = 64
+    private static let replayNanoseconds: UInt64 = 1_000_000_000
+
+    /// - Parameter rank: This member's position in the configuration. Limits grow with it, so that members take turns.
+    func allows(logBytes: Int, applyTime: Interval, after snapshot: Snapshot?, rank: Int) -> Bool {
+        // A manifest has its own threshold, and delaying one keeps value files from being deleted.
+        guard let snapshot, snapshot.manifestBytes == nil else { return false }
+        let bytes: Int = min(
+            maximumBytes, Self.snapshotMultiple * snapshot.byteCount,
+            freeBytes / Self.freeSpaceDivisor)
+        return logBytes < bytes + bytes / 8 * rank
+            && applyTime.nanoseconds < Self.replayNanoseconds / 8 * UInt64(8 + rank)
+    }
+}

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""With ample disk space, overwrites cause fewer snapshots, unless `--snapshot-log` is set."""
+
+# [test]
+# topic = "disks"
+# tier = "nightly"
+# needs = ["binaries"]
+# seconds = 15
+
+import shutil
+import tempfile
+
+import _harness  # noqa: F401
+from cluster import Cluster, expect
+from script import Skipped, run, say
+from wire import Wire
+
+KEYS, ROUNDS = 128, 16
+
+
+def value(number):
+    return bytes([number]) * (256 << 10)
+
+
+def count_snapshots(**environment):
+    """Overwrites 32 MiB of data repeatedly, and checks it after a crash."""
+    with Cluster(1) as cluster:
+        (member,) = cluster.members
+        member.environment |= environment
+        cluster.start()
+        indexes = set()
+        with Wire(member.client_port, 30) as wire:
+            for number in range(ROUNDS):
+                for key in range(KEYS):
+                    wire.call("SET", key, value(number))
+                indexes.add(member.info(timeout=30)["raft_snapshot_index"])
+        member.kill()
+        cluster.start()
+        with Wire(member.client_port, 30) as wire:
+            values = {wire.call("GET", key) for key in range(KEYS)}
+        expect(values == {value(ROUNDS - 1)}, "values differ after the restart")
+        return len(indexes - {"0"})
+
+
+def body(_):
+    if shutil.disk_usage(tempfile.gettempdir()).free < 8 << 30:
+        raise Skipped("the temporary directory has less than 8 GiB of free space")
+    default, fixed = count_snapshots(), count_snapshots(KVD_SNAPSHOT_LOG="32mi")
+    say(f"{default} snapshots by default, and {fixed} with --snapshot-log 32mi")
+    expect(2 <= default <= 0.7 * fixed, "the default must take fewer snapshots, but some")
+
+
+if __name__ == "__main__":
+    run(__doc__, body)
