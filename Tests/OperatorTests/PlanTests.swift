@@ -48,6 +48,16 @@ struct OperatorRestartTests {
         #expect(seen.steps == [])
     }
 
+    @Test mutating func aTemplateWhosePodIsNeverReadySpreadsOnlyIfNoOldPodRuns() {
+        seen.pods[2].object["metadata"]["labels"]["controller-revision-hash"] = "2"
+        seen.pods[2].object["status"]["conditions"] = .null
+        seen.survey.answers.removeLast()
+        seen.crash(1)
+        #expect(seen.steps == [])
+        seen.crash(0)
+        #expect(seen.steps == ["delete kvd-0", "delete kvd-1"])
+    }
+
     @Test mutating func aRolloutNeverReleasesADeletedClaim() {
         seen.survey.map?.groups[0].nodes = [3]
         seen.claims[2].object["metadata"]["deletionTimestamp"] = "now"
@@ -115,6 +125,15 @@ struct OperatorScalingTests {
         seen.cluster.object["status"] = .null
         #expect(seen.plannedPods == 3)
         seen.spec = seen.spec.merging(mistake)
+        #expect(seen.plannedPods == nil && seen.stalls == [.invalidSpec])
+    }
+
+    @Test func aBackupIsNotRestoredBesideClaimsThatMayHoldData() {
+        var seen = Observation(cluster: Observation.healthy().cluster)
+        seen.cluster.object["status"] = .null
+        seen.spec["restore"] = ["backup": ["claim": "backups"]]
+        #expect(seen.plannedPods == 1)
+        seen.add(claim: ["metadata": ["name": "data-kvd-1"]])
         #expect(seen.plannedPods == nil && seen.stalls == [.invalidSpec])
     }
 

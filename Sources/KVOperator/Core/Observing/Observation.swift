@@ -13,6 +13,8 @@ struct Observation {
     var pods: [Pod] = []
     /// Sorted by ordinal.
     var claims: [Claim] = []
+    /// The claims that the user has created for nodes that have no pod yet.
+    private(set) var preparedClaims: [Claim] = []
     /// Taken after the objects were read.
     var survey: Survey = Survey()
 
@@ -41,13 +43,17 @@ struct Observation {
         return pods.filter { $0.revision != statefulSet["status"]["updateRevision"] }
     }
 
-    /// Ignores the claims of other clusters, and those that the user has prepared for later nodes.
+    /// Ignores the claims of other clusters.
     mutating func add(claim object: JSON) {
         guard let ordinal = cluster.ordinal(ofClaim: object.name) else { return }
         let claim: Claim = Claim(ordinal: ordinal, object: object)
         let hasBeenUsed: Bool =
             claim.clusterID != nil || object.labels["app.kubernetes.io/component"] == "member"
-        if ordinal < podCount || hasBeenUsed { claims.append(claim) }
+        if ordinal < podCount || hasBeenUsed {
+            claims.append(claim)
+        } else {
+            preparedClaims.append(claim)
+        }
     }
 
     func pod(_ ordinal: Int) -> Pod? { pods.first { $0.ordinal == ordinal } }

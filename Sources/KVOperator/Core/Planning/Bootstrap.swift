@@ -19,6 +19,14 @@ struct Bootstrap {
                 .invalidSpec,
                 "there is no StatefulSet \(cluster.name) to adopt: see kubectl get statefulsets")
         }
+        if cluster.spec["restore"].isPresent,
+            let claim = seen.preparedClaims.first(where: { $0.ordinal > 0 })
+        {
+            return .stalled(
+                .invalidSpec,
+                "claim \(claim.name) may hold data: delete it, or create the resource without spec.restore"
+            )
+        }
         let inheritsGroups: Bool =
             cluster.spec["restore"].isPresent || cluster.spec["standby"]["of"].isPresent
         guard !inheritsGroups, cluster.groups ?? 1 == 1,

@@ -16,10 +16,13 @@ struct RestartRules {
 
     /// True while a pod of the current template has yet to start, or fails to.
     private var isTemplateInDoubt: Bool {
-        (0..<seen.podCount).contains { ordinal in
+        // If no old pod runs, a new one may only lack a majority.
+        let hasRunningOldPod: Bool = seen.outdatedPods.contains(where: \.isRunning)
+        return (0..<seen.podCount).contains { ordinal in
             guard let pod = seen.pod(ordinal), !pod.object.isBeingDeleted else { return true }
             let isCurrent: Bool = !seen.outdatedPods.contains { $0.ordinal == ordinal }
-            return isCurrent && !pod.isReady && (!pod.isRunning || pod.hasRestarted)
+            return isCurrent && !pod.isReady
+                && (!pod.isRunning || pod.hasRestarted || hasRunningOldPod)
         }
     }
 
