@@ -163,7 +163,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} slots of {{ $labels.job }} are waiting to move, and none has moved for 15 minutes"
+          summary: "{{ $value }} slots of {{ $labels.job }} are waiting to move, and none has moved for at least 15 minutes"
           description: Check that the source and target groups have leaders, free memory and free disk space.
       - alert: KvdTransactionIsStuck
         expr: max by (job, group) (kv_group_oldest_transaction_age_seconds and raft_group_is_leader == 1) > 10

@@ -2,13 +2,14 @@
 
 import SwiftRaftRDB
 
-/// Finds the stream entries of an exported file that not every server can read.
+/// Finds the JSON documents and stream entries of an exported file that not every server can read.
 ///
 /// A listpack element ends with its own length, seven bits per byte. For a length that fills those bytes exactly, some
 /// servers expect one more byte than Redis 8.8 does, so no encoding suits them all.
 struct ExportWarning {
     private var count: Int = 0
     private var first: String?
+    private var hasDocuments: Bool = false
 
     /// Without the element's header of 5 bytes. All servers agree on 2⁷ − 1, and 2²⁸ − 1 is above kvd's limits.
     private static let disputedLengths: [Int] = [1 << 14 - 1 - 5, 1 << 21 - 1 - 5]
@@ -26,6 +27,7 @@ struct ExportWarning {
         // A file that this kvcli cannot decode, such as that of a newer kvd, is still exported.
         while let record = try? decoder.next() {
             if case .key(let key, let database, _, _) = record { owner = (key, database) }
+            if case .element(.document) = record { hasDocuments = true }
             guard case .element(.stream(.entry(let id, let fields))) = record,
                 let field = fields.first(where: { Self.disputedLengths.contains($0.count) })
             else { continue }
@@ -41,6 +43,12 @@ struct ExportWarning {
 
     /// nil if there is nothing to warn about.
     var text: String? {
+        guard hasDocuments else { return streamText }
+        return "Warning: the file has JSON documents, so only a server with RedisJSON can load it."
+            + (streamText.map { " " + $0 } ?? "")
+    }
+
+    private var streamText: String? {
         first.map {
             "Warning: \($0) (affected entries: \(count.grouped)). Redis 7.0 encodes that length differently, and"
                 + " aborts when it loads or reads such an entry. Use Redis 8.8 or Valkey 9.1, or delete the entries and export again."

@@ -102,7 +102,7 @@ final class DirectoryLink {
                 guard .now < end || attempts < endpoints.count else {
                     throw Complaint(
                         "cannot use the directory at \(endpoints[0]): \(error.reason). If it has lost its"
-                            + " majority, add --consistency stale", .noLeader)
+                            + " majority, or is a standby, add --consistency stale", .noLeader)
                 }
                 endpoints.append(endpoints.removeFirst())
                 ServerLink.pause()

@@ -12,7 +12,7 @@ import json
 import tempfile
 
 import _harness  # noqa: F401
-from cluster import wait_until
+from cluster import expect, wait_until
 from script import run, say
 from sharded import TIMEOUT, Sharded, expect_equal, expect_error, expect_reply
 
@@ -57,7 +57,8 @@ def body(_):
         cluster.wait_replicas_equal()
 
         with tempfile.TemporaryDirectory() as folder:
-            cluster.kvcli("export", f"{folder}/dump.rdb")
+            output = cluster.kvcli("export", f"{folder}/dump.rdb")
+            expect("only a server with RedisJSON" in output, f"no warning: {output}")
             with cluster.proxy() as proxy:
                 expect_reply(proxy, "FLUSHALL", "OK")
             cluster.kvcli("import", f"{folder}/dump.rdb")
