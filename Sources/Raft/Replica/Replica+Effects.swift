@@ -256,6 +256,7 @@ extension Replica {
         _ entry: LogEntry, own: UInt64?, deadline: ClusterTime?, at now: Moment
     ) -> MachineVersion {
         applyQueue.finish(entry, machineDeadline: deadline)
+        snapshots.local.noteApplied(byteCount: entry.bytes.count)
         if entry.kind == .versions { versions.applied(entry) }
         if entry.kind == .configuration { noteRemoval(through: entry.index) }
         if let own { outbox.applied(through: own) }

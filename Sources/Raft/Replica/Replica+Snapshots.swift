@@ -21,8 +21,12 @@ extension Replica {
         guard !standby.isCopying else { return .nothing }
         if snapshots.local.isRequested { return .begin }
         guard applyQueue.applied > snapshotIndex else { return .nothing }
-        return snapshots.local.isDue(isSending: isLogInUse, rank: rank) ? .begin : .nothing
+        return snapshots.local.isDue(isSending: isLogInUse, rank: rank, isReplaying: isReplaying)
+            ? .begin : .nothing
     }
+
+    /// True while the next entry to apply is only on disk.
+    private var isReplaying: Bool { applyQueue.applied.next < core.sizes.first }
 
     /// True while a follower or the receiver of a shipment needs entries that the next snapshot would delete.
     private var isLogInUse: Bool {
@@ -71,8 +75,10 @@ extension Replica {
     /// Begins a snapshot of the state machine as it is.
     private mutating func beginSnapshot(with part: CapturedPart) {
         let origin: Origin = appliedOrigin
-        snapshots.local.begin(
-            through: origin.last, laterLogBytes: core.sizes.byteCount(after: applyQueue.applied))
+        let laterBytes: Int =
+            isReplaying
+            ? snapshots.local.unappliedBytes : core.sizes.byteCount(after: applyQueue.applied)
+        snapshots.local.begin(through: origin.last, laterLogBytes: laterBytes)
         let begin: LogReader.SnapshotStep =
             part.marks == nil ? .begin(origin, preamble: part.preamble) : .beginManifest(origin)
         output.readerJobs.append(.snapshot(.write(begin)))

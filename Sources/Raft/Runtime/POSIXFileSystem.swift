@@ -52,11 +52,11 @@ public final class POSIXFileSystem: FileSystem {
     ///
     /// Space that is still being reclaimed from removed files counts as free.
     public func space() -> FileSystemSpace? {
-        (try? Files.space(at: root)).map {
-            FileSystemSpace(
-                capacity: $0.capacity,
-                freeBytes: min($0.capacity, $0.freeBytes + Files.returningBytes))
-        }
+        // A file system without a size, such as ramfs, reports 0.
+        guard let space = try? Files.space(at: root), space.capacity > 0 else { return nil }
+        return FileSystemSpace(
+            capacity: space.capacity,
+            freeBytes: min(space.capacity, space.freeBytes + Files.returningBytes))
     }
 
     /// Reads up to `count` bytes and appends them to `buffer`.

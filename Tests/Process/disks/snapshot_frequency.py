@@ -5,7 +5,7 @@
 # topic = "disks"
 # tier = "nightly"
 # needs = ["binaries"]
-# seconds = 15
+# seconds = 40
 
 import shutil
 import tempfile
@@ -42,9 +42,25 @@ def count_snapshots(**environment):
         return len(indexes - {"0"})
 
 
+def restarts_keep_the_log_short():
+    """Each run ends with a postponed snapshot, and with more log than a start keeps in memory."""
+    with Cluster(1) as cluster:
+        (member,) = cluster.members
+        for number in range(8):
+            cluster.start()
+            with Wire(member.client_port, 30) as wire:
+                for key in range(3 * KEYS):
+                    wire.call("SET", key % (2 * KEYS), value(number))
+            member.terminate(30)
+        size = sum(path.stat().st_size for path in cluster.folder.glob("*/wal/0*.log")) >> 20
+        say(f"{size} MiB of log remain of 768 MiB, after 7 restarts")
+        expect(0 < size < 550, "the log grows with each restart")
+
+
 def body(_):
     if shutil.disk_usage(tempfile.gettempdir()).free < 8 << 30:
         raise Skipped("the temporary directory has less than 8 GiB of free space")
+    restarts_keep_the_log_short()
     default, fixed = count_snapshots(), count_snapshots(KVD_SNAPSHOT_LOG="32mi")
     say(f"{default} snapshots by default, and {fixed} with --snapshot-log 32mi")
     expect(2 <= default <= 0.7 * fixed, "the default must take fewer snapshots, but some")

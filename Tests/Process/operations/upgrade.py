@@ -31,7 +31,6 @@ has it, and then works by itself.
 # seconds = 300
 # arguments.release = "--commit 022ab0df3cff"
 
-import os
 import subprocess
 
 import _harness  # noqa: F401
@@ -53,12 +52,14 @@ VALUE = "v" * 20_000
 class Upgrade:
     """A cluster that begins with the older program, and those who use it."""
 
-    def __init__(self, cluster, older):
+    def __init__(self, cluster, older, is_cold):
         self.cluster = cluster
         self.older, self.newer = [str(older)], [binary("kvd")]
         for member in cluster.members:
             member.command = self.older
             member.environment = {"KVD_SNAPSHOT_LOG": "1mi"}
+            if is_cold:
+                member.environment |= {RESIDENT_MEMORY: "256mi", VALUE_CACHE: "0"}
         cluster.start()
         # A newcomer's place, too.
         self.place = free_ports(2)
@@ -157,9 +158,9 @@ def restore_together(backup, older, is_compatible):
         say("a backup of the older program: refused by a mixed cluster, restored by a newer one")
 
 
-def upgrade_from(older):
+def upgrade_from(older, is_cold):
     with Cluster() as cluster:
-        upgrade = Upgrade(cluster, older)
+        upgrade = Upgrade(cluster, older, is_cold)
         before = upgrade.version()
         if int(before) >= HASH_VERSION:
             restore_together(upgrade.backup(), older, int(before) >= SHARED_RESTORE_VERSION)
@@ -167,9 +168,9 @@ def upgrade_from(older):
         upgrade.stage("a newer leader", upgrade.newer_leads)
         expect(upgrade.has_hashes() == (int(before) >= HASH_VERSION), "HSET must work if and only if all members know it")
         expect(upgrade.version() == before, "the machine version has risen before its time")
-        if RESIDENT_MEMORY in os.environ:
+        if is_cold:
             wait_until("all members have cold values",
-                       lambda: all(int(member.info("all")["cold_value_bytes"]) for member in cluster.members), 30)
+                       lambda: all(int(member.info("memory")["cold_value_bytes"]) for member in cluster.members), 30)
         upgrade.stage("all newer", upgrade.others_follow)
         with cluster.leader().connect() as connection:
             values = connection.call("MGET", *(f"filled:{number}" for number in range(50)))
@@ -184,13 +185,11 @@ def upgrade_from(older):
 
 
 def body(options):
-    if options.cold:
-        os.environ.update({RESIDENT_MEMORY: "256mi", VALUE_CACHE: "0"})
     if options.program:
-        return upgrade_from(options.program)
+        return upgrade_from(options.program, options.cold)
     for commit in options.commit or COMMITS:
         say(f"from {commit}")
-        upgrade_from(older_program(commit))
+        upgrade_from(older_program(commit), options.cold)
 
 
 def options(parser):

@@ -30,6 +30,18 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         #expect(!local.isDue(isSending: false, rank: 1))
     }
 
+    @Test func `during a replay, only the applied part of the log counts`() {
+        var local = LocalSnapshots(newest: nil, logBytes: 2000, minimumLogBytes: 800)
+        local.noteApplied(byteCount: 799)
+        #expect(!local.isDue(isSending: false, rank: 0, isReplaying: true))
+        local.noteApplied(byteCount: 1)
+        #expect(local.isDue(isSending: false, rank: 0, isReplaying: true))
+        local.begin(through: snapshot(1).last, laterLogBytes: local.unappliedBytes)
+        local.noteApplied(byteCount: 100)
+        _ = local.finish(snapshot(1))
+        #expect(local.logBytes == 1200 && local.unappliedBytes == 1100)
+    }
+
     @Test func `a snapshot is due when a short log would take long to replay`() {
         var local = taken()
         local.noteApplied(for: .seconds(9))

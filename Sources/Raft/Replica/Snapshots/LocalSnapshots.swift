@@ -7,6 +7,8 @@ struct LocalSnapshots: Sendable {
         let last: LogEnd
         /// The bytes of log that it covers.
         let logBytes: Int
+        /// The same without truncated entries.
+        let appliedBytes: Int
         /// The number of parts that are not on disk yet.
         var unwrittenParts = 0
         var hasLastPart = false
@@ -20,6 +22,8 @@ struct LocalSnapshots: Sendable {
     private(set) var previous = LogEnd.zero
     /// The bytes of entries that the log holds after ``newest``.
     private(set) var logBytes: Int
+    /// The part of ``logBytes`` that has been applied.
+    private var appliedBytes: Int = 0
     /// True if a snapshot that has not begun yet was asked for.
     private var needsFresh = false
     /// True if a damaged snapshot is to be replaced. Unlike ``needsFresh``, the one in progress satisfies this.
@@ -83,6 +87,11 @@ struct LocalSnapshots: Sendable {
 extension LocalSnapshots {
     mutating func noteAppended(byteCount: Int) { logBytes += byteCount }
 
+    mutating func noteApplied(byteCount: Int) { appliedBytes += byteCount }
+
+    /// An upper bound for the bytes of log that are not applied yet. It includes truncated entries.
+    var unappliedBytes: Int { max(0, logBytes - appliedBytes) }
+
     mutating func noteApplied(for time: Interval) {
         applyTime = Interval(nanoseconds: applyTime.nanoseconds + time.nanoseconds)
     }
@@ -102,11 +111,13 @@ extension LocalSnapshots {
     /// - Parameters:
     ///   - isSending: Whether a follower is being sent a snapshot.
     ///   - rank: This member's position in the configuration. Thresholds grow with it, so that members take turns.
-    func isDue(isSending: @autoclosure () -> Bool, rank: Int) -> Bool {
+    ///   - isReplaying: Whether entries are being applied from disk. A snapshot may then cover little of the log.
+    func isDue(isSending: @autoclosure () -> Bool, rank: Int, isReplaying: Bool = false) -> Bool {
+        let bytes: Int = isReplaying ? min(appliedBytes, logBytes) : logBytes
         let isLong: Bool =
-            logBytes >= minimumLogBytes && logBytes >= logThreshold(rank)
+            bytes >= minimumLogBytes && bytes >= logThreshold(rank)
             && !logExtension.allows(
-                logBytes: logBytes, applyTime: applyTime, after: newest, rank: rank)
+                logBytes: bytes, applyTime: applyTime, after: newest, rank: rank)
         guard isLong || applyTime >= replayThreshold(rank) else { return false }
         return mayReplaceNewest(isSending: isSending(), rank: rank)
     }
@@ -164,7 +175,8 @@ extension LocalSnapshots {
     mutating func begin(through last: LogEnd, laterLogBytes: Int) {
         (needsFresh, needsReplacement) = (false, false)
         applyTime = Interval(nanoseconds: 0)
-        inProgress = InProgress(last: last, logBytes: max(0, logBytes - laterLogBytes))
+        inProgress = InProgress(
+            last: last, logBytes: max(0, logBytes - laterLogBytes), appliedBytes: appliedBytes)
     }
 
     mutating func partQueued(isLast: Bool) {
@@ -198,6 +210,7 @@ extension LocalSnapshots {
         inProgress = nil
         retryLogBytes = 0
         logBytes -= finished.logBytes
+        appliedBytes -= finished.appliedBytes
         return true
     }
 

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// SPDX-License-Identifier: Apache-2.0
-
 /// Decides whether a snapshot that is due by size can wait, because the log is cheap to keep and to replay.
 ///
 /// Under steady overwrites, snapshots otherwise write as many bytes as the log. See ``ReplicaOptions/extendedLogBytes``.
