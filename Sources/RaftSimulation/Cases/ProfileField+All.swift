@@ -114,6 +114,7 @@ extension ProfileField {
             ProfileField("options.readTimeout", \.options.readTimeout),
             ProfileField("options.windowBytes", \.options.windowBytes),
             ProfileField("options.snapshotLogBytes", \.options.snapshotLogBytes),
+            ProfileField("options.extendedLogBytes", \.options.extendedLogBytes),
             ProfileField("options.snapshotPartBytes", \.options.snapshotPartBytes),
             ProfileField("options.outboxBytes", \.options.outboxBytes),
             ProfileField("options.forwardBytes", \.options.forwardBytes),
