@@ -92,6 +92,9 @@ class Heartbeat(threading.Thread):
 
 def laggard(options):
     with Cluster() as cluster:
+        # The default can keep so much log that the member needs no snapshot.
+        for member in cluster.members:
+            member.environment = {"KVD_SNAPSHOT_LOG": "32mi"}
         cluster.start()
         leader = cluster.leader()
         write(leader, 3 * options.keys, options.keys)
