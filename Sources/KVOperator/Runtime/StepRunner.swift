@@ -2,7 +2,7 @@
 
 internal import SwiftRaftJSON
 
-/// Takes the next step of a plan. It delays the steps that were refused, so that they do not block the others.
+/// Takes the next step of a plan. It delays refused steps and failed resizes, so that they do not block the others.
 struct StepRunner {
     private struct Refusal {
         let outcome: Progress
@@ -31,14 +31,18 @@ struct StepRunner {
                 try perform(action, writer, nodes)
                 return step
             } catch {
-                guard error.cause == .refused else {
+                // No other step depends on the outcome of a resize.
+                let canWait: Bool = error.cause == .temporary && step.reason == .resizingVolume
+                guard error.cause == .refused || canWait else {
                     throw RequestFailure(
                         cause: error.cause, description: "\(step.message): \(error)",
                         retryAfter: error.retryAfter)
                 }
                 var backoff: Backoff = refusals[step.message]?.backoff ?? Backoff()
-                let retryAt: Int = Clock.now + backoff.next()
-                differences[index] = .stalled(.refused, "\(step.message): \(error)")
+                let retryAt: Int = Clock.now + max(backoff.next(), error.retryAfter)
+                let message: String = "\(step.message): \(error)"
+                differences[index] =
+                    canWait ? .waiting(step.reason, message) : .stalled(.refused, message)
                 refusals[step.message] = Refusal(
                     outcome: differences[index], backoff: backoff, retryAt: retryAt)
             }

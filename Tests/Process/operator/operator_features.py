@@ -19,6 +19,22 @@ from debian_root import call, make_certificates
 from managed_cluster import CLAIMS, ManagedCluster
 from operator_bench import CHARTS, NEXT_IMAGE, run_checks
 
+#: Its Service does not exist, so the API server answers a resize with status 500.
+BROKEN_WEBHOOK = """
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: broken}
+webhooks:
+  - name: resize.kvd.test
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    clientConfig: {service: {namespace: default, name: missing}}
+    rules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [persistentvolumeclaims]}
+    matchConditions:
+      - {name: resize, expression: object.spec.resources != oldObject.spec.resources}
+"""
+
 
 def expect_refusal(action, spec, text):
     try:
@@ -75,6 +91,20 @@ def layout_and_storage(bench):
         expect([len(n["groups"]) for n in cluster.nodes()] == [1] * 3, f"{cluster.nodes()}")
     sizes = {claim["status"]["capacity"]["storage"] for claim in bench.items(CLAIMS).values()}
     expect(sizes == {"1Ti"} and bench.uids("pods") == pods, f"sizes {sizes}, or new pods")
+
+
+def failing_resize(bench):
+    """While a broken admission webhook fails every resize, the cluster can still grow."""
+    cluster = ManagedCluster(bench).create(nodes=1).wait().fill()
+    bench.kubectl("create", "-f", "-", text=BROKEN_WEBHOOK)
+    patch = '{"spec": {"resources": {"requests": {"storage": "30Gi"}}}}'
+    probe = ["-n", bench.namespace, "patch", "pvc/data-kvd-0", "--dry-run=server", "-p", patch]
+    bench.wait("the webhook is active", lambda: bench.plane.attempt("kubectl", *probe).returncode)
+    cluster.change(storage={"size": "30Gi"}).wait("Ready", "False", "failed calling webhook")
+    cluster.change(nodes=2)
+    bench.wait("the new member is recorded", lambda: "data-kvd-1 holds" in str(cluster.events()))
+    bench.plane.run("kubectl", "delete", "-f", "-", text=BROKEN_WEBHOOK)
+    cluster.wait().verify()
 
 
 def deletion(bench):
@@ -236,6 +266,7 @@ def adoption(bench):
 CHECKS = [
     impossible_requests,
     layout_and_storage,
+    failing_resize,
     deletion,
     renewals,
     standby,
