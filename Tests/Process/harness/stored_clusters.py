@@ -68,6 +68,8 @@ def compare_through(connection, expected, databases=16):
     expect_same(sets.read_all(connection, databases), expected["keys"])
     if "details" in expected:
         expect_same(sets.read_details(connection), expected["details"])
+    if "searches" in expected:
+        expect_same(sets.search(connection, TAGS), expected["searches"])
     if "users" not in expected:
         return
     users = sets.text(connection.call("ACL", "LIST"))

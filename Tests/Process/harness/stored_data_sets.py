@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The data in the fixtures of stored_data.py: the commands that write it, and how it is read."""
 
+import json
+
 import wire
 
 YEAR_2100 = 4_102_444_800
@@ -137,6 +139,30 @@ def newer_data(tag):
     ]
 
 
+def documents(tag):
+    """What release 0.3.0 added: JSON, indexes, and a write whose keys are in several groups."""
+    large = json.dumps({"name": "large", "price": 9, "items": [f"item {n}" for n in range(900)]})
+    return [
+        ["JSON.SET", f"{tag}:doc:large", "$", large],
+        *words(f"""
+            JSON.SET {tag}:doc:tea $ {{"name":"tea","price":2,"more":[null,true,{{"é":-0.5}}]}}
+            FT.CREATE {tag}-docs ON JSON PREFIX 1 {tag}:doc: SCHEMA $.name AS name TEXT
+            FT.ALTER {tag}-docs SCHEMA ADD $.price AS price NUMERIC
+            FT.ALIASADD {tag}-alias {tag}-docs
+            JSON.NUMINCRBY snapshotted:doc:tea $.price 1
+            HSET {tag}:good:tea name tea price 4
+            FT.CREATE {tag}-goods ON HASH PREFIX 1 {tag}:good: SCHEMA name TEXT price NUMERIC
+        """),
+        ["MSET", *(word for n in range(16) for word in (f"{tag}:spread:{n}", n))],
+    ]
+
+
+def search(connection, tags):
+    """The result of one query on each index of `documents`."""
+    names = [f"{tag}-{kind}" for tag in tags for kind in ("alias", "goods")]
+    return {name: text(connection.call("FT.SEARCH", name, "tea @price:[0 5]")) for name in names}
+
+
 #: Changes, in the log, to values that are in the snapshot.
 CHANGES = words("""
     APPEND snapshotted:cold:0001 more
@@ -184,6 +210,8 @@ def value(call, key):
             return call("ZRANGE", key, 0, -1, "WITHSCORES")
         case "stream":
             return [call("XRANGE", key, "-", "+"), call("XPENDING", key, "group")]
+        case "ReJSON-RL":
+            return call("JSON.GET", key)
 
 
 def expiry(call, key):

@@ -4,14 +4,14 @@
 The fixtures are in Tests/Process/operations/stored_data. Each holds the directories of three members and
 what the release itself answered about its data. To add those of a release:
 
-    python3 Tests/Process/operations/stored_data.py --write COMMIT --binaries FOLDER
+    python3 Tests/Process/operations/stored_data.py --write RELEASE --binaries FOLDER
 """
 
 # [test]
 # topic = "operations"
 # tier = "change"
 # needs = ["binaries", "fixed-ports"]
-# seconds = 20
+# seconds = 35
 # cores = 0.5
 # settings = ["io-threads"]
 
@@ -45,7 +45,11 @@ from stored_clusters import (
 
 #: These have only a plain fixture. Later releases also have a resident and a sharded one.
 EARLY_RELEASES = (FIRST_RELEASE, "ff76d86")
-REQUIRED = (*EARLY_RELEASES, "762ec3ee", "762ec3ee-resident", "762ec3ee-sharded")
+WITHOUT_DOCUMENTS = (*EARLY_RELEASES, "762ec3ee")
+REQUIRED = (
+    *EARLY_RELEASES,
+    *(name + kind for name in ("762ec3ee", "0.3.0") for kind in ("", "-resident", "-sharded")),
+)
 #: Without a value cache, every value goes to a value file.
 RESIDENT = {"KVD_RESIDENT_MEMORY": "128mi", "KVD_VALUE_CACHE": "0"}
 MANIFEST_HEADER = b"RaftSnap\3\0\0\0"
@@ -104,6 +108,8 @@ def write_fixture(release, binaries, folder, settings):
                 connection.call("SCRIPT", "LOAD", sets.SCRIPT)
             if not is_early:
                 pipeline(connection, sets.newer_data(TAGS[0]))
+            if release not in WITHOUT_DOCUMENTS:
+                pipeline(connection, sets.documents(TAGS[0]))
         cluster.wait_caught_up()
         for member in cluster.members if settings else []:
             wait_until("cold values", lambda m=member: cold_bytes(m) > 300_000, TIMEOUT)
@@ -122,6 +128,9 @@ def write_fixture(release, binaries, folder, settings):
             if not is_early:
                 pipeline(connection, sets.newer_data(TAGS[1]) + sets.CHANGES)
             expected = {"retries": write_retries(connection), "uncommitted": leader.id}
+            if release not in WITHOUT_DOCUMENTS:
+                pipeline(connection, sets.documents(TAGS[1]))
+                expected["searches"] = sets.search(connection, TAGS)
             expected["keys"] = (sets.read_strings if is_first else sets.read_all)(connection)
             if not is_first:
                 expected["users"] = sets.text(connection.call("ACL", "LIST"))
@@ -147,6 +156,8 @@ def write_sharded_fixture(release, binaries, folder):
             proxy.call("SCRIPT", "LOAD", sets.SCRIPT)
             for tag in TAGS:
                 pipeline(proxy, [*sets.for_shards(sets.collections(tag)), *sets.newer_data(tag)])
+                if release not in WITHOUT_DOCUMENTS:
+                    pipeline(proxy, sets.documents(tag))
                 source = cluster.owner(f"{tag}:events")
                 cluster.move(
                     f"{tag}:events", next(g for g in cluster.groups() if g.id != source.id)
@@ -166,6 +177,8 @@ def write_sharded_fixture(release, binaries, folder):
                 "users": sets.text(proxy.call("ACL", "LIST")),
                 "slots": slots(cluster),
             }
+            if release not in WITHOUT_DOCUMENTS:
+                expected["searches"] = sets.search(proxy, TAGS)
         save_backup(binaries, cluster.members[0], folder)
     pack(f"{release}-sharded", folder, expected)
 
@@ -303,7 +316,7 @@ def body(options):
 
 def options(parser):
     parser.add_argument("--only", choices=REQUIRED, help="check only this fixture")
-    parser.add_argument("--write", metavar="COMMIT", help="write the fixtures of this release")
+    parser.add_argument("--write", metavar="RELEASE", help="write the fixtures of this release")
     parser.add_argument("--binaries", type=Path, help="the folder with its kvd and kvcli")
 
 
