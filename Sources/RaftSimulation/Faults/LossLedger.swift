@@ -118,7 +118,7 @@ final class LossLedger: GroupPart {
     private func verdictOnDamage(_ error: RaftError, _ member: SimulatedMember) -> Verdict {
         // The log follows the snapshot before the newest, too, once a member has written two.
         if case .damaged(let paths)? = member.trouble.loss, member.ownSnapshots > 1,
-            Set(paths).count == 1, paths[0].hasPrefix("snapshots/")
+            Set(paths).count == 1, isOnlyDamagedSnapshot(paths[0], of: member)
         {
             return .unexcused
         }
@@ -129,6 +129,16 @@ final class LossLedger: GroupPart {
         mark(.damageRefused)
         requireRefusalAgain(error, member)
         return .lost
+    }
+
+    /// A start reads only the newest intact snapshot, so it can succeed although the other one is damaged.
+    private func isOnlyDamagedSnapshot(_ path: String, of member: SimulatedMember) -> Bool {
+        path.hasPrefix("snapshots/")
+            && !member.trouble.damagedPaths.contains { other in
+                // A start has renamed a newer one.
+                other.hasPrefix("snapshots/") && other != path
+                    && (other > path || member.disk.durableFile(other) != nil)
+            }
     }
 
     func restartDelay(of member: SimulatedMember) -> Interval {

@@ -35,6 +35,34 @@ import Testing
         cluster.run(for: .seconds(1))
     }
 
+    @Test func `a single member may refuse to start once both of its snapshots are damaged`() {
+        var profile = SimulationProfile()
+        (profile.members, profile.faults.budget) = (1, .unlimited)
+        (profile.options.snapshotLogBytes, profile.member.segmentBytes) = (2000, 2048)
+        let cluster = Cluster.running(profile)
+        let member = cluster.requireLeader()
+        func write(untilSnapshots count: Int) {
+            for _ in 0..<1000 where cluster.count(of: .snapshotTaken) < count {
+                self.write(cluster)
+            }
+            cluster.run(for: .seconds(1))
+        }
+        let damage = Fault.damageDisk(.member(member), DiskDamage(.rot, .snapshot, choice: 1))
+        // This policy brings no deleted snapshot back.
+        let crash = Fault.crash(
+            .member(member), .powerCut(CrashPolicy(.everything)), downFor: .milliseconds(100))
+        write(untilSnapshots: 3)
+        cluster.inject(damage)
+        write(untilSnapshots: 4)
+        for fault in [crash, damage, crash] {
+            #expect(cluster.refusal(of: member) == nil)
+            cluster.inject(fault)
+            cluster.run(for: .seconds(1))
+        }
+        #expect(cluster.refusal(of: member)?.code == .logDamaged)
+        #expect(cluster.failure == nil, "\(cluster.report)")
+    }
+
     @Test func `a member whose disk was emptied is refused, and the others go on`() {
         let cluster = cluster()
         let victim = cluster.followers[0]
