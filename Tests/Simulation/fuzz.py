@@ -6,7 +6,7 @@
 # topic = "fuzzing"
 # tier = "release"
 # needs = ["build-folder"]
-# seconds = 900
+# seconds = 1200
 # timeout = 7200
 # cores = 2
 

@@ -9,7 +9,7 @@ Looks at the page in a headless browser: it must draw, say what failed, and repo
 # topic = "simulation"
 # tier = "release"
 # needs = ["binaries", "build-folder"]
-# seconds = 400
+# seconds = 60
 # timeout = 3000
 # cores = 2
 

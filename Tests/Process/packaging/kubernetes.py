@@ -9,7 +9,7 @@ controllers create the pods. kubelet.py runs them from the image that the Docker
 # topic = "packaging"
 # tier = "release"
 # needs = ["binaries", "root", "micromamba", "build-folder"]
-# seconds = 400
+# seconds = 60
 # cores = 2
 
 import base64

@@ -9,7 +9,7 @@ commands and the user of the shipped unit. systemd itself does not run.
 # topic = "packaging"
 # tier = "release"
 # needs = ["binaries", "root", "micromamba", "build-folder"]
-# seconds = 600
+# seconds = 50
 # cores = 2
 
 import gzip
