@@ -12,6 +12,10 @@ struct StepRunner {
 
     /// By the message of the step.
     private var refusals: [String: Refusal] = [:]
+    /// All resizes wait after one has failed, because each may take a whole timeout. No other step needs their outcome.
+    private var resizePause: (outcome: Progress, end: Int)?
+
+    private static let resizePauseMilliseconds: Int = 30_000
 
     /// Takes at most one step, and replaces each failed step in `differences` with its outcome.
     /// - Returns: The step that was taken.
@@ -27,22 +31,26 @@ struct StepRunner {
                 differences[index] = refusal.outcome
                 continue
             }
+            if step.reason == .resizingVolume, let resizePause, Clock.now < resizePause.end {
+                differences[index] = resizePause.outcome
+                continue
+            }
             do {
                 try perform(action, writer, nodes)
                 return step
             } catch {
-                // No other step depends on the outcome of a resize.
-                let canWait: Bool = error.cause == .temporary && step.reason == .resizingVolume
-                guard error.cause == .refused || canWait else {
+                let message: String = "\(step.message): \(error)"
+                if step.reason == .resizingVolume, error.cause == .temporary {
+                    let end: Int = Clock.now + error.retryAfter + Self.resizePauseMilliseconds
+                    resizePause = (.waiting(step.reason, message), end)
+                }
+                guard error.cause == .refused else {
                     throw RequestFailure(
-                        cause: error.cause, description: "\(step.message): \(error)",
-                        retryAfter: error.retryAfter)
+                        cause: error.cause, description: message, retryAfter: error.retryAfter)
                 }
                 var backoff: Backoff = refusals[step.message]?.backoff ?? Backoff()
-                let retryAt: Int = Clock.now + max(backoff.next(), error.retryAfter)
-                let message: String = "\(step.message): \(error)"
-                differences[index] =
-                    canWait ? .waiting(step.reason, message) : .stalled(.refused, message)
+                let retryAt: Int = Clock.now + backoff.next()
+                differences[index] = .stalled(.refused, message)
                 refusals[step.message] = Refusal(
                     outcome: differences[index], backoff: backoff, retryAt: retryAt)
             }
