@@ -196,6 +196,7 @@ extension Member {
             actions.append(.tell(.diskAnswers(after: silence)))
         }
         replica?.disks.isFull = room.isFull
+        if !room.isFull { replica?.snapshots.local.noteFreeSpace(recovered.freeBytes) }
         damage.begin(logEnd: recovered.lastIndex)
         scrub.resume(at: now.monotonic)
         phase = .serving

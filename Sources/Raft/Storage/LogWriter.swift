@@ -254,6 +254,7 @@ package struct LogWriter: Sendable {
         let isStateLost = saved == nil && founding.origin.last != .zero
         var recovered = found
         recovered.isStateLost = isStateLost
+        recovered.freeBytes = fileSystem.space()?.freeBytes ?? 0
         let known = KnownMembers(of: identity, in: fileSystem)
         knownMembers = known
         self.log = log

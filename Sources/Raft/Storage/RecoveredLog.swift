@@ -35,6 +35,8 @@ package struct RecoveredLog: Sendable {
     var isStateLost = false
     /// The members that can supply a snapshot; empty if the log ``isWhole``.
     var repairSources: [Peer] = []
+    /// The free disk space after the recovery; 0 if it is unknown.
+    var freeBytes: Int = 0
 
     /// Whether the log goes on where the state ends that the member begins with.
     ///

@@ -6,12 +6,13 @@
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 40
+# timed = true
 
 import shutil
 import tempfile
 
 import _harness  # noqa: F401
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from script import Skipped, run, say
 from wire import Wire
 
@@ -57,9 +58,32 @@ def restarts_keep_the_log_short():
         expect(0 < size < 550, "the log grows with each restart")
 
 
+def a_restart_keeps_the_longer_log():
+    """Snapshots during the replay would compact the log that a standby may still need."""
+    with Cluster(1) as cluster:
+        (member,) = cluster.members
+        cluster.start()
+        with Wire(member.client_port, 30) as wire:
+            for key in range(KEYS):
+                wire.call("SET", key, value(0))
+            wire.call("KV.SNAPSHOT")
+            wait_until("a snapshot", lambda: int(member.info()["raft_snapshot_index"]) >= KEYS, 30)
+            for key in range(5 * KEYS // 2):
+                wire.call("SET", key % KEYS, value(1))
+        member.kill()
+        before = set(member.data.glob("snapshots/*"))
+        cluster.start()
+        with Wire(member.client_port, 30) as wire:
+            expect(wire.call("GET", 0) == value(1), "a value differs after the restart")
+        member.terminate(30)
+        new = set(member.data.glob("snapshots/0*")) - before
+        expect(not new, f"the restart has written {new}")
+
+
 def body(_):
     if shutil.disk_usage(tempfile.gettempdir()).free < 8 << 30:
         raise Skipped("the temporary directory has less than 8 GiB of free space")
+    a_restart_keeps_the_longer_log()
     restarts_keep_the_log_short()
     default, fixed = count_snapshots(), count_snapshots(KVD_SNAPSHOT_LOG="32mi")
     say(f"{default} snapshots by default, and {fixed} with --snapshot-log 32mi")
