@@ -13,10 +13,13 @@ package final class EditPlanner {
         let addedChildren: Int
         let number: Int
 
+        /// Orders the changes of one container at one position: insertions, then a removal, then a replacement that it overrides.
+        private var rank: Int { splice.removed.isEmpty ? .min : addedChildren }
+
         /// At the end of an inner container, the next child of an outer one begins.
         static func < (a: Change, b: Change) -> Bool {
-            (a.splice.removed.lowerBound, b.parentIndex, a.splice.removed.count, a.number)
-                < (b.splice.removed.lowerBound, a.parentIndex, b.splice.removed.count, b.number)
+            (a.splice.removed.lowerBound, b.parentIndex, a.rank, a.number)
+                < (b.splice.removed.lowerBound, a.parentIndex, b.rank, b.number)
         }
     }
 
@@ -140,7 +143,7 @@ package final class EditPlanner {
             guard next < changes.count else { return false }
             let change: Change = changes[next]
             next += 1
-            // The second case needs a document whose nodes are inconsistent.
+            // The change is within a removed value, or replaces one.
             if removed.contains(change.parentIndex)
                 || change.splice.removed.lowerBound < removed.upperBound
             {

@@ -134,6 +134,14 @@ private final class Tree {
         kv.store._checkInvariants()
     }
 
+    @Test(arguments: ["[1]", "[1,2]", "[1,[2],3]", "[[1],2]"])
+    func `empty an array that is cleared together with its elements`(array: String) throws {
+        let kv = StoreBench()
+        try kv.run("JSON.SET k $", "[\(array)]".bytes)
+        try kv.run("JSON.CLEAR k", "$..*".bytes)
+        #expect(try kv.read(["JSON.GET", "k"].map(\.bytes)) == .bytes("[[]]".bytes))
+    }
+
     /// Changes the selected values of the model.
     /// - Returns: The command that does the same, and its arguments after the path.
     private func change(_ values: [Tree], in model: Tree, _ random: inout SplitMix64) -> (
