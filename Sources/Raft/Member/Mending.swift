@@ -67,12 +67,12 @@ package struct Mending: Sendable {
     }
 
     /// Takes a part of a snapshot in.
-    /// - Returns: What is to be done with it; nil if it is not the next one, or of no use.
+    /// - Returns: The writes that it allows; none if it is not the next part, or of no use.
     mutating func take(
         _ part: SnapshotPart, from sender: MemberID, at now: MonotonicTime
-    ) -> LogReader.SnapshotJob? {
+    ) -> [LogReader.SnapshotJob] {
         guard sender == leader, part.term == term, part.snapshot.last.index >= needed else {
-            return nil
+            return []
         }
         nextRequest = now + Self.patience
         return receiver.accept(part)
@@ -106,9 +106,10 @@ extension Member {
         case .message(.heartbeat(let heartbeat)):
             mend { $0.heard(heartbeat, from: frame.peer, at: now.monotonic) }
         case .snapshotPart(let part):
-            var job: LogReader.SnapshotJob?
-            mend { job = $0.take(part, from: frame.peer, at: now.monotonic) }
-            if let job { actions.append(.read(.snapshot(job))) } else { acknowledge(at: now) }
+            var jobs: [LogReader.SnapshotJob] = []
+            mend { jobs = $0.take(part, from: frame.peer, at: now.monotonic) }
+            for job in jobs { actions.append(.read(.snapshot(job))) }
+            if jobs.isEmpty { acknowledge(at: now) }
         case .membership(.dismissal(let index)):
             guard case .mending(let mending) = phase, index > mending.founding.origin.last.index
             else { break }

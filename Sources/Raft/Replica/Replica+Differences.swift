@@ -66,9 +66,8 @@ extension Replica {
     private mutating func receive(_ delta: SnapshotDelta, from peer: MemberID, at now: Moment) {
         guard admits(delta.snapshot, in: delta.term, from: peer, at: now) else { return }
         if snapshots.receiver.begin(delta.snapshot) { offerBasis(to: peer, at: now) }
-        if let job = snapshots.receiver.accept(delta) {
-            return output.readerJobs.append(.snapshot(job))
-        }
+        let jobs: [LogReader.SnapshotJob] = snapshots.receiver.accept(delta)
+        guard jobs.isEmpty else { return output.readerJobs += jobs.map { .snapshot($0) } }
         if snapshots.receiver.basis?.seed != delta.seed {
             let withdrawal: SignaturePage = SignaturePage(
                 term: core.term, snapshot: delta.snapshot, seed: delta.seed)

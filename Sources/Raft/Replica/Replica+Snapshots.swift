@@ -233,10 +233,9 @@ extension Replica {
         if snapshots.receiver.begin(part.snapshot) || isStartingOver, part.takesSignatures {
             offerBasis(to: peer, at: now)
         }
-        guard let job = snapshots.receiver.accept(part) else {
-            return acknowledgeWrittenParts(at: now)
-        }
-        output.readerJobs.append(.snapshot(job))
+        let jobs: [LogReader.SnapshotJob] = snapshots.receiver.accept(part)
+        guard !jobs.isEmpty else { return acknowledgeWrittenParts(at: now) }
+        output.readerJobs += jobs.map { .snapshot($0) }
     }
 
     /// Whether the parts of a snapshot are taken from a peer. One that is not needed is acknowledged in full.

@@ -85,7 +85,7 @@ import Testing
         let part = SnapshotPart(term: Term(1), snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
         for _ in 0..<2 {
             var isTaken = false
-            member.mend { isTaken = $0.take(part, from: leader, at: .zero) != nil }
+            member.mend { isTaken = !$0.take(part, from: leader, at: .zero).isEmpty }
             #expect(isTaken)
             member.take(.snapshotNotReceived(FileError("write", "a", .inputOutput)), at: Self.now)
         }
@@ -102,7 +102,7 @@ import Testing
             let (leader, term) = (HearingReplica.ids[number], Term(UInt64(number)))
             mending.heard(Heartbeat(term: term, commit: .zero, round: 0), from: leader, at: .zero)
             let part = SnapshotPart(term: term, snapshot: snapshot, offset: 0, bytes: [1, 2, 3])
-            let isTaken = mending.take(part, from: leader, at: .zero) != nil
+            let isTaken = !mending.take(part, from: leader, at: .zero).isEmpty
             #expect(isTaken)
         }
     }
@@ -116,7 +116,7 @@ import Testing
             mending.heard(Heartbeat(term: term, commit: .zero, round: 0), from: leader, at: .zero)
             let part = SnapshotPart(
                 term: term, snapshot: snapshot, offset: offset, bytes: [1, 2, 3])
-            let isTaken = mending.take(part, from: leader, at: .zero) != nil
+            let isTaken = !mending.take(part, from: leader, at: .zero).isEmpty
             #expect(isTaken)
         }
     }

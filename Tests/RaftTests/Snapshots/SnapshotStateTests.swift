@@ -143,8 +143,10 @@ private let epoch = MonotonicTime.zero + .seconds(1)
     }
 
     /// The offsets that a receipt leads to; nil if it completes the transfer.
-    private func acknowledge(_ byteCount: Int, _ sender: inout SnapshotSender) -> [Int]? {
-        switch sender.acknowledge(byteCount, of: file, by: follower, at: epoch) {
+    private func acknowledge(
+        _ byteCount: Int, _ sender: inout SnapshotSender, at now: MonotonicTime = epoch
+    ) -> [Int]? {
+        switch sender.acknowledge(byteCount, of: file, by: follower, at: now) {
         case .continues(let jobs): offsets(jobs)
         case .delivered: nil
         }
@@ -164,6 +166,23 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         _ = sender.start(file, to: follower, at: epoch)
         let reads = [50, 0].map { acknowledge($0, &sender) }
         #expect(reads == [[50, 60], [0, 10, 20, 30]])
+    }
+
+    @Test func `an overtaken receipt causes no retransmission`() {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        let reads = [20, 10, 30].map { acknowledge($0, &sender) }
+        #expect(reads == [[40, 50], [], [60]])
+    }
+
+    @Test func `a lower count is believed when it answers a retransmission`() throws {
+        var sender = SnapshotSender(partBytes: 10)
+        _ = sender.start(file, to: follower, at: epoch)
+        _ = acknowledge(40, &sender)
+        let now = try #require(sender.deadline)
+        _ = sender.retransmit(at: now)
+        let reads = acknowledge(10, &sender, at: now)
+        #expect(reads == [10, 20, 30, 40])
     }
 
     @Test func `retransmission backs off to two seconds`() throws {
@@ -215,16 +234,38 @@ private let epoch = MonotonicTime.zero + .seconds(1)
 }
 
 @Suite struct SnapshotReceiverTests {
-    private func part(at offset: Int, of index: UInt64 = 1) -> SnapshotPart {
+    private func part(at offset: Int, of index: UInt64 = 1, total: Int = 300) -> SnapshotPart {
         SnapshotPart(
-            term: Term(1), snapshot: snapshot(index, bytes: 300), offset: offset,
+            term: Term(1), snapshot: snapshot(index, bytes: total), offset: offset,
             bytes: [UInt8](repeating: 0, count: 100))
     }
 
-    @Test func `what comes behind a lost part is not taken`() {
+    /// The offsets that a new receiver writes when each of the parts arrives.
+    private func writes(_ parts: [SnapshotPart]) -> [[Int]] {
         var receiver = SnapshotReceiver()
-        let taken = [0, 200, 100, 100, 200].map { receiver.accept(part(at: $0)) != nil }
-        #expect(taken == [true, false, true, false, true])
+        return parts.map { part in
+            receiver.accept(part).compactMap {
+                if case .receive(_, let offset) = $0 { offset } else { nil }
+            }
+        }
+    }
+
+    @Test func `reordered and duplicated parts are written once and in order`() {
+        let parts = [300, 300, 100, 200, 0, 100, 400].map { part(at: $0, total: 900) }
+        #expect(writes(parts) == [[], [], [], [], [0, 100, 200, 300], [], [400]])
+    }
+
+    @Test func `a part beyond the window is dropped`() {
+        let parts = [400, 0, 100, 200, 300].map { part(at: $0, total: 900) }
+        #expect(writes(parts) == [[], [0], [100], [200], [300]])
+    }
+
+    @Test func `at most three parts wait`() {
+        #expect(writes([1, 2, 3, 100, 0].map { part(at: $0) }).last == [0])
+    }
+
+    @Test func `a waiting part is not written to another snapshot`() {
+        #expect(writes([part(at: 100), part(at: 0, of: 2)]) == [[], [0]])
     }
 
     @Test func `a late write of an earlier snapshot does not complete the current one`() {
@@ -240,7 +281,7 @@ private let epoch = MonotonicTime.zero + .seconds(1)
         _ = receiver.accept(part(at: 0))
         receiver.pause(at: epoch)
         #expect(receiver.isPaused(at: epoch) && !receiver.isPaused(at: epoch + .seconds(1)))
-        let taken = [100, 0].map { receiver.accept(part(at: $0)) != nil }
+        let taken = [100, 0].map { !receiver.accept(part(at: $0)).isEmpty }
         #expect(taken == [false, true])
     }
 }

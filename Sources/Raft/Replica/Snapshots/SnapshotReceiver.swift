@@ -2,12 +2,20 @@
 
 /// Tracks the snapshot that a member receives from the leader, whose parts must be written in order.
 struct SnapshotReceiver: Sendable {
+    private struct Write: Sendable {
+        let offset: Int
+        let byteCount: Int
+        let job: LogReader.SnapshotJob
+    }
+
     /// The snapshot that is being received, if any.
     private(set) var snapshot: Snapshot?
     /// The bytes of it that are in the file.
     private(set) var writtenBytes = 0
     /// The offset of the next part.
     private var expectedOffset = 0
+    /// Parts that have overtaken the next one, fewer than the sender's window.
+    private var early: [Write] = []
     /// After a failed write, no part is accepted before this time.
     private var pausedUntil = MonotonicTime.zero
     /// What the deltas of this transfer may refer to.
@@ -36,28 +44,50 @@ struct SnapshotReceiver: Sendable {
     }
 
     /// Accepts a part. A part of another snapshot replaces the current transfer.
-    /// - Returns: The job that writes it; nil if it is not the next part.
-    mutating func accept(_ part: SnapshotPart) -> LogReader.SnapshotJob? {
+    /// - Returns: The jobs that write it and the parts that waited for it; none if it is not the next part.
+    mutating func accept(_ part: SnapshotPart) -> [LogReader.SnapshotJob] {
         begin(part.snapshot)
-        guard part.offset == expectedOffset else { return nil }
-        expectedOffset += part.bytes.count
-        return .receive(part.bytes, at: part.offset)
+        let job: LogReader.SnapshotJob = .receive(part.bytes, at: part.offset)
+        return order(Write(offset: part.offset, byteCount: part.bytes.count, job: job))
     }
 
     /// Accepts a delta of the current snapshot.
-    /// - Returns: The job that writes it; nil if it is not the next part, or refers to another basis.
-    mutating func accept(_ delta: SnapshotDelta) -> LogReader.SnapshotJob? {
-        guard let basis, delta.seed == basis.seed, delta.offset == expectedOffset else {
-            return nil
+    /// - Returns: The same jobs as for a part; none if it refers to another basis.
+    mutating func accept(_ delta: SnapshotDelta) -> [LogReader.SnapshotJob] {
+        guard let basis, delta.seed == basis.seed else { return [] }
+        let job: LogReader.SnapshotJob = .difference(.apply(delta, basis))
+        return order(Write(offset: delta.offset, byteCount: delta.byteCount, job: job))
+    }
+
+    private mutating func order(_ part: Write) -> [LogReader.SnapshotJob] {
+        guard part.offset == expectedOffset else {
+            if mayHold(part) { early.append(part) }
+            return []
         }
-        expectedOffset += delta.byteCount
-        return .difference(.apply(delta, basis))
+        var jobs: [LogReader.SnapshotJob] = []
+        var next: Write? = part
+        while let write = next {
+            jobs.append(write.job)
+            expectedOffset += write.byteCount
+            next = early.first { $0.offset == expectedOffset }
+            early.removeAll { [expectedOffset] in $0.offset <= expectedOffset }
+        }
+        return jobs
+    }
+
+    /// True for a new part within the sender's window, while there is room.
+    private func mayHold(_ part: Write) -> Bool {
+        part.offset > expectedOffset
+            && (part.offset - expectedOffset) / SnapshotSender.windowParts < part.byteCount
+            && early.count < SnapshotSender.windowParts - 1
+            && !early.contains { $0.offset == part.offset }
     }
 
     /// - Returns: False if the basis must not be used.
     mutating func beginSigning(_ new: SnapshotBasis, for sender: MemberID) -> Bool {
         guard usesBasis, signatureReceiver == nil, !hasAllParts else { return false }
-        (basis, signatureReceiver) = (new, sender)
+        // A delta that waits refers to the previous basis.
+        (basis, signatureReceiver, early) = (new, sender, [])
         return true
     }
 
@@ -77,7 +107,7 @@ struct SnapshotReceiver: Sendable {
     /// Ends the transfer, so that the next one starts with the first part.
     mutating func reset() {
         (snapshot, writtenBytes, expectedOffset) = (nil, 0, 0)
-        (basis, signatureReceiver) = (nil, nil)
+        (basis, signatureReceiver, early) = (nil, nil, [])
     }
 
     /// Ends the transfer after a failed write, and gives the disk a second to recover.

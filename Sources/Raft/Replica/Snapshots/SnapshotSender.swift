@@ -102,6 +102,10 @@ struct SnapshotSender: Sendable {
             return .delivered
         }
         var transfer = transfers[index]
+        // A lower count is usually from a receipt that was overtaken. A follower that has started over reports zero,
+        // or repeats its count after a retransmission.
+        guard byteCount >= transfer.acknowledged || byteCount == 0 || transfer.unansweredCount > 0
+        else { return .continues([]) }
         if byteCount != transfer.acknowledged {
             let twiceElapsed = (now - transfer.lastActivity) * 2
             transfer.timeout = min(Self.maximumTimeout, max(Self.minimumTimeout, twiceElapsed))
