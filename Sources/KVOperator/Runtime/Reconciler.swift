@@ -83,7 +83,8 @@ final class Reconciler {
             let outcome: Progress =
                 failure.cause == .refused
                 ? .stalled(.refused, failure.description) : .waiting(reason, failure.description)
-            try report([outcome], after: nil, seen, writer)
+            let stalls: [Progress] = differences.filter { $0.response == .stall }
+            try report([outcome] + stalls, after: nil, seen, writer)
             throw failure
         }
         if let taken { writer.record(taken, on: cluster) }

@@ -13,7 +13,7 @@ struct StepRunner {
     /// By the message of the step.
     private var refusals: [String: Refusal] = [:]
     /// All resizes wait after one has failed, because each may take a whole timeout. No other step needs their outcome.
-    private var resizePause: (outcome: Progress, end: Int)?
+    private var resizePause: (step: String, outcome: Progress, end: Int)?
 
     private static let resizePauseMilliseconds: Int = 30_000
 
@@ -25,13 +25,14 @@ struct StepRunner {
         throws(RequestFailure) -> Progress?
     {
         refusals = refusals.filter { message, _ in differences.contains { $0.message == message } }
+        let firstResize: Int = firstResizeIndex(in: differences)
         for (index, step) in differences.enumerated() {
             guard let action = step.action else { continue }
             if let refusal = refusals[step.message], Clock.now < refusal.retryAt {
                 differences[index] = refusal.outcome
                 continue
             }
-            if step.reason == .resizingVolume, let resizePause, Clock.now < resizePause.end {
+            if step.reason == .resizingVolume, let resizePause, index < firstResize {
                 differences[index] = resizePause.outcome
                 continue
             }
@@ -42,7 +43,7 @@ struct StepRunner {
                 let message: String = "\(step.message): \(error)"
                 if step.reason == .resizingVolume, error.cause == .temporary {
                     let end: Int = Clock.now + error.retryAfter + Self.resizePauseMilliseconds
-                    resizePause = (.waiting(step.reason, message), end)
+                    resizePause = (step.message, .waiting(step.reason, message), end)
                 }
                 guard error.cause == .refused else {
                     throw RequestFailure(
@@ -56,6 +57,15 @@ struct StepRunner {
             }
         }
         return nil
+    }
+
+    /// Resizes before this index wait. After a pause, the claims behind the one that failed have their turn first.
+    private func firstResizeIndex(in differences: [Progress]) -> Int {
+        guard let resizePause else { return 0 }
+        guard Clock.now >= resizePause.end else { return differences.count }
+        return differences.drop { $0.message != resizePause.step }.dropFirst().firstIndex {
+            $0.reason == .resizingVolume && $0.action != nil && refusals[$0.message] == nil
+        } ?? 0
     }
 
     private func perform(_ action: Action, _ writer: APIWriter, _ nodes: NodeClient?)

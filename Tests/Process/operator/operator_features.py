@@ -19,7 +19,7 @@ from debian_root import call, make_certificates
 from managed_cluster import CLAIMS, ManagedCluster
 from operator_bench import CHARTS, NEXT_IMAGE, run_checks
 
-#: Its Service does not exist, so the API server answers a resize with status 500.
+#: Its Service does not exist, so the API server answers a resize of the first claim with status 500.
 BROKEN_WEBHOOK = """
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -33,6 +33,7 @@ webhooks:
       - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [persistentvolumeclaims]}
     matchConditions:
       - {name: resize, expression: object.spec.resources != oldObject.spec.resources}
+      - {name: first, expression: object.metadata.name == 'data-kvd-0'}
 """
 
 
@@ -94,7 +95,7 @@ def layout_and_storage(bench):
 
 
 def failing_resize(bench):
-    """While a broken admission webhook fails every resize, the cluster can still grow."""
+    """While a broken admission webhook fails one resize, the cluster and other volumes still grow."""
     cluster = ManagedCluster(bench).create(nodes=1).wait().fill()
     bench.kubectl("create", "-f", "-", text=BROKEN_WEBHOOK)
     patch = '{"spec": {"resources": {"requests": {"storage": "30Gi"}}}}'
@@ -103,6 +104,12 @@ def failing_resize(bench):
     cluster.change(storage={"size": "30Gi"}).wait("Ready", "False", "failed calling webhook")
     cluster.change(nodes=2)
     bench.wait("the new member is recorded", lambda: "data-kvd-1 holds" in str(cluster.events()))
+    cluster.change(nodes=12, storage={"size": "40Gi"}).wait("Stalled", text="need a sharded")
+    grown = "resizing claim data-kvd-1 to 40Gi"
+    bench.wait("the other claim grows", lambda: grown in cluster.events())
+    stalls = [event for event in cluster.events() if "need a sharded" in event]
+    expect(len(stalls) == 1, f"an unrelated stall was reported {len(stalls)} times")
+    cluster.change(nodes=2)
     bench.plane.run("kubectl", "delete", "-f", "-", text=BROKEN_WEBHOOK)
     cluster.wait().verify()
 
