@@ -29,6 +29,7 @@ final class ForgedMessages: GroupPart {
             }
             return
         }
+        if group.upgrades.undoDowngrade(of: member, refusing: frame) { return }
         fail(
             "members understand each other",
             found: "\(member.id) rejected a frame from \(frame.peer): \(why)",

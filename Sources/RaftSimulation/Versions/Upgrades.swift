@@ -76,6 +76,20 @@ final class Upgrades: GroupPart {
         return .startAgain(after: group.losses.restartDelay(of: member))
     }
 
+    /// Upgrades a member again that was downgraded during the bootstrap, and so must refuse the version that it announced.
+    /// - Returns: False if that is not why it refuses the frame.
+    func undoDowngrade(of member: SimulatedMember, refusing frame: Frame) -> Bool {
+        guard let (_, message) = try? WireMessage.decode(frame.head, frame.tail),
+            case .bootstrap(.offer(_, _, let versions)) = message,
+            versions.machine > member.host.program, member.hasRun(versions.machine, since: .zero)
+        else { return false }
+        scheduler.after(.milliseconds(100)) { [unowned self] in
+            guard versions.machine > member.host.program else { return }
+            install(group.programs.upperBound, on: member, downFor: .milliseconds(10))
+        }
+        return true
+    }
+
     /// A member takes part in the cluster.
     func checkBootstrap(of member: SimulatedMember, at origin: Origin) {
         let version = origin.versions.machine
