@@ -39,11 +39,13 @@ def idle() -> None:
         archive.catch_up(cluster.start())
         cluster.call("SET", "last", 1)
         eventually("the last write", lambda: archive.ask("list", "--key", "last"))
-        objects = set(archive.root.rglob("*"))
+        # The last upload may still have its temporary file in `.uploads`.
+        objects = set(archive.root.glob("[!.]*/**/*"))
+        expect(objects, "the archive has no objects")
         age = metric(cluster, "snapshot_age_seconds")
         eventually("time passes", lambda: metric(cluster, "snapshot_age_seconds") > age + 3)
         eventually("a small lag", lambda: metric(cluster, "lag_seconds") < 1)
-        expect_equal(set(archive.root.rglob("*")), objects, "the objects")
+        expect_equal(set(archive.root.glob("[!.]*/**/*")), objects, "the objects")
 
 
 def changing_groups() -> None:
