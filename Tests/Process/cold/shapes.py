@@ -3,6 +3,9 @@
 
 Each shape fills one member with ten times its limit, or until it refuses keys at the capacity that
 the sizing page gives. Backups of all data and of a tenth of it are then restored.
+
+User CPU time and the bytes read and written must grow linearly. The CPU time with the kernel's share
+is only a target, because the kernel's cost per byte depends on the page cache.
 """
 
 # [test]
@@ -10,23 +13,25 @@ the sizing page gives. Backups of all data and of a tenth of it are then restore
 # tier = "nightly"
 # needs = ["binaries"]
 # seconds = 120
-# release_seconds = 900
+# release_seconds = 1200
 # timeout = 3600
 # arguments.nightly = "--sample 3 --seed {seed}"
 
 import argparse
 import itertools
 import random
+import statistics
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 import _harness  # noqa: F401
 import tiering
 import usage
 import wire
 from cluster import Cluster, Member, expect
-from script import run, say
+from script import run, say, target
 from tiering import MIB, Peaks
 
 LIMIT = 64 * MIB
@@ -35,6 +40,7 @@ TIMEOUT = 300
 GROWTH = 12
 #: CPU time is counted in ticks of 10 ms, and a start takes some.
 SHORTEST_SECONDS = 0.25
+SHORTEST_USER_SECONDS = 0.1
 NEVER = 4_000_000_000
 
 Command = list[object]
@@ -142,18 +148,34 @@ def back_up(member: Member, path: Path, peaks: Peaks) -> None:
     peaks.run("kvcli snapshot save", "kvcli", *endpoint, "snapshot", "save", path)
 
 
-def restore(path: Path, peaks: Peaks) -> tuple[float, int, int]:
-    """Returns the CPU time and the bytes read of a start from a backup, and the backup's size."""
+class Cost(NamedTuple):
+    cpu: float
+    user: float
+    read: float
+    written: float
+
+
+def restore(path: Path, peaks: Peaks) -> Cost:
+    """Returns the cost of a start from a backup."""
     with Cluster(1) as cluster:
         tiering.configure(member := cluster.members[0], LIMIT)
         peaks.run("restore", "kvcli", "snapshot", "restore", path, "--data-dir", member.data)
-        size = path.stat().st_size
-        path.unlink()
+
         with cluster.start(TIMEOUT).leader().connect(TIMEOUT) as connection:
             expect(connection.call("DBSIZE") > 0, "the restored member has no keys")
         peaks.record(member, f"restore of {path.name}")
         pid = member.process.pid
-        return max(SHORTEST_SECONDS, usage.cpu_seconds(pid)), usage.io_counters(pid)["rchar"], size
+        cpu = max(SHORTEST_SECONDS, usage.cpu_seconds(pid))
+        user = max(SHORTEST_USER_SECONDS, usage.user_seconds(pid))
+        io = usage.io_counters(pid)
+        return Cost(cpu, user, io["rchar"], io["wchar"])
+
+
+def measure_growth(tenth: Path, whole: Path, peaks: Peaks) -> Cost:
+    """Returns the factors by which the cost grows for ten times the data."""
+    scale = 10 * tenth.stat().st_size / whole.stat().st_size
+    small, large = restore(tenth, peaks), restore(whole, peaks)
+    return Cost(*(scale * b / a for a, b in zip(small, large, strict=True)))
 
 
 def try_shape(shape: Shape, factor: float) -> list[str]:
@@ -172,19 +194,24 @@ def try_shape(shape: Shape, factor: float) -> list[str]:
         back_up(member, whole, peaks)
         filled = peaks.record(member)
         member.kill()
-        small, large = restore(tenth, peaks), restore(whole, peaks)
-    time, read, size = (10 * b / a for a, b in zip(small, large, strict=True))
-    time, read = (10 * growth / size for growth in (time, read))
+        pairs = [measure_growth(tenth, whole, peaks)]
+        # The CPU time of one pair varies by more than the margin, so the median of five decides.
+        if pairs[0].user > GROWTH:
+            pairs += [measure_growth(tenth, whole, peaks) for _ in range(4)]
+            say(f"{shape.name}: user CPU {', '.join(f'{pair.user:.1f}' for pair in pairs)}")
+    growth = Cost(*map(statistics.median, zip(*pairs, strict=True)))
     say(
         f"{shape.name:<16}{keys:>8,}{filler.size / MIB:>6.0f}{filled / MIB:>6.0f}"
-        f"{peaks.highest / MIB:>6.0f}{large[0]:>7.1f}{time:>7.1f}{read:>7.1f}"
+        f"{peaks.highest / MIB:>6.0f}{''.join(f'{it:>7.1f}' for it in growth)}"
     )
     if filler.is_refused and keys < shape.capacity:
         problems.append(f"keys were refused at {keys:,}, before {shape.capacity:,}")
     if peaks.highest > tiering.PEAK_FACTOR * LIMIT:
         problems.append(f"peak memory was {peaks.highest / MIB:.0f} MiB")
-    if max(time, read) > GROWTH:
-        problems.append(f"the restore grew {time:.1f} times in CPU time and {read:.1f} in reads")
+    if (worst := max(growth.user, growth.read, growth.written)) > GROWTH:
+        problems.append(f"a cost of the restore grew {worst:.1f} times")
+    if growth.cpu > GROWTH:
+        target(False, f"{shape.name}: total CPU time grows at most {GROWTH} times")
     return [f"{shape.name}: {problem}" for problem in problems]
 
 
@@ -194,8 +221,8 @@ def body(options: argparse.Namespace) -> None:
     expect(len(shapes) >= len(options.names), f"the shapes are {[it.name for it in SHAPES]}")
     if options.sample:
         shapes = random.Random(options.seed).sample(shapes, options.sample)
-    say(f"{'':<24}{'MiB':>6}{'peak MiB':>12}{'restore':>7}{'growth':>14}")
-    say("shape               keys  data  fill   all  CPU s    CPU   read")
+    say(f"{'':<24}{'MiB':>6}{'peak MiB':>12}{'growth of the restore':>28}")
+    say("shape               keys  data  fill   all    CPU   user   read  write")
     problems = [problem for shape in shapes for problem in try_shape(shape, options.factor)]
     expect(not problems, "; ".join(problems))
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The CPU time, memory and I/O of running processes, as the kernel accounts for them."""
 
+import os
 import re
 import time
 from collections.abc import Iterable
@@ -12,6 +13,12 @@ def cpu_seconds(pid: int) -> float:
     """The CPU time of a process, including that of its threads that have exited."""
     # This is the clock ID that clock_getcpuclockid(3) returns on Linux.
     return time.clock_gettime((~pid << 3) | 2)
+
+
+def user_seconds(pid: int) -> float:
+    """The CPU time that a process has spent outside the kernel."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return int(fields[11]) / os.sysconf("SC_CLK_TCK")
 
 
 class ThreadClock:
