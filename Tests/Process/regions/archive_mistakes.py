@@ -46,7 +46,11 @@ def leader_with_another_store() -> None:
         cluster.call("SET", "key", 1, on=odd)
         if cluster.leader(TIMEOUT) is not odd:
             cluster.kvcli("move-leader", odd.id)
-        eventually("the lag rises", lambda: metric(cluster, "lag_seconds") > 5)
+        # The previous leader may still archive the first entries of the new term, so keep writing.
+        eventually(
+            "the lag rises",
+            lambda: cluster.call("INCR", "key") and metric(cluster, "lag_seconds") > 5,
+        )
         eventually("the advice", lambda: cluster.count_in_logs("have the same --archive"))
         odd.kill()
         archive.catch_up(cluster)

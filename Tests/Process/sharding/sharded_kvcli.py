@@ -118,6 +118,8 @@ def grow_and_shrink(cluster: Cluster) -> None:
     wait_until("a warning", lambda: warning in kvcli(cluster, "group status"), 30)
     cluster.start(TIMEOUT)
     change(cluster, "group remove 1")
+    warning = f"node {victim.id} is "
+    wait_until("the node is back", lambda: warning not in kvcli(cluster, "group status"), 30)
     change(cluster, "drain 4")
     expect(all(group["members"] == [1, 2, 3] for group in groups(cluster)), "node 4 has replicas")
 
