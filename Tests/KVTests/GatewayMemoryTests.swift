@@ -172,6 +172,39 @@ import Testing
         #expect(harness.heldBytes < 1 << 16)
     }
 
+    @Test func `a blocked client with a pipeline does not keep others waiting for memory`() {
+        let harness = GatewayHarness { $0.clientMemory = 100_000 }
+        let (blocked, other) = (harness.connect(), harness.connect())
+        let (start, rest) = (String(setLong.prefix(70_000)), String(setLong.dropFirst(70_000)))
+        for client in [blocked, other] {
+            client.send(start)
+            harness.run()
+        }
+        #expect(other.interest?.reads == false)
+        blocked.send(rest + "BLPOP empty 0\r\n" + setLong)
+        harness.run()
+        #expect(blocked.answer == "+OK")
+        #expect(other.interest?.reads == true)
+    }
+
+    @Test func `a long blocking command does not keep others waiting for memory`() {
+        let harness = GatewayHarness { $0.clientMemory = 8 << 20 }
+        let (holder, blocked, other) = (harness.connect(), harness.connect(), harness.connect())
+        let key = "$50000\r\n\(long.prefix(50_000))\r\n"
+        let pop = "*6\r\n$5\r\nBLPOP\r\n\(String(repeating: key, count: 4))$1\r\n0\r\n"
+        holder.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$4000000\r\nx")
+        harness.run()
+        blocked.send(String(pop.prefix(180_000)))
+        harness.run()
+        other.send(String(setLong.prefix(70_000)))
+        harness.run()
+        #expect(other.interest?.reads == false)
+        blocked.send(String(pop.dropFirst(180_000)))
+        harness.run()
+        #expect(blocked.received.isEmpty)
+        #expect(other.interest?.reads == true)
+    }
+
     @Test func `who holds up others and takes next to nothing for 30 s is sent away`() {
         let (harness, other) = harness()
         let stuck = (0..<6).map { _ in harness.connect() }

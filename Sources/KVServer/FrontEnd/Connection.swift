@@ -215,6 +215,8 @@ final class Connection {
         assert(awaited == nil, "a connection awaits two replies")
         awaited = AwaitedReply(number: number, effect: effect)
         input.awaitsReply = effect.blocksInput
+        // No reply may come to cause the flush that reports the end of a long request.
+        if socket.backlog.hasLongRequest, isBlocked { scheduleFlush() }
     }
 
     /// Ends the wait for ``awaited``.

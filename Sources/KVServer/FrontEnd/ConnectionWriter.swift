@@ -59,8 +59,9 @@ struct ConnectionWriter {
         let assured = connection.context.options.assuredBytes
         backlog.unsentBytes = connection.replies.output.ownCount
         backlog.replyBytes = connection.replies.ownBytes
+        // A blocked connection has only read ahead. It may wait forever, so it must not stay favored.
         backlog.hasLongRequest =
-            !connection.input.unread.isEmpty
+            !connection.input.unread.isEmpty && !connection.isBlocked
             && connection.input.byteCount > assured + connection.context.options.maximumUnreadBytes
         guard backlog != connection.socket.backlog else { return }
         connection.socket.backlog = backlog
