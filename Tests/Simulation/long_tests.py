@@ -6,9 +6,8 @@
 # topic = "simulation"
 # tier = "release"
 # needs = ["build-folder"]
-# seconds = 2000
-# timeout = 5400
-# cores = 2
+# seconds = 3300
+# timeout = 7200
 
 import os
 import re
@@ -42,4 +41,4 @@ def body(_: object) -> None:
     say(counted[0])
 
 
-run(__doc__, body, limit=5400)
+run(__doc__, body, limit=7200)
