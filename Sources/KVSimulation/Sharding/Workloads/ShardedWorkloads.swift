@@ -70,7 +70,8 @@ final class ShardedWorkloads {
     /// The nodes that clients connect to. A healed cluster has told them which nodes have left.
     var servingNodes: [MemberID] {
         guard phase != .running, let map = cluster.groups.map else { return cluster.nodeIDs }
-        return map.nodes.map(\.id)
+        // The first map has no nodes until they register.
+        return map.nodes.isEmpty ? cluster.nodeIDs : map.nodes.map(\.id)
     }
 
     var timeout: Interval { .seconds(isCalm || phase == .healed ? 8 : 1) }
