@@ -137,6 +137,8 @@ final class RegionRun {
         // Idle polling would be most of a run's events, so the links are slow while the primary carries out its plan.
         let (primary, standby) = admin.roles
         for fault in faults { fault.link.latency = 600 }
+        // A member whose disk was full looks for free space once a second.
+        run(for: .seconds(1)) { false }
         guard SettlementChecker(cluster: primary.cluster).settle(within: profile.settlingTime)
         else { return }
         periods.last?.finish(on: primary)
