@@ -29,6 +29,8 @@ final class Watchers {
         var isBehind = false
         /// The next key of the initial sync; nil if that is complete.
         var sync: KeyCursor?
+        /// True if slots have arrived since the initial sync began. The client may have their keys from another group.
+        var hasArrivals: Bool = false
         /// True while a read for the initial sync is pending.
         var isReading = false
         /// Set while the next keys of the initial sync are being loaded.
@@ -122,7 +124,7 @@ final class Watchers {
 
     /// Tells the client to forget its keys, because it will be sent all of them.
     private func beginSync(_ watcher: Watcher) {
-        watcher.sync = KeyCursor()
+        (watcher.sync, watcher.hasArrivals) = (KeyCursor(), false)
         send("begin", to: watcher)
     }
 
@@ -159,9 +161,12 @@ final class Watchers {
                 if change.kind == .replaced {
                     beginSync(watcher)
                 } else if let sync = watcher.sync, change.kind.isOfKey {
-                    // The sync will send the other keys as they are then.
-                    if sync.hasPassed(change.key) { send(change.eventName, change, to: watcher) }
+                    // The sync will send the other keys as they are then, but nothing for one that is gone.
+                    if sync.hasPassed(change.key) || watcher.hasArrivals && change.kind != .set {
+                        send(change.eventName, change, to: watcher)
+                    }
                 } else {
+                    if change.kind == .arrived { watcher.hasArrivals = true }
                     send(change.eventName, at: position, change, to: watcher)
                 }
                 return hasRoom(watcher)
