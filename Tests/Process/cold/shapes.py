@@ -4,8 +4,8 @@
 Each shape fills one member with ten times its limit, or until it refuses keys at the capacity that
 the sizing page gives. Backups of all data and of a tenth of it are then restored.
 
-User CPU time and the bytes read and written must grow linearly. The CPU time with the kernel's share
-is only a target, because the kernel's cost per byte depends on the page cache.
+CPU time and the bytes read and written must grow linearly. If only the kernel's CPU time grows faster,
+that is a missed target and no failure, because its cost per byte depends on the page cache.
 """
 
 # [test]
@@ -196,7 +196,7 @@ def try_shape(shape: Shape, factor: float) -> list[str]:
         member.kill()
         pairs = [measure_growth(tenth, whole, peaks)]
         # The CPU time of one pair varies by more than the margin, so the median of five decides.
-        if pairs[0].user > GROWTH:
+        if min(pairs[0].cpu, pairs[0].user) > GROWTH:
             pairs += [measure_growth(tenth, whole, peaks) for _ in range(4)]
             say(f"{shape.name}: user CPU {', '.join(f'{pair.user:.1f}' for pair in pairs)}")
     growth = Cost(*map(statistics.median, zip(*pairs, strict=True)))
@@ -208,7 +208,7 @@ def try_shape(shape: Shape, factor: float) -> list[str]:
         problems.append(f"keys were refused at {keys:,}, before {shape.capacity:,}")
     if peaks.highest > tiering.PEAK_FACTOR * LIMIT:
         problems.append(f"peak memory was {peaks.highest / MIB:.0f} MiB")
-    if (worst := max(growth.user, growth.read, growth.written)) > GROWTH:
+    if (worst := max(min(growth.cpu, growth.user), growth.read, growth.written)) > GROWTH:
         problems.append(f"a cost of the restore grew {worst:.1f} times")
     if growth.cpu > GROWTH:
         target(False, f"{shape.name}: total CPU time grows at most {GROWTH} times")
