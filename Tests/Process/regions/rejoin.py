@@ -281,6 +281,22 @@ def standby_lost_in_switch(groups: int) -> None:
         new.start().expect_copy_of(old)
 
 
+def moves_after_a_switch_back(groups: int) -> None:
+    """The ids of the moves that a rejoin has discarded are used again."""
+    if groups == 1:
+        return
+    with small_pair(groups) as (old, new):
+        old.call("SET", "key", 1)
+        target = next(group for group in old.groups() if group.id != old.owner("key").id)
+        split(old, new)
+        old.move("key", target)
+        Report(old, new)
+        old.expect_copy_of(new)
+        new.yield_to(old)
+        old.move("key", target)
+        expect_values(old, key="1")
+
+
 CHECKS = [
     merge_rules,
     flushes,
@@ -291,6 +307,7 @@ CHECKS = [
     compacted_logs,
     wrong_clusters,
     standby_lost_in_switch,
+    moves_after_a_switch_back,
 ]
 
 

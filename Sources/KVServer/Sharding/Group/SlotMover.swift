@@ -40,8 +40,10 @@ final class SlotMover {
         self.calls = calls
     }
 
-    /// Forgets the copy, because the store has been replaced or the replica has stopped.
-    func discard() { copy = nil }
+    /// Forgets its moves, because the store has been replaced or the replica has stopped.
+    ///
+    /// The new store may come from another cluster, which has used the same ids for other moves or not yet at all.
+    func discard() { (copy, reportedMove) = (nil, 0) }
 
     /// Takes the next step, if there is one.
     func advance() {
