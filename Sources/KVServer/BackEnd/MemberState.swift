@@ -18,6 +18,8 @@ final class MemberState {
     weak var regions: RegionService?
     /// True while the group follows another cluster, or has stopped taking writes in order to.
     var isStandby: Bool = false
+    /// The ``KVStore/era`` that ``MemberView/usersVersion`` belongs to.
+    private(set) var usersEra: UInt64 = 0
 
     /// The latest status of the node; nil before the first.
     private(set) var status: NodeStatus?
@@ -80,12 +82,17 @@ final class MemberState {
         if users !== view.users { changeView { $0.users = users } }
     }
 
-    /// In a sharded cluster, the users never go back to an older version.
+    /// In a sharded cluster, the users go back to a lower version only when another cluster's history replaces this one.
+    ///
+    /// That happens on a standby. A member that has missed its cluster's time as a standby sees a later era.
     @inline(__always)
     func learnUsers(of store: borrowing KVStore) {
         let (users, version): (UserTable, UInt64) = (store.users, store.definitionsVersion)
-        if version == view.usersVersion { learn(users) }
-        if version > view.usersVersion {
+        let mayGoBack: Bool = isStandby || store.era > usersEra
+        if mayGoBack { usersEra = store.era }
+        if version == view.usersVersion {
+            learn(users)
+        } else if version > view.usersVersion || mayGoBack {
             changeView { ($0.users, $0.usersVersion) = (users, version) }
         }
     }

@@ -37,6 +37,9 @@ package struct Promotion: Codable, Equatable, Sendable {
 extension KVStore: StandbyStateMachine {
     package var isStandby: Bool { region.standby != nil }
 
+    /// The high bits of the revision. A forced promotion raises them, so they tell its history from the one that it discards.
+    package var era: UInt64 { index.rawValue >> 44 }
+
     /// At least the order time of every entry that has begun; see ``OrderStamp``.
     package var orderTime: Int64 { max(now, region.stamp) }
     package var orderStamp: Int64 { region.stamp }

@@ -297,6 +297,30 @@ def moves_after_a_switch_back(groups: int) -> None:
         expect_values(old, key="1")
 
 
+def users_after_a_rejoin(groups: int) -> None:
+    """The users of the discarded history cannot log in, and later changes take effect."""
+
+    def logins(region: Region) -> list[str]:
+        accepted = []
+        for name in ("lost0", "fresh", "later"):
+            with suppress(wire.ReplyError), region.proxy() as connection:
+                connection.call("AUTH", name, "p")
+                accepted.append(name)
+        return accepted
+
+    with small_pair(groups) as (old, new):
+        split(old, new)
+        for number in range(6):
+            old.call("ACL", "SETUSER", f"lost{number}", "on", ">p")
+        new.call("ACL", "SETUSER", "fresh", "on", ">p")
+        Report(old, new)
+        old.expect_copy_of(new)
+        expect_equal(logins(old), ["fresh"], "the logins on the standby")
+        new.yield_to(old)
+        old.call("ACL", "SETUSER", "later", "on", ">p")
+        expect_equal(logins(old), ["fresh", "later"], "the logins after the switch back")
+
+
 CHECKS = [
     merge_rules,
     flushes,
@@ -308,6 +332,7 @@ CHECKS = [
     wrong_clusters,
     standby_lost_in_switch,
     moves_after_a_switch_back,
+    users_after_a_rejoin,
 ]
 
 

@@ -15,7 +15,7 @@ package struct GroupReport: Sendable {
     /// The clients that wait in a blocking command at this replica.
     var blockedCount: Int = 0
     /// The group's copy of the users, and the version of its definitions.
-    var users: (table: UserTable, version: UInt64) = (.empty, 0)
+    var users: (table: UserTable, version: UInt64, era: UInt64) = (.empty, 0, 0)
     /// What the group's back end has counted, such as keyspace hits and rounds of writes.
     package var requests: GatewayStatistics = GatewayStatistics()
     /// The bytes that this replica has sent for moves, and the moves that it has completed and aborted.

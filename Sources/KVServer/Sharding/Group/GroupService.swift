@@ -277,7 +277,7 @@ final class GroupService {
         report.statistics = backEnd.member.node.inspect { $0.statistics }
         (report.requests, report.moves) = (backEnd.statistics, mover.statistics)
         report.keyCount = backEnd.member.node.inspect { $0.isSharded ? $0.count : 0 }
-        report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion) }
+        report.users = backEnd.member.node.inspect { ($0.users, $0.definitionsVersion, $0.era) }
         report.transactions = resolver.statistics
         report.datasetLimit = backEnd.dataLimit.effective
         report.writeTimes = backEnd.member.node.writeTimes

@@ -14,7 +14,7 @@ struct NodePresence {
     /// Since when each starting replica has had its files loaded but no leader, in milliseconds. Only looked up.
     private var leaderlessSince: [GroupNumber: UInt64] = [:]
     /// Newer users that a local replica has reported, and when in milliseconds.
-    private var newerUsers: (table: UserTable, version: UInt64, since: UInt64)?
+    private var newerUsers: (table: UserTable, version: UInt64, era: UInt64, since: UInt64)?
 
     /// A directory with a majority delivers the same users sooner.
     private static var userDelay: UInt64 { 300 }
@@ -51,12 +51,17 @@ struct NodePresence {
 
     /// The groups refuse requests that older users have authorized.
     private mutating func adoptUsers(from reports: [GroupReport], _ member: MemberState) {
-        if let (table, version, since) = newerUsers, version > member.view.usersVersion {
+        // A replica of a standby, or one in an earlier era, may still have the users of a discarded history.
+        guard !member.isStandby else { return newerUsers = nil }
+        if let (table, version, era, since) = newerUsers, version > member.view.usersVersion,
+            era >= member.usersEra
+        {
             guard member.now >= since + Self.userDelay else { return }
             member.changeView { ($0.users, $0.usersVersion) = (table, version) }
         }
-        newerUsers = reports.map(\.users).max { $0.version < $1.version }.map {
-            ($0.table, $0.version, member.now)
-        }
+        newerUsers = reports.map(\.users).filter { $0.era >= member.usersEra }
+            .max { $0.version < $1.version }.map {
+                ($0.table, $0.version, $0.era, member.now)
+            }
     }
 }
