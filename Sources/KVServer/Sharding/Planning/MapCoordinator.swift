@@ -55,7 +55,9 @@ struct MapCoordinator {
         guard map.initialGroupCount == 0 else {
             let since: UInt64 = unplannedSince ?? member.now
             unplannedSince = since
-            guard map.nodes.count >= members.count || member.now >= since + Self.zoneTimeout,
+            // A group that is placed on a removed node may never start, and a standby cannot replace it.
+            guard map.nodes.allSatisfy({ members.contains($0.id) }),
+                map.nodes.count >= members.count || member.now >= since + Self.zoneTimeout,
                 (try? planner.placeInitialGroups()) != nil
             else { return }
             changes.propose(.plan(planner.plan))
