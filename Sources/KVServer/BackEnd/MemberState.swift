@@ -84,7 +84,7 @@ final class MemberState {
 
     /// In a sharded cluster, the users go back to a lower version only when another cluster's history replaces this one.
     ///
-    /// That happens on a standby. A member that has missed its cluster's time as a standby sees a later era.
+    /// That happens on a standby. A member that skips the standby period through a snapshot sees a higher era.
     @inline(__always)
     func learnUsers(of store: borrowing KVStore) {
         let (users, version): (UserTable, UInt64) = (store.users, store.definitionsVersion)

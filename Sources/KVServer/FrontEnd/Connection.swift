@@ -215,7 +215,7 @@ final class Connection {
         assert(awaited == nil, "a connection awaits two replies")
         awaited = AwaitedReply(number: number, effect: effect)
         input.awaitsReply = effect.blocksInput
-        // No reply may come to cause the flush that reports the end of a long request.
+        // A flush reports that a long request has ended, and a blocked connection has no reply to flush.
         if socket.backlog.hasLongRequest, isBlocked { scheduleFlush() }
     }
 

@@ -42,7 +42,7 @@ final class SlotMover {
 
     /// Forgets its moves, because the store has been replaced or the replica has stopped.
     ///
-    /// The new store may come from another cluster, which has used the same ids for other moves or not yet at all.
+    /// After a rejoin, the last move id may be lower, so ids are used again.
     func discard() { (copy, reportedMove) = (nil, 0) }
 
     /// Takes the next step, if there is one.
