@@ -32,6 +32,11 @@ struct FirstKey {
         bytes = ElementKey(score: word, name).withElement(type) { $0.bytes + (isCut ? [1] : []) }
     }
 
+    /// Whether the key of a page that is not empty would add much to the memory of a cold run.
+    static func isLong(ofPage page: ByteView, _ type: DataType) -> Bool {
+        type.layout != .sequence && page.element(at: 0, type).name.count > prefixBytes / 2
+    }
+
     /// Valid as long as this value is unchanged.
     var view: ByteView { unsafe bytes.withUnsafeBytes { unsafe ByteView($0) } }
 

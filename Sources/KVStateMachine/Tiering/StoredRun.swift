@@ -139,18 +139,28 @@ internal import Raft
         countedBytes = UInt32(bytes)
     }
 
-    /// Whether the run should be split because its pages are large.
+    /// Whether the run should be split.
+    ///
+    /// ``KeyCost`` assumes that a cold run takes a 64th of its size in memory. So a run may exceed the fanout if its pages
+    /// are half empty, or if it has to keep a long first key.
     var isTooLarge: Bool {
-        let branches: [TreeNode.Branch] = unsafe node.branches
-        return unsafe branches.count > 1
-            && branches.reduce(0) { $0 + $1.extent.bytes } > cache.runBytes
+        let node: TreeNode = unsafe node
+        let (count, limit): (Int, Int) = (node.branches.count, unsafe cache.runBytes)
+        let bytes: Int = node.branches.reduce(0) { $0 + $1.extent.bytes }
+        guard count > TreeNode.fanout else { return count > 1 && bytes > limit }
+        let hasLongKey: Bool = FirstKey.isLong(ofPage: node.firstKey, node.type)
+        return bytes > (hasLongKey ? limit : limit / 2) || count > 4 * TreeNode.fanout
     }
 
     /// Where to split a run that has just got `count` pages after the one at an index.
     ///
     /// Lists and streams grow at their ends. Splitting there leaves full runs behind, which take less memory when cold.
+    /// Sorted sets often do too, but they need space for later inserts.
     func splitIndex(afterInsertingAt index: Int, _ count: Int) -> Int {
         let (type, total): (DataType, Int) = unsafe (node.type, node.branches.count)
+        if type.layout == .scores, total > TreeNode.fanout {
+            return total * (index + count == total - 1 ? 3 : index == 0 ? 1 : 2) / 4
+        }
         guard type.layout == .sequence || type.layout == .orderedPairs else { return total / 2 }
         return index + count == total - 1
             ? total - 1 : index == 0 && type.layout == .sequence ? 1 : total / 2

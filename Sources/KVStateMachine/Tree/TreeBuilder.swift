@@ -30,7 +30,8 @@ struct TreeBuilder {
 
     private mutating func add(_ node: TreeNode, level: Int) {
         if level == levels.count { levels.append([]) }
-        if levels[level].count == TreeNode.fanout || level == 0 && runBytes >= maximumRunBytes {
+        let isRun: Bool = level == 0 && maximumRunBytes != .max
+        if isRun ? runBytes >= maximumRunBytes : levels[level].count == TreeNode.fanout {
             closeNode(above: level)
         }
         if level == 0 { runBytes += node.extent.bytes }

@@ -9,7 +9,7 @@ internal import Raft
 @safe final class TreeNode {
     /// The size limit of a page that holds a whole collection. See ``ElementLayout/pageBytes`` for other pages.
     static let lonePageBytes = 2048
-    /// The most nodes below one.
+    /// The maximum number of a node's children. A run may have more: see ``StoredRun/isTooLarge``.
     static let fanout = 32
 
     /// The heap memory of a node, with the branch that leads to it.
@@ -178,7 +178,7 @@ extension TreeNode {
         branches = Branch.joined(
             branches[...index], more.map(Branch.init)[...], branches[(index + 1)...])
         defer { sumUp() }
-        guard branches.count > Self.fanout || run?.isTooLarge == true else { return [] }
+        guard run?.isTooLarge ?? (branches.count > Self.fanout) else { return [] }
         let half = run?.splitIndex(afterInsertingAt: index, more.count) ?? branches.count / 2
         let next = TreeNode(type, above: branches[half...], in: allocator)
         if let run { next.run?.follow(run, isSplitOff: true) }

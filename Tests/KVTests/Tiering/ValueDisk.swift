@@ -95,12 +95,15 @@ extension StoreBench {
     /// Writes a snapshot: a manifest if the store has value files.
     /// - Parameter meanwhile: Called between its parts.
     @discardableResult
-    func takeSnapshot(to target: ValueDisk, steps: Int = 16, meanwhile: () throws -> Void = {})
+    func takeSnapshot(
+        to target: ValueDisk, steps: Int = 16, versions: Versions = Versions(),
+        meanwhile: () throws -> Void = {}
+    )
         throws -> Snapshot
     {
         let origin = Origin(
             last: LogEnd(term: Term(1), index: LogIndex(index)), time: store.clusterTime,
-            members: [Peer(id: .highest, address: "one")], versions: Versions())
+            members: [Peer(id: .highest, address: "one")], versions: versions)
         try disk == nil ? target.snapshots.begin(origin) : target.snapshots.beginManifest(origin)
         var writer = ByteWriter()
         SessionTable().write(to: &writer)
