@@ -36,6 +36,7 @@ extension Replica {
         switch message {
         case .request(let request):
             guard core.role == .leader, request.term == core.term else { return }
+            guard membership.coordinator.admit(request, from: peer) else { return }
             enqueue(request, from: peer, at: now)
         case .reply(let reply):
             guard reply.term == core.term, peer == core.leader else { return }

@@ -77,6 +77,36 @@ private func leader() throws -> (RaftCore, MonotonicTime) {
         #expect(begun == [2, 3, nil])
     }
 
+    @Test(arguments: [([1, 1], 1), ([1, 2], 2)] as [([UInt64], Int)])
+    func `a request that the transport duplicates is handled once`(numbers: [UInt64], count: Int)
+        throws
+    {
+        var leader = try HearingReplica.started(isLeader: true)
+        for id in numbers {
+            let request = MembershipRequest(
+                term: Term(1), id: id, changes: [.add(address: "new:1", isLearner: true)],
+                expected: nil)
+            try leader.hear(.membership(.request(request)))
+            leader.pass(.milliseconds(1))
+            let match = leader.replica.core.logEnd.index
+            try leader.hear(.promise(.appendAccepted(AppendAccepted(term: Term(1), match: match))))
+        }
+        let replies = try leader.frames.count { frame in
+            let message = try WireMessage.decode(frame.bytes).1
+            return if case .membership(.reply) = message { true } else { false }
+        }
+        #expect(replies == count)
+    }
+
+    @Test func `reordered requests are admitted, and duplicates of any age are not`() {
+        var coordinator = MembershipCoordinator()
+        let numbers = (0..<200).map { UInt64($0 ^ 7) }
+        let counts = [1, 1, 2].map { peer in
+            numbers.count { coordinator.admit(request($0), from: ids[peer]) }
+        }
+        #expect(counts == [200, 0, 200])
+    }
+
     @Test func `the queue is bounded, and is emptied when the leader steps down`() throws {
         let (core, now) = try leader()
         var coordinator = MembershipCoordinator()

@@ -16,7 +16,21 @@ struct MembershipCoordinator: Sendable {
     /// No further leadership transfer is attempted before this time.
     private var nextTransfer = MonotonicTime.zero
 
+    /// The highest request ids of each peer during this leadership, sorted. Only looked up.
+    private var seenIDs: [MemberID: [UInt64]] = [:]
+
     static let capacity = 64
+
+    /// Records a peer's request. A transport may deliver it twice, and changes are not idempotent.
+    /// - Returns: False if the request is a duplicate, or is too old to tell.
+    mutating func admit(_ request: MembershipRequest, from peer: MemberID) -> Bool {
+        let seen: [UInt64] = seenIDs[peer] ?? []
+        guard !seen.contains(request.id), seen.count < Self.capacity || request.id > seen[0] else {
+            return false
+        }
+        seenIDs[peer] = (seen + [request.id]).sorted().suffix(Self.capacity)
+        return true
+    }
 
     /// Queues a request until no other change is in progress.
     /// - Returns: False if ``capacity`` requests are already waiting.
@@ -29,7 +43,7 @@ struct MembershipCoordinator: Sendable {
     }
 
     /// Drops the queued requests. Their callers notice the change of term or time out.
-    mutating func stepDown() { queue.removeAll() }
+    mutating func stepDown() { (queue, seenIDs) = ([], [:]) }
 
     /// Removes and returns the next request whose caller still waits, if a change may begin now.
     mutating func nextRequest(
