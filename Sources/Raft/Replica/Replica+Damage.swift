@@ -25,7 +25,7 @@ extension Replica {
     /// Whether all other members are learners that have yet to get a state from this one.
     @inline(never)
     mutating func hasOnlyState() -> Bool {
-        guard core.configuration.members.count > 1 else { return true }
+        guard core.configuration.members.contains(where: { $0.id != member }) else { return true }
         guard core.configuration.voters == [member], let leadership = core.leadership else {
             return false
         }

@@ -24,6 +24,19 @@ import Testing
         #expect((news != nil) == isRemoved)
     }
 
+    @Test(arguments: [0, 1])
+    func `does not take itself for the only member when one other is left`(left: Int) throws {
+        let identity = Identity(cluster: ClusterID(high: 1, low: 1), member: ids[0])
+        let origin = Origin(members: [Peer(id: ids[left], address: "last")])
+        let (_, recovered) = try WriteAheadLog.recover(
+            in: StorageDisk(), founding: Founding(identity, from: origin), salt: 1)
+        var replica = Replica(
+            identity, options: ReplicaOptions(), recovered: recovered, random: SplitMix64(seed: 1),
+            secret: 0, at: Moment(monotonic: .zero, wall: .zero))
+        let isAlone = replica.hasOnlyState()
+        #expect(isAlone == (left == 0))
+    }
+
     @Test func `is not told so before that is committed`() throws {
         var leader = try HearingReplica.started(isLeader: true)
         try leader.replica.changeMembers([.remove(ids[2])], after: nil, for: 1, at: leader.now)
