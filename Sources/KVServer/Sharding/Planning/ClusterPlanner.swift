@@ -9,7 +9,7 @@ package struct ClusterPlanner {
     package private(set) var plan: ClusterPlan
     private let map: ClusterMap
 
-    private let absent: Set<MemberID>
+    private var absent: Set<MemberID>
     /// The size and load of the slots; nil to balance their number.
     var usage: SlotUsage?
     var room: NodeRoom = .unlimited
@@ -56,6 +56,31 @@ package struct ClusterPlanner {
         guard !map.groups.isEmpty else { return try addGroups(map.initialGroupCount) }
         placer.fill(&plan.placements) { _ in .max }
         placer.balanceLeaders(&plan.placements)
+    }
+
+    /// Places the groups that have no nodes yet.
+    /// - Parameter hasWaited: True if a group should rather start with fewer replicas than wait for absent nodes.
+    /// - Returns: nil while one of them might not start, because a standby cannot replace such a group.
+    static func initialPlan(
+        of map: ClusterMap, members: [MemberID], absent: Set<MemberID>, hasWaited: Bool
+    )
+        -> ClusterPlan?
+    {
+        var planner: ClusterPlanner = ClusterPlanner(map, absent: absent)
+        guard map.nodes.allSatisfy({ members.contains($0.id) }),
+            (try? planner.placeInitialGroups()) != nil
+        else { return nil }
+        let smaller: ClusterPlan = planner.plan
+        guard !absent.isEmpty else { return smaller }
+        // Absent nodes may only be restarting, so they get the replicas that no other node can take.
+        planner.absent = []
+        planner.placer.fill(&planner.plan.placements) { _ in .max }
+        return (hasWaited ? [planner.plan, smaller] : [planner.plan]).first { plan in
+            plan.placements.allSatisfy {
+                map.group($0.group)?.initialNodes.isEmpty == false
+                    || 2 * $0.nodes.count(where: absent.contains) < $0.nodes.count
+            }
+        }
     }
 
     package mutating func remove(_ group: GroupNumber) throws(KVError) {

@@ -51,19 +51,21 @@ struct MapCoordinator {
         where !members.contains(node.id) && status.configuredAt <= status.commitIndex {
             changes.propose(.nodeRemoved(node.id))
         }
-        var planner: ClusterPlanner = ClusterPlanner(map)
         guard map.initialGroupCount == 0 else {
             let since: UInt64 = unplannedSince ?? member.now
             unplannedSince = since
-            // A group that is placed on a removed node may never start, and a standby cannot replace it.
-            guard map.nodes.allSatisfy({ members.contains($0.id) }),
-                map.nodes.count >= members.count || member.now >= since + Self.zoneTimeout,
-                (try? planner.placeInitialGroups()) != nil
+            let hasWaited: Bool = member.now >= since + Self.zoneTimeout
+            guard map.nodes.count >= members.count || hasWaited,
+                let plan = ClusterPlanner.initialPlan(
+                    of: map, members: members, absent: member.isStandby ? health.absent : [],
+                    hasWaited: hasWaited)
             else { return }
-            changes.propose(.plan(planner.plan))
+            changes.propose(.plan(plan))
             return
         }
+        unplannedSince = nil
         guard !member.isStandby else { return heal(map, status) }
+        var planner: ClusterPlanner = ClusterPlanner(map)
         planner.acceptFinishedMoves()
         if planner.hasChanges { changes.propose(.plan(planner.plan)) }
         heal(map, status)
