@@ -10,6 +10,8 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
     package let epoch: UInt32
     /// Counts the cluster's repairs. Each raises the revisions above all that a lost group can have reached.
     let generation: UInt32
+    /// The directory's ``KVStore/era``; nil for 0. The copy may be empty, or older than a promotion.
+    let era: UInt64?
     /// The move that the lost group has left unfinished.
     let move: ClusterMap.Move?
     /// The directory's time at the repair.
@@ -20,14 +22,14 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
         guard epoch > old.adoptedAt ?? 0, state.map == nil else { throw .outdatedStep }
         let new: GroupSlots = record(after: old)
         guard new.owners.isSound, group != .directory, group != .elsewhere, generation <= 1 << 20,
-            time < 1 << 53
+            time < 1 << 53, era ?? 0 <= 1 << 18
         else { throw .syntax }
         state.slots = new
         state.transactions.keep(only: new, in: &store.databases.first)
         store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.
         let (floor, current): (UInt64, UInt64) = (
-            UInt64(generation) << 8, store.index.rawValue >> 32
+            (era ?? 0) << 12 + UInt64(generation) << 8, store.index.rawValue >> 32
         )
         let raise: UInt64 = (max(floor, current + 1) - current) << 32
         store.revisionOffset &+= raise

@@ -56,10 +56,14 @@ package struct RepairPlan: Codable, Equatable, Sendable {
     /// The first has the data, and is the only initial member.
     private let nodes: [MemberID]
     private let parts: [Part]
+    /// See ``GroupAdoption/era``.
+    private let era: UInt64?
 
     package init(
-        for group: ClusterMap.Group, in map: ClusterMap, on nodes: [MemberID], parts: [Part]
+        for group: ClusterMap.Group, in map: ClusterMap, on nodes: [MemberID], parts: [Part],
+        era: UInt64 = 0
     ) {
+        self.era = era == 0 ? nil : era
         (self.group, replaces, term) = (group.id, map.planNumber, group.term)
         (move, self.nodes, self.parts) = (map.move(involving: group.id)?.id, nodes, parts)
     }
@@ -88,7 +92,7 @@ package struct RepairPlan: Codable, Equatable, Sendable {
             (new.placement.nodes, new.placement.isRetiring) = (nodes, lost.placement.isRetiring)
             let adoption: GroupAdoption = GroupAdoption(
                 group: number, slots: map.owners.slots(of: number), epoch: map.lastMove,
-                generation: count, move: map.move(involving: number))
+                generation: count, era: era, move: map.move(involving: number))
             new.repair = GroupRepair(source: part.source, adoption: adoption)
             map.groups.append(new)
         }

@@ -124,11 +124,10 @@ struct GroupRepairer {
             } ?? .null,
         ])
         guard !request.isDryRun else { return ticket.send(.output(reply)) }
+        let plan: RepairPlan = RepairPlan(
+            for: group, in: map, on: nodes, parts: parts, era: admin.member.node.inspect { $0.era })
         let proceed: () -> Void = {
-            admin.propose(
-                .repair(RepairPlan(for: group, in: map, on: nodes, parts: parts)), answering: reply,
-                ticket
-            ) {
+            admin.propose(.repair(plan), answering: reply, ticket) {
                 ticket.refuse(
                     "ERR the cluster has changed meanwhile, or would have too many groups: check kvcli group status, and retry; not executed"
                 )
