@@ -84,7 +84,8 @@ final class MemberState {
 
     /// In a sharded cluster, the users go back to a lower version only when another cluster's history replaces this one.
     ///
-    /// That happens on a standby. A member that skips the standby period through a snapshot sees a higher era.
+    /// That happens on a standby. A member that skips the standby period through a snapshot sees a higher era, or
+    /// is corrected by ``UserFallback``.
     @inline(__always)
     func learnUsers(of store: borrowing KVStore) {
         let (users, version): (UserTable, UInt64) = (store.users, store.definitionsVersion)
@@ -93,8 +94,12 @@ final class MemberState {
         if version == view.usersVersion {
             learn(users)
         } else if version > view.usersVersion || mayGoBack {
-            changeView { ($0.users, $0.usersVersion) = (users, version) }
+            replaceUsers(users, version: version)
         }
+    }
+
+    func replaceUsers(_ users: UserTable, version: UInt64) {
+        changeView { ($0.users, $0.usersVersion) = (users, version) }
     }
 
     func learn(_ status: NodeStatus) {

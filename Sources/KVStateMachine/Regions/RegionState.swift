@@ -37,7 +37,7 @@ package struct Promotion: Codable, Equatable, Sendable {
 extension KVStore: StandbyStateMachine {
     package var isStandby: Bool { region.standby != nil }
 
-    /// The high bits of the revision. A forced promotion raises them, so a discarded history has a lower era.
+    /// The high bits of the revision. A forced promotion raises them, so the old primary's history has a lower era.
     package var era: UInt64 { index.rawValue >> 44 }
 
     /// At least the order time of every entry that has begun; see ``OrderStamp``.

@@ -15,8 +15,9 @@ enum DefinitionScope {
 final class DefinitionPublisher {
     private let member: MemberState
     private let calls: GroupCalls
-    /// The version that each group is known to have logged. Only looked up.
-    private var logged: [GroupNumber: UInt64] = [:]
+    /// The index of the definitions that each group is known to have logged. Unlike their version, it does not go back
+    /// at a rejoin. Only looked up.
+    private var logged: [GroupNumber: LogIndex] = [:]
 
     /// A node that takes longer is passed over. The groups refuse its requests until it has caught up.
     private static var nodeTimeout: UInt64 { 1000 }
@@ -50,13 +51,13 @@ final class DefinitionPublisher {
         let update: KVCommand? = scope == .groups ? definitions.update : nil
         // A front end routes to a group only after it has seen the group's first leader, and so this change.
         for group in map.groups
-        where group.leader != nil && logged[group.id, default: 0] < definitions.version {
+        where group.leader != nil && logged[group.id, default: .zero] < definitions.index {
             guard let update else { break }
             all.enter()
             send(update, to: group.id, attempt: 0, until: member.now + Self.groupTimeout) {
                 [self] isLogged in
                 if isLogged {
-                    logged[group.id] = definitions.version
+                    logged[group.id] = definitions.index
                 } else {
                     unreached.append(group.id)
                 }

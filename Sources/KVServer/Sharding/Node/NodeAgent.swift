@@ -23,6 +23,7 @@ final class NodeAgent {
     private var coordinator: MapCoordinator
     private let health: NodeHealth
     private var presence: NodePresence = NodePresence()
+    private let userFallback: UserFallback = UserFallback()
     private var keyEvents: KeyEventRelay
     private var channels: [MemberID: PeerChannel] = [:]
     private var random: SplitMix64
@@ -200,6 +201,7 @@ final class NodeAgent {
         }
         replicas.reconcile(map, isCurrent: backEnd.hasCaughtUp)
         health.update(map, places)
+        userFallback.review(switchboard.reports, map, backEnd.member)
         let isOffline: Bool = presence.review(map, backEnd, switchboard, health)
         admin.startingGroups = presence.startingGroups
         guard backEnd.hasCaughtUp, !backEnd.view.isRetiring else { return }

@@ -3,7 +3,7 @@
 internal import KVStateMachine
 internal import Raft
 
-/// Decides whether this node is fit for clients, and keeps its front ends' users current without the directory.
+/// Decides whether this node is fit for clients.
 struct NodePresence {
     /// The groups whose local replicas have yet to catch up after the start. Later replicas do not count.
     private(set) var startingGroups: [GroupNumber] = []
@@ -13,11 +13,7 @@ struct NodePresence {
     private var hasStarted: Bool = false
     /// Since when each starting replica has had its files loaded but no leader, in milliseconds. Only looked up.
     private var leaderlessSince: [GroupNumber: UInt64] = [:]
-    /// Newer users that a local replica has reported, and when in milliseconds.
-    private var newerUsers: (table: UserTable, version: UInt64, era: UInt64, since: UInt64)?
 
-    /// A directory with a majority delivers the same users sooner.
-    private static var userDelay: UInt64 { 300 }
     /// Far longer than an election.
     private static var leaderTimeout: UInt64 { 10_000 }
 
@@ -26,7 +22,6 @@ struct NodePresence {
         _ map: ClusterMap, _ backEnd: BackEnd, _ switchboard: Switchboard, _ health: NodeHealth
     ) -> Bool {
         let reports: [GroupReport] = switchboard.reports
-        adoptUsers(from: reports, backEnd.member)
         if !hasStarted {
             let down: Set<MemberID> = Set(health.unreachable())
             let now: UInt64 = backEnd.member.now
@@ -47,21 +42,5 @@ struct NodePresence {
             hasStarted = backEnd.hasCaughtUp && startingGroups.isEmpty
         }
         return !hasStarted || isStopping || backEnd.view.diversion != nil
-    }
-
-    /// The groups refuse requests that older users have authorized.
-    private mutating func adoptUsers(from reports: [GroupReport], _ member: MemberState) {
-        // A replica of a standby, or one in an earlier era, may still have the users of a discarded history.
-        guard !member.isStandby else { return newerUsers = nil }
-        if let (table, version, era, since) = newerUsers, version > member.view.usersVersion,
-            era >= member.usersEra
-        {
-            guard member.now >= since + Self.userDelay else { return }
-            member.changeView { ($0.users, $0.usersVersion) = (table, version) }
-        }
-        newerUsers = reports.map(\.users).filter { $0.era >= member.usersEra }
-            .max { $0.version < $1.version }.map {
-                ($0.table, $0.version, $0.era, member.now)
-            }
     }
 }
