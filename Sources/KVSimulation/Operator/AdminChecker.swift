@@ -47,10 +47,11 @@ struct AdminChecker {
             prefixes += ["ERR unknown member", "ERR member"]
         }
         // The error of a refused EXEC quotes its cause.
-        return prefixes.contains {
-            text.hasPrefix($0)
-                || text.hasPrefix("EXECABORT Transaction discarded because of: \($0)")
-        }
+        return text.isSkip
+            || prefixes.contains {
+                text.hasPrefix($0)
+                    || text.hasPrefix("EXECABORT Transaction discarded because of: \($0)")
+            }
     }
 
     /// Returns what was expected, or nil if the replies are valid.

@@ -84,6 +84,13 @@ final class ShardedCluster {
                 >= StoreFeature.crossGroupTransactions.version)
     }
 
+    /// False while a running replica has applied entries, but not yet the machine version of a feature.
+    func allGroupsSupport(_ feature: StoreFeature) -> Bool {
+        (groups.map?.groups ?? []).flatMap { replicas(of: $0.id) }.allSatisfy {
+            $0.appliedIndex == .zero || $0.status.machineVersion ?? .first >= feature.version
+        }
+    }
+
     private func startProcess(on id: MemberID) -> DirectoryServer? {
         guard let process = host(id)?.process else { return nil }
         let node: NodeProcess = NodeProcess(

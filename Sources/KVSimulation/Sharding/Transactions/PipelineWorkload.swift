@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KVServer
+internal import KVStateMachine
 internal import RESP
 internal import Raft
 internal import RaftSimulation
@@ -14,6 +15,8 @@ final class PipelineWorkload: FeatureClient {
     private let lists: ListWorkload
     /// What each connection of this round has executed, in the order of sending.
     private var sequences: [[Effect]] = []
+    /// False if the round began during an upgrade. A group at an earlier machine version keeps only each slot's order.
+    private var isOrderPromised: Bool = false
 
     init(_ cluster: ShardedCluster, _ lists: ListWorkload, random: SplitMix64) {
         self.lists = lists
@@ -24,6 +27,7 @@ final class PipelineWorkload: FeatureClient {
         let nodes: [MemberID] = cluster.nodeIDs.filter(cluster.acceptsAnyKeys)
         guard !nodes.isEmpty else { return start() }
         sequences = []
+        isOrderPromised = cluster.allGroupsSupport(.crossGroupTransactions)
         let keys: [String] = ShardedWorkloads.tags.shuffled(using: &random).prefix(
             random.number(in: 2...4)
         ).map(lists.orderedKey)
@@ -53,6 +57,7 @@ final class PipelineWorkload: FeatureClient {
     }
 
     private func check(_ sequence: [Effect]) {
+        guard isOrderPromised else { return }
         sequences.append(sequence)
         var rest: [[Effect]] = sequences
         func mayBeNext(_ effect: Effect) -> Bool {
