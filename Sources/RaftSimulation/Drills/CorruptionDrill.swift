@@ -36,6 +36,7 @@ struct CorruptionDrill {
             drill.snapshot(victim)
         }
         if group.corruption?.hasCorruptSnapshot == true, drill.random.below(3) == 0 {
+            group.corruption?.interruptRebuild()
             drill.restart(victim)
         }
         // The victim may have noticed already, while it was the leader.

@@ -42,6 +42,11 @@ struct StateCorruption {
         if member == victim { snapshots.remove(index) }
     }
 
+    /// A victim that is killed before it has put its snapshots aside has to detect the corruption again.
+    mutating func interruptRebuild() {
+        if isActive { isDetected = false }
+    }
+
     mutating func restored(from index: LogIndex, on member: MemberID) {
         guard member == victim else { return }
         isActive = snapshots.contains(index)
