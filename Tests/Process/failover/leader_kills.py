@@ -16,6 +16,7 @@ one client has for itself must return one more than the last: nothing was lost, 
 # settings = ["io-threads", "cold", "sharded"]
 # arguments.nightly = "--rounds 6 --requests 4800"
 
+import os
 import random
 import subprocess
 import threading
@@ -25,9 +26,9 @@ import _harness  # noqa: F401
 import environment
 import redis
 
-from cluster import Failure, expect
+from cluster import VALUE_CACHE, Failure, expect
 from counting import Counting, wait_counting
-from proxied import any_cluster
+from proxied import Proxied, any_cluster
 from script import plural, run, say, spread
 
 environment.require_tools("redis-benchmark")
@@ -69,6 +70,16 @@ class Benchmark:
         expect(not self.failure, self.failure)
 
 
+def take_snapshots(cluster):
+    groups = [group.id for group in cluster.groups()] if isinstance(cluster, Proxied) else [None]
+    for member in cluster.members:
+        with member.connect(30) as connection:
+            for group in groups:
+                if group is not None:
+                    connection.call("KV.GROUP", "SELECT", group)
+                connection.call("KV.SNAPSHOT", "SAVE")
+
+
 def kill_round(number, cluster, clients, benchmark, options):
     """One kill and return; the longest that a client waited for an answer, in seconds."""
     leader = cluster.leader()
@@ -92,6 +103,9 @@ def kill_round(number, cluster, clients, benchmark, options):
         client.stop()
     benchmark.stop()
     cluster.wait_caught_up()
+    # Without a value cache, a replay takes as long as the writes did, so each round would double.
+    if os.environ.get(VALUE_CACHE) == "0":
+        take_snapshots(cluster)
     return max(client.longest for client in clients)
 
 
