@@ -27,6 +27,8 @@ package final class Gateway {
     private let inlineFrontEnd: FrontEnd?
     private var requests: [RequestBatch] = []
     private var replies: [ReplyBatch] = []
+    /// True if the last iteration has submitted long commands, which the node copies into its log in this one.
+    private var hasSubmittedLongWrites: Bool = false
 
     /// Creates a gateway that refuses data commands until ``BackEnd/startServing()``.
     /// - Parameters:
@@ -108,8 +110,8 @@ package final class Gateway {
         receiveRequests()
         if activeAgent != nil { inlineFrontEnd?.sendToGroups() }
         agent?.service.receive()
-        // Reads that a lease has answered leave at once.
-        if backEnd.readInline() { sendReplies() }
+        // Reads that a lease has answered leave at once. So do replies that would wait for a second long copy.
+        if backEnd.readInline() || hasSubmittedLongWrites { sendReplies() }
         // Copying long commands has used up this iteration, so the node gets them in the next.
         backEnd.submit(includingWrites: !backEnd.hasLongWrites)
     }
@@ -126,6 +128,7 @@ package final class Gateway {
         agent?.service.sendReplies()
         sendReplies()
         agent?.transmit()
+        hasSubmittedLongWrites = backEnd.hasLongWrites
         backEnd.submit(includingWrites: true)
     }
 

@@ -37,6 +37,11 @@ import Testing
         #expect(client.call("SLOWLOG GET 1").contains("v... (19872 more bytes)|"))
         run("DEL" + String(repeating: " k", count: 40), on: client, milliseconds: 10)
         #expect(client.call("SLOWLOG GET 1").contains("|k|$23|... (10 more arguments)|"))
+        for name in ["del", "mget"] {
+            run(name + String(repeating: " k", count: 5000), on: client, milliseconds: 10)
+            let entry = client.call("SLOWLOG GET 1")
+            #expect(entry.contains(name.uppercased()) && entry.contains("(4970 more arguments)"))
+        }
     }
 
     @Test func `keeps an unusual command among many that were delayed with it`() {

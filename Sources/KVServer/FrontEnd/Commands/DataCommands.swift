@@ -22,6 +22,7 @@ enum DataCommands {
                 id.hasCaller = true
                 context.outbox.payload.write(counted: caller.name)
             }
+            CallObserver.summarizeIfLong(id, arguments, on: connection)
             connection.send(.read(id, connection.consistency), from: start, .read)
             return .done
         }
@@ -29,6 +30,7 @@ enum DataCommands {
             let command = try encode(
                 id, arguments, on: connection, to: &context.outbox.payload)
             let details = LogDetails.of(identity).map { RequestDetails.log($0) }
+            CallObserver.summarizeIfLong(id, arguments, on: connection)
             connection.send(.log(command), details, from: start, isRead ? .logRead : .write)
             return .done
         } catch {

@@ -76,6 +76,17 @@ enum CallObserver {
         return CallID.named(command.name + "|" + arguments.string(at: 1).lowercased()) ?? whole
     }
 
+    /// Keeps the words of the request that is sent next, if counting them in its encoding would take long.
+    @inline(__always)
+    static func summarizeIfLong(
+        _ command: CommandID, _ arguments: RequestArguments, on connection: Connection
+    ) {
+        guard arguments.count > 4096 else { return }
+        var words: [[UInt8]] = CommandSummary.slowLog.words(of: arguments)
+        words[0] = Array(command.name.uppercased().utf8)
+        connection.calls.summary = (connection.replies.lastNumber &+ 1, words)
+    }
+
     /// Keeps the words of a request that is too long for the ``RequestHistory``, and that ends the outbox's payload.
     @inline(never)
     static func summarize(
@@ -83,7 +94,8 @@ enum CallObserver {
     ) {
         let command: CommandID = connection.replies.slot(reply).stamp.call.command
         guard command.kind == .read || command.kind == .write,
-            connection.calls.current & CallStamp.untimed == 0
+            connection.calls.current & CallStamp.untimed == 0,
+            connection.calls.summary?.reply != reply
         else { return }
         let bytes: ArraySlice<UInt8> = connection.context.outbox.payload.bytes[start...]
         connection.calls.summary = (reply, CommandMeter.words(of: command, bytes, kind))
