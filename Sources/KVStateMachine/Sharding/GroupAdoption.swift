@@ -25,6 +25,9 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
             time < 1 << 53, era ?? 0 <= 1 << 18
         else { throw .syntax }
         state.slots = new
+        // The copy may be from a history that a rejoin has discarded. So the directory's definitions replace its own,
+        // whatever their version, before the group opens.
+        state.definitionsVersion = 0
         state.transactions.keep(only: new, in: &store.databases.first)
         store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.

@@ -88,7 +88,41 @@ def users_of_an_unrelated_history() -> None:
         )
 
 
-CHECKS = [new_group_with_dead_nodes, revisions_after_a_repair, users_of_an_unrelated_history]
+def backup_of_a_discarded_history() -> None:
+    """The backup has a function. The history that replaces it has no definitions at all."""
+    library = "#!lua name=lost\nredis.register_function('lost', function() return 1 end)"
+    with Region(3, 3, replicas=1) as old, Region(1, 1, standby_of=old.addresses[0]) as new:
+        old.start()
+        new.start().wait_for(old)
+        new.node(1).terminate()
+        old.call("FUNCTION", "LOAD", library)
+        old.kvcli("snapshot", "save", backup := old.folder / "backup")
+        for member in old.members:
+            member.terminate()
+        new.restart(new.node(1))
+        new.promote()
+        old.restart(*old.members)
+        Report(old, new)
+        old.wait_for(new)
+        new.yield_to(old)
+        old.settle()
+        group = old.groups()[-1]
+        old.kill(*group.members)
+        old.kvcli("group", "repair", group.id, "--from-backup", backup, "--yes", "--force")
+        old.call("SET", key := group.key("k"), 1)
+        try:
+            reply = old.call("FCALL", "lost", 1, key)
+        except wire.ReplyError as error:
+            reply = error
+        expect("Function not found" in str(reply), f"the discarded function returned {reply}")
+
+
+CHECKS = [
+    new_group_with_dead_nodes,
+    revisions_after_a_repair,
+    users_of_an_unrelated_history,
+    backup_of_a_discarded_history,
+]
 
 
 def body(options: argparse.Namespace) -> None:
