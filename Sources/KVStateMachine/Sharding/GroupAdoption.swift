@@ -12,6 +12,9 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
     let generation: UInt32
     /// The directory's ``KVStore/era``; nil for 0. The copy may be empty, or older than a promotion.
     let era: UInt64?
+    /// True if the directory's definitions replace the copy's before the group opens, whatever their versions. The copy
+    /// may be from a history that a rejoin has discarded. Older log entries lack the field.
+    let replacesDefinitions: Bool?
     /// The move that the lost group has left unfinished.
     let move: ClusterMap.Move?
     /// The directory's time at the repair.
@@ -25,9 +28,7 @@ package struct GroupAdoption: Codable, Equatable, Sendable {
             time < 1 << 53, era ?? 0 <= 1 << 18
         else { throw .syntax }
         state.slots = new
-        // The copy may be from a history that a rejoin has discarded. So the directory's definitions replace its own,
-        // whatever their version, before the group opens.
-        state.definitionsVersion = 0
+        if replacesDefinitions == true { state.definitionsVersion = 0 }
         state.transactions.keep(only: new, in: &store.databases.first)
         store.clock.time = max(store.clusterTime, ClusterTime(milliseconds: time))
         // A key stores the low 32 bits of its revision, so a multiple of 2^32 raises those of all keys too.

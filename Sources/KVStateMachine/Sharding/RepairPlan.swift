@@ -58,12 +58,15 @@ package struct RepairPlan: Codable, Equatable, Sendable {
     private let parts: [Part]
     /// See ``GroupAdoption/era``.
     private let era: UInt64?
+    /// See ``GroupAdoption/replacesDefinitions``.
+    let replacesDefinitions: Bool?
 
     package init(
         for group: ClusterMap.Group, in map: ClusterMap, on nodes: [MemberID], parts: [Part],
         era: UInt64 = 0
     ) {
         self.era = era == 0 ? nil : era
+        replacesDefinitions = true
         (self.group, replaces, term) = (group.id, map.planNumber, group.term)
         (move, self.nodes, self.parts) = (map.move(involving: group.id)?.id, nodes, parts)
     }
@@ -92,7 +95,8 @@ package struct RepairPlan: Codable, Equatable, Sendable {
             (new.placement.nodes, new.placement.isRetiring) = (nodes, lost.placement.isRetiring)
             let adoption: GroupAdoption = GroupAdoption(
                 group: number, slots: map.owners.slots(of: number), epoch: map.lastMove,
-                generation: count, era: era, move: map.move(involving: number))
+                generation: count, era: era, replacesDefinitions: replacesDefinitions,
+                move: map.move(involving: number))
             new.repair = GroupRepair(source: part.source, adoption: adoption)
             map.groups.append(new)
         }

@@ -127,8 +127,8 @@ extension ShardCommands {
         // A group's snapshot in the backup may have later definitions than the directory's. These must replace them.
         if case .restore = change { sharding.definitionsVersion += 1 << 32 }
         // An adoption resets the group's version to 0, and empty definitions must replace the group's too.
-        if case .repair = change, sharding.definitionsVersion == 0 {
-            sharding.definitionsVersion = 1
+        if case .repair(let plan) = change, plan.replacesDefinitions == true {
+            sharding.definitionsVersion = max(1, sharding.definitionsVersion)
         }
         sharding.mapChanges += 1
         return FinishedWork(reply: .ok)
