@@ -6,7 +6,9 @@ import SwiftRaftPlatform
 import Testing
 
 /// Whole nodes, of which the third misses entries until the others have compacted them.
-@Suite(.serialized, .timeLimit(.minutes(1))) struct `A member that installs a snapshot` {
+///
+/// The time limit only ends a hang. Each test suspends hundreds of times, and may wait behind other tests each time.
+@Suite(.serialized, .timeLimit(.minutes(5))) struct `A member that installs a snapshot` {
     /// Counts the states that one member holds.
     private final class Census: Sendable {
         let alive = Locked(0)
