@@ -55,6 +55,13 @@ import Testing
         #expect(node.options.windowBytes == 2 << 20 && gateway.historyBytes == 1 << 20)
     }
 
+    @Test(arguments: [(64, 1), (96, 3), (128, 4)])
+    func `keeps less of the log in memory near the smallest limit`(limit: Int, window: Int) throws {
+        var replica = ReplicaOptions()
+        try options("--resident-memory \(limit)mi").residentMemory?.fit(&replica, among: 1)
+        #expect(replica.windowBytes == window << 20)
+    }
+
     @Test func `is compared with the cgroup limit instead of the data`() throws {
         let limits = CgroupLimits(memoryBytes: 1100 << 20)
         let fitting: ServerOptions = try options("--resident-memory 1000mi --max-memory 50gi")

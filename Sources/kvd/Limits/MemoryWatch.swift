@@ -15,8 +15,7 @@ final class MemoryWatch: TurnTaker, @unchecked Sendable {
     init(_ options: ResidentMemoryOptions) throws(SystemError) {
         let limit: Int = options.limit
         loop = try EventLoop(name: "kvd-memory")
-        ProcessMemory.limitIdleMemory(
-            to: min(64 << 20, limit / 16), arenas: max(2, min(64, limit >> 27)))
+        ProcessMemory.limitIdleMemory(to: options.idleBytes, arenas: max(2, min(64, limit >> 27)))
         // Memory can grow by several MiB between two measurements.
         governor = MemoryGovernor(
             limit: limit - max(8 << 20, limit / 20), baseBytes: ProcessMemory.residentBytes)

@@ -41,6 +41,12 @@ struct ResidentMemoryOptions: Equatable {
         ["--resident-memory", "\(limit)"] + (cacheBytes.map { ["--value-cache", "\($0)"] } ?? [])
     }
 
+    /// What is left when the keys have their half, and the program its 24 MiB. It is scarce only near the smallest limit.
+    private var spareBytes: Int { limit / 2 - 24 << 20 }
+
+    /// The free memory that malloc may keep in each arena.
+    var idleBytes: Int { min(64 << 20, limit / 16, spareBytes / 5) }
+
     /// Reduces a gateway's buffers, and sets its limit on keys.
     func fit(_ gateway: inout GatewayOptions) {
         gateway.maximumInFlightBytes = min(gateway.maximumInFlightBytes, limit / 32)
@@ -61,6 +67,7 @@ struct ResidentMemoryOptions: Equatable {
         func reduce(_ bytes: inout Int, toPart divisor: Int) {
             bytes = min(bytes, max(512 << 10, limit / divisor / count))
         }
+        options.windowBytes = min(options.windowBytes, spareBytes / 8)
         reduce(&options.windowBytes, toPart: 32)
         reduce(&options.unappliedBytes, toPart: 16)
         reduce(&options.core.unwrittenBytes, toPart: 32)
