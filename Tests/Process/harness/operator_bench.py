@@ -61,6 +61,13 @@ class Bench:
     def uids(self, plural):
         return {name: item["metadata"]["uid"] for name, item in self.items(plural).items()}
 
+    def delete(self, plural, *names):
+        """Deletes objects that a controller may recreate. kubectl can wait forever for those."""
+        uids = self.uids(plural)
+        old = {uids[name] for name in names}
+        self.kubectl("delete", plural, *names, "--wait=false")
+        self.wait(f"{names} are gone", lambda: old.isdisjoint(self.uids(plural).values()))
+
     def put_secret(self, name, files):
         data = {key: base64.b64encode(text.encode()).decode() for key, text in files.items()}
         secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": data}

@@ -40,7 +40,7 @@ def idle(bench):
     target(megabytes < 30, f"the operator's peak memory is {megabytes:.1f} MB (under 30)")
     pods = bench.uids("pods")
     bench.kubectl("set", "image", "statefulset/shop", "kvd=other")
-    bench.kubectl("delete", "service", "shop-clients")
+    bench.delete("services", "shop-clients")
     bench.wait("the Service is back", lambda: "shop-clients" in bench.items("services"))
     bench.wait("the image is back", lambda: IMAGE in bench.kubectl("get", "sts", "-o", "wide"))
     cluster.change(paused=False).wait()

@@ -104,7 +104,7 @@ def pending_pod(bench):
     before = (cluster.members(), bench.uids(CLAIMS))
     with cluster.load():
         bench.worker.unschedulable.add("kvd-2")
-        bench.kubectl("delete", "pod", "kvd-2")
+        bench.delete("pods", "kvd-2")
         cluster.wait("Ready", "False", "Degraded: kvd-2 is not scheduled").wait("Available")
         cluster.wait_reconciled()
         cluster.wait_for_writes()
@@ -117,7 +117,7 @@ def pending_pod(bench):
 def all_pods_stopped(cluster):
     bench = cluster.bench
     bench.worker.unschedulable |= cluster.pods.keys()
-    bench.kubectl("delete", "pods", "--all")
+    bench.delete("pods", *cluster.pods)
     cluster.wait("Available", "False")
     yield
     bench.worker.unschedulable.clear()
