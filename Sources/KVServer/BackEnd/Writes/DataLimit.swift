@@ -180,16 +180,17 @@ final class DataLimit {
 
     /// A member that was removed cannot withdraw its limit, so the leader does.
     ///
-    /// A data group's member that is down cannot raise its limit either. It logs it again when it returns.
+    /// A data group's member that is down, or needs a snapshot, cannot raise its limit either. It logs it again when it
+    /// has caught up.
     private func removedMembers(in limits: MemberLimits.Table, _ status: NodeStatus)
         -> [MemberID]
     {
         guard status.role == .leader, let members = status.configuration?.members else { return [] }
-        let silent: [FollowerStatus] = status.followers.filter {
-            logsShare && $0.silence > member.options.process.downAfter
+        let absent: [FollowerStatus] = status.followers.filter {
+            logsShare && MemberPresence.isAbsent($0, downAfter: member.options.process.downAfter)
         }
         return limits.members.filter { id in
-            !members.contains { $0.id == id } || silent.contains { $0.member == id }
+            !members.contains { $0.id == id } || absent.contains { $0.member == id }
         }
     }
 

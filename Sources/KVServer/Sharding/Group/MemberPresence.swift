@@ -12,6 +12,11 @@ struct MemberPresence {
     /// Long enough for a second attempt to log a limit.
     private static var graceMilliseconds: UInt64 { 2000 }
 
+    /// Whether the leader withdraws a follower's limits, because that follower cannot keep them current.
+    static func isAbsent(_ follower: FollowerStatus, downAfter: Interval) -> Bool {
+        follower.silence > downAfter || follower.isSentSnapshot
+    }
+
     /// - Parameters:
     ///   - members: The members of the group.
     ///   - unheard: The followers that have not acknowledged this leader. Their replicas may have stopped long ago.
