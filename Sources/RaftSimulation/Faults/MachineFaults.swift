@@ -132,9 +132,11 @@ final class MachineFaults: GroupPart {
     }
 
     func strikeWipe(_ member: SimulatedMember, downFor time: Interval) -> Bool {
-        // A cluster of which nobody has anything left is a new one; whoever has founded one alone does so again.
+        // Initial members that have all lost their data bootstrap a new cluster, whatever the other members have.
         guard group.losses.mayDestroy(member), !member.trouble.isWiped, profile.members > 1,
-            members.contains(where: { $0 !== member && !$0.trouble.isWiped })
+            members.prefix(profile.members).contains(where: {
+                $0 !== member && !$0.trouble.isWiped
+            })
         else { return false }
         group.supervisor.crash(member, .kill)
         group.supervisor.wipe(member)
