@@ -149,6 +149,9 @@ package final class FrontEnd {
     /// True if this front end has learned that the member accepts data commands.
     package var isServing: Bool { context.view.isServing }
 
+    /// The latest table that has reached this front end; nil unless the cluster is sharded.
+    package var routing: RoutingTable? { context.view.routing }
+
     /// True if every command has been answered and every reply sent.
     package var isIdle: Bool {
         connections.all.allSatisfy { $0.replies.isEmpty && !$0.input.isStalled }

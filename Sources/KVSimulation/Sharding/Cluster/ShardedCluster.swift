@@ -76,9 +76,10 @@ final class ShardedCluster {
 
     /// True if a node runs, and knows of the machine version that allows keys in different slots on the proxy port.
     func acceptsAnyKeys(_ node: MemberID) -> Bool {
-        guard let server = processes[node]?.directory, server.appliedIndex > .zero else {
-            return false
-        }
+        guard let server = processes[node]?.directory, server.appliedIndex > .zero,
+            // An I/O thread gets a new table a little later.
+            server.gateway.frontEnds.allSatisfy({ $0.routing?.supportsTransactions != false })
+        else { return false }
         return server.gateway.routing?.supportsTransactions
             ?? (server.status.machineVersion ?? .first
                 >= StoreFeature.crossGroupTransactions.version)
