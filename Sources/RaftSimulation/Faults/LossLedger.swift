@@ -70,9 +70,11 @@ final class LossLedger: GroupPart {
             }
         case .damaged?:
             let paths = member.trouble.damagedPaths
+            // A transient error may have hit the intact copy. The next start decides then.
+            let isUnreadable: Bool = incidents.failedReads > 0 && incidents.failedOperations == 0
             let isFound =
                 error.code == .logDamaged && error.message.contains(" at byte ")
-                || error.code == .inputOutput && incidents.failedReads > 0
+                || error.code == .inputOutput && isUnreadable
             guard !isFound || !paths.contains(where: { error.message.contains($0) }) else {
                 return verdictOnDamage(error, member)
             }

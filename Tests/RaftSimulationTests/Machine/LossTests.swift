@@ -104,6 +104,22 @@ import Testing
         #expect(mended >= (place == .identity ? 6 : 3))
     }
 
+    @Test func `a member survives a transient read error in the only intact copy of its identity`()
+    {
+        var failedStarts = 0
+        for choice in UInt64(1)...6 {
+            let cluster = cluster()
+            let victim = FaultTarget.member(cluster.followers[0])
+            cluster.inject(.damageDisk(victim, DiskDamage(.unreadable, .identity, choice: choice)))
+            cluster.inject(.failDisk(victim, .read, .inputOutput, downFor: .milliseconds(100)))
+            cluster.inject(.crash(victim, .stop, downFor: .milliseconds(100)))
+            cluster.run(for: .seconds(2))
+            #expect(cluster.failure == nil && cluster.hitMembers == [], "\(cluster.report)")
+            failedStarts += cluster.count(of: .readFailed)
+        }
+        #expect(failedStarts > 0)
+    }
+
     @Test func `damage that a lost cache has hidden comes to light when all is healed`() {
         let cluster = cluster()
         let victim = cluster.requireLeader()
