@@ -35,6 +35,27 @@ import Testing
         #expect(limit.effective == 2000)
     }
 
+    @Test(arguments: [false, true])
+    func `only a data group withdraws the limit of a member that needs a snapshot`(
+        isDirectory: Bool
+    ) throws {
+        harness.backEnd.dataLimit.share(
+            DatasetOptions(), of: NodeMemory(), among: 1, isDirectory: isDirectory)
+        try harness.commitElsewhere("KV.DATALIMIT 1000 2")
+        try harness.commitElsewhere("KV.DATALIMIT 2000 3")
+        var progress = [2, 3].map {
+            Raft.Progress(member: nodeID($0), next: LogIndex(1), now: .zero)
+        }
+        _ = progress[0].startSnapshot()
+        let followers = progress.map { FollowerStatus($0, at: .zero) }
+        let peers = [1, 2, 3].map { Peer(id: nodeID($0), address: "\($0)") }
+        harness.changeStatus {
+            ($0.configuration, $0.followers) = (Raft.Configuration(founders: peers), followers)
+        }
+        harness.run()
+        #expect(storedLimit == (isDirectory ? 1000 : 2000))
+    }
+
     @Test func `a member without a limit lifts nobody else's`() throws {
         let client = harness.connect()
         try harness.commitElsewhere("KV.DATALIMIT 1000 2")
