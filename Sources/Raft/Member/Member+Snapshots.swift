@@ -62,7 +62,10 @@ extension Member {
     }
 
     /// Leaves everything behind and begins as a start would.
+    ///
+    /// A member that is stopping closes in this turn instead, because its state can no longer answer its clients.
     mutating func beginAnew() {
+        if case .draining = phase { phase = .draining(until: .zero) }
         guard case .serving = phase, let founding else { return }
         damage.completedIndex = max(
             damage.completedIndex ?? .zero, replica?.glance().applied ?? .zero)
