@@ -72,8 +72,13 @@ final class LossLedger: GroupPart {
             let paths = member.trouble.damagedPaths
             // A transient error may have hit the intact copy. The next start decides then.
             let isUnreadable: Bool = incidents.failedReads > 0 && incidents.failedOperations == 0
+            // The error for a value that the log needs has no offset if the read has failed.
+            let needsUnreadableValue: Bool =
+                incidents.failedReads > 0
+                && member.trouble.damagedValues.contains { error.message.hasPrefix("read \($0)") }
             let isFound =
-                error.code == .logDamaged && error.message.contains(" at byte ")
+                error.code == .logDamaged
+                && (error.message.contains(" at byte ") || needsUnreadableValue)
                 || error.code == .inputOutput && isUnreadable
             guard !isFound || !paths.contains(where: { error.message.contains($0) }) else {
                 return verdictOnDamage(error, member)
