@@ -56,6 +56,36 @@ import Testing
         #expect(storedLimit == (isDirectory ? 1000 : 2000))
     }
 
+    @Test func `a member is overfull if its limit would cause an eviction`() throws {
+        let client = harness.connect()
+        #expect(client.call("SET a \(String(repeating: "x", count: 2000))") == "+OK")
+        try harness.commitElsewhere("KV.DATALIMIT 1000 2")
+        try harness.commitElsewhere("KV.DATALIMIT 4000 3")
+        let limit = harness.backEnd.dataLimit
+        #expect(limit.overfullMembers == [])
+        limit.policy = try #require(EvictionPolicy(rawValue: "allkeys-lru"))
+        #expect(limit.overfullMembers == [nodeID(2)])
+    }
+
+    @Test func `a member may be cut off if it is lost or unheard, or there is no leader`() {
+        let members = [1, 2, 3].map(nodeID)
+        var replicas = members.map {
+            ClusterMap.Replica(node: $0, member: $0, addedAt: 0, invitation: [])
+        }
+        replicas[2].state = .lost
+        let unheard = Raft.Progress(member: members[1], next: LogIndex(1), now: .zero)
+        harness.changeStatus { status in
+            func cutOff() -> [MemberID] {
+                members.filter { MemberPresence.mayBeCutOff($0, in: status, replicas: replicas) }
+            }
+            #expect(cutOff() == [members[2]])
+            status.followers = [FollowerStatus(unheard, at: .zero)]
+            #expect(cutOff() == [members[1], members[2]])
+            status.leader = nil
+            #expect(cutOff() == members)
+        }
+    }
+
     @Test func `a member without a limit lifts nobody else's`() throws {
         let client = harness.connect()
         try harness.commitElsewhere("KV.DATALIMIT 1000 2")

@@ -82,6 +82,15 @@ final class DataLimit {
         return size > limit && size > remeasured() ?? .max
     }
 
+    /// The members whose logged limits would make this one evict keys at once.
+    var overfullMembers: [MemberID] {
+        guard policy != .noEviction else { return [] }
+        let limits: MemberLimits = source.limits
+        let size: Int = member.node.inspect { $0.datasetBytes }
+        return limits.data.members.filter { limits.data[$0] < size }
+            + limits.keys.members.filter { keys.evicts && limits.keys[$0] < keys.usedBytes }
+    }
+
     /// Takes the limits from the replicated state.
     @inline(__always)
     func learn(from store: borrowing KVStore) {

@@ -290,11 +290,16 @@ final class GroupService {
         if isRetiring, !isLeader { backEnd.blocked.isLeaving = true }
         guard group != .directory else { return }
         let unheard: [MemberID] = status.followers.filter { $0.matchIndex == .zero }.map(\.member)
+        // A move can take the group far beyond the limit that a member logged before it was cut off.
+        let outdated: [MemberID] = backEnd.dataLimit.overfullMembers.filter {
+            MemberPresence.mayBeCutOff(
+                $0, in: status, replicas: table.map.group(group)?.replicas ?? [])
+        }
         backEnd.dataLimit.presentMembers = status.configuration.map { configuration in
             presence.review(
                 configuration.members.map(\.id), unheard: unheard, at: backEnd.member.now
             ) {
-                table.announcedPlace(of: status.node(of: $0)) != nil
+                table.announcedPlace(of: status.node(of: $0)) != nil && !outdated.contains($0)
             }
         }
         let isBusy: Bool = steward.review(

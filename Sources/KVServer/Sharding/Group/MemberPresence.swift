@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import KVStateMachine
 internal import Raft
 
 /// Decides which members of a data group have memory limits in the log that are current.
@@ -17,11 +18,20 @@ struct MemberPresence {
         follower.silence > downAfter || follower.isSentSnapshot
     }
 
+    /// Whether a member may be unable to log a new limit, even if its node is up.
+    static func mayBeCutOff(
+        _ member: MemberID, in status: NodeStatus, replicas: [ClusterMap.Replica]
+    ) -> Bool {
+        status.leader == nil
+            || status.followers.contains { $0.member == member && $0.matchIndex == .zero }
+            || replicas.contains { $0.member == member && $0.state == .lost }
+    }
+
     /// - Parameters:
     ///   - members: The members of the group.
     ///   - unheard: The followers that have not acknowledged this leader. Their replicas may have stopped long ago.
     ///   - now: The time in milliseconds.
-    ///   - isPresent: Whether a member's node is up.
+    ///   - isPresent: False if a member's node is down, or its limit is probably out of date.
     /// - Returns: The members whose limits count.
     mutating func review(
         _ members: [MemberID], unheard: [MemberID], at now: UInt64, isPresent: (MemberID) -> Bool
