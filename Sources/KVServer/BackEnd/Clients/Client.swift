@@ -257,8 +257,12 @@ struct Ticket {
 
     /// - Parameter reason: `KVReply.redirect` or `KVReply.locked`.
     func turnAway(_ reason: KVReply) {
-        // A front end without chains knows nothing of locks either.
-        guard reason.isLocked, client.chain.number != 0 else { return redirect() }
+        guard reason.isLocked else { return redirect() }
+        guard client.chain.number != 0 else {
+            // This front end has yet to learn of the upgrade. Later commands for the slot could overtake a retry.
+            let isForSlot: Bool = route.isRouted && route.slot != SlotRoute.wholeGroup
+            return isForSlot ? refuse(ErrorText.locked(home: nil)) : redirect()
+        }
         client.chain.isBroken = true
         send(.output(reason))
     }

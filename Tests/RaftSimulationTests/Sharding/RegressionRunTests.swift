@@ -5,7 +5,11 @@ import Testing
 
 @testable import KVSimulation
 
-@Suite struct EvictionRunTests {
+@Suite struct RegressionRunTests {
+    @Test(.long) func `a pipeline keeps its order if it meets a lock at the end of an upgrade`() {
+        #expect(ShardedRun.main(["replay", "974398309", "--profile", "careless"]) == 0)
+    }
+
     /// In the first run the replica is lost. In the second it returns during an election.
     @Test(.long, arguments: ["974397828", "974398147"])
     func `a group does not evict for the limit of a replica that has missed a move`(seed: String) {
