@@ -67,6 +67,16 @@ import Testing
         #expect(limit.overfullMembers == [nodeID(2)])
     }
 
+    @Test func `a member is overfull by its keys while its limit is ignored`() throws {
+        let limit = harness.backEnd.dataLimit
+        limit.policy = try #require(EvictionPolicy(rawValue: "allkeys-lru"))
+        limit.keys.evicts = true
+        limit.presentMembers = [nodeID(1)]
+        try harness.commitElsewhere("SET \(String(repeating: "k", count: 2000)) 1")
+        try harness.commitElsewhere("KV.KEYLIMIT 1000 2")
+        #expect(limit.overfullMembers == [nodeID(2)])
+    }
+
     @Test func `a member may be cut off if it is lost or unheard, or there is no leader`() {
         let members = [1, 2, 3].map(nodeID)
         var replicas = members.map {

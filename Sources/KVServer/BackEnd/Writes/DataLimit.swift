@@ -82,13 +82,13 @@ final class DataLimit {
         return size > limit && size > remeasured() ?? .max
     }
 
-    /// The members whose logged limits would make this one evict keys at once.
+    /// The members whose logged limits would make this one evict keys, now or when the current move ends.
     var overfullMembers: [MemberID] {
         guard policy != .noEviction else { return [] }
         let limits: MemberLimits = source.limits
-        let size: Int = member.node.inspect { $0.datasetBytes }
+        let (size, keyBytes): (Int, Int) = member.node.inspect { ($0.datasetBytes, $0.keyBytes) }
         return limits.data.members.filter { limits.data[$0] < size }
-            + limits.keys.members.filter { keys.evicts && limits.keys[$0] < keys.usedBytes }
+            + limits.keys.members.filter { keys.evicts && limits.keys[$0] < keyBytes }
     }
 
     /// Takes the limits from the replicated state.
