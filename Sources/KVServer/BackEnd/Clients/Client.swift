@@ -258,13 +258,17 @@ struct Ticket {
     /// - Parameter reason: `KVReply.redirect` or `KVReply.locked`.
     func turnAway(_ reason: KVReply) {
         guard reason.isLocked else { return redirect() }
-        guard client.chain.number != 0 else {
-            // This front end has yet to learn of the upgrade. Later commands for the slot could overtake a retry.
-            let isForSlot: Bool = route.isRouted && route.slot != SlotRoute.wholeGroup
-            return isForSlot ? refuse(ErrorText.locked(home: nil)) : redirect()
-        }
+        guard client.chain.number != 0 else { return turnAwayUnchained() }
         client.chain.isBroken = true
         send(.output(reason))
+    }
+
+    /// Answers a request that has met a lock and has no chain, because this node has yet to learn of an upgrade.
+    ///
+    /// It fails, because later commands for its slot could overtake a retry.
+    func turnAwayUnchained() {
+        guard route.isRouted, route.slot != SlotRoute.wholeGroup else { return redirect() }
+        refuse(ErrorText.locked(home: nil))
     }
 
     /// Why a read with this ticket must not be answered from a state; nil if it may be.

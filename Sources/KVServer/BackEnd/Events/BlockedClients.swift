@@ -248,6 +248,8 @@ final class BlockedClients {
                 guard reason.isLocked else { return redirect(blocked) }
                 // The lock's transaction may have added an element. A coordinator checks that at the timeout.
                 guard blocked.turn != nil else {
+                    // The client has no later request that could overtake a retry.
+                    if client.chain.number == 0 { return redirect(blocked) }
                     end(blocked)
                     return blocked.ticket.turnAway(reason)
                 }

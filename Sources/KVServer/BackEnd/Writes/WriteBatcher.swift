@@ -61,6 +61,8 @@ final class WriteBatcher {
         var expectedBytes = 0
         var answerBytes = 0
         var isBlockingPop = false
+        /// True if it is logged without its chain, because the replica had not applied the version that has chains.
+        var lacksChain: Bool = false
     }
 
     /// The commands of one batch, and what they have reserved together.
@@ -101,10 +103,13 @@ final class WriteBatcher {
         // The log adds a header, and a session stamp or a token.
         let overhead = details == nil ? 24 : 96
         if stamper.stampsAll || command.id.spec.number == TransactionStep.number { stamp() }
+        var lacksChain: Bool = false
         if ticket.route.isRouted {
-            unsafe encode(
-                bytes, header: header, as: details?.identity, for: ticket.route,
-                chain: ticket.client.chain.number)
+            var (route, chain): (SlotRoute, UInt64) = (ticket.route, ticket.client.chain.number)
+            if !member.view.supports(StoreFeature.selfHealing.version) {
+                (route.definitions, chain, lacksChain) = (.none, 0, true)
+            }
+            unsafe encode(bytes, header: header, as: details?.identity, for: route, chain: chain)
         } else if let details {
             unsafe encode(bytes, header: header, as: details.identity)
         } else {
@@ -114,7 +119,8 @@ final class WriteBatcher {
         inFlight.add(bytes.count + overhead)
 
         let client = ticket.client
-        var entry = Command(ticket: ticket, isBlockingPop: reservation.isBlockingPop)
+        var entry = Command(
+            ticket: ticket, isBlockingPop: reservation.isBlockingPop, lacksChain: lacksChain)
         if reservation.answerBytes > 0 || bytes.count > member.options.assuredBytes {
             reserve(reservation, byteCount: bytes.count, for: &entry, of: client)
         }
@@ -148,10 +154,6 @@ final class WriteBatcher {
         _ bytes: UnsafeRawBufferPointer, header: CommandID?, as identity: CommandIdentity?,
         for route: SlotRoute, chain: UInt64
     ) {
-        var (route, chain): (SlotRoute, UInt64) = (route, chain)
-        if !member.view.supports(StoreFeature.selfHealing.version) {
-            (route.definitions, chain) = (.none, 0)
-        }
         batch.append { writer in
             SlotEnvelope.writeHead(
                 route, identity?.retryIdentity ?? .none, chain: chain, commandBytes: bytes.count,
@@ -298,6 +300,7 @@ final class WriteBatcher {
             if case .error(let error) = applied.output, member.hasLostValues, error == .skipped {
                 return ticket.refuse(KVError.valueLost.text)
             }
+            if command.lacksChain, applied.output.isLocked { return ticket.turnAwayUnchained() }
             ticket.send(
                 output: pubSub.countingReceivers(in: applied), byteCount: command.answerBytes)
         case .failure(let error): ticket.fail(error, on: member)
