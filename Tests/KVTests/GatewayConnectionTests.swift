@@ -163,9 +163,27 @@ import Testing
         _ = harness.connect()
         #expect(!harness.takesOneMore())
         #expect(
-            FrontEnd.tooManyClients == Array("-ERR max number of clients reached\r\n".utf8))
+            ConnectionRefusal.tooManyClients.reply
+                == Array("-ERR max number of clients reached\r\n".utf8))
         first.hangUp()
         #expect(harness.takesOneMore())
+    }
+
+    @Test func `a stopping member does not report or count a new connection as one too many`() {
+        let harness = GatewayHarness { $0.maximumClients = 1 }
+        let frontEnd = harness.gateway.frontEnds[0]
+        _ = harness.connect()
+        #expect(throws: ConnectionRefusal.tooManyClients) {
+            try frontEnd.connect(address: "127.0.0.1:1")
+        }
+        harness.backEnd.retire()
+        harness.run()
+        #expect(throws: ConnectionRefusal.shuttingDown) {
+            try frontEnd.connect(address: "127.0.0.1:2")
+        }
+        harness.run()
+        #expect(harness.statistics.connectionsRejected == 1)
+        #expect(ConnectionRefusal.shuttingDown.reply == nil)
     }
 
     @Test func `until the member serves, commands on data are refused as by a Redis that loads`() {

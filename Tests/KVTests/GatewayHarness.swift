@@ -162,7 +162,7 @@ import KVStateMachine
     private func tryToConnect(_ address: String, kind: FrontEnd.Kind) -> Client? {
         let number = connectCount % gateway.frontEnds.count
         connectCount += 1
-        return gateway.frontEnds[number].connect(address: address, kind: kind).map {
+        return (try? gateway.frontEnds[number].connect(address: address, kind: kind)).map {
             Client($0, on: number, self)
         }
     }

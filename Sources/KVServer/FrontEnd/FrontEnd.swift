@@ -8,9 +8,6 @@ package import Raft
 /// It sends what needs the store or the node to the back end as ``RequestBatch``es. It does no I/O and is confined to
 /// one thread. Apart from ``ProcessServices/currentTime``, which only statistics depend on, it reads no clock.
 package final class FrontEnd {
-    /// The reply to a client that ``connect(address:socket:kind:)`` has refused.
-    package static let tooManyClients = Array("-ERR max number of clients reached\r\n".utf8)
-
     /// The port that a connection came in on.
     package enum Kind {
         case client, sentinel
@@ -60,14 +57,13 @@ package final class FrontEnd {
 
     /// Admits a connection.
     /// - Parameter address: The client's address as `HOST:PORT`.
-    /// - Returns: nil if there are too many connections, or the member is shutting down.
     package func connect(
         address: String, socket: SocketDescription = SocketDescription(), kind: Kind = .client
-    ) -> ConnectionID? {
-        guard !context.view.isRetiring, let connection = connections.add(address, in: context)
-        else {
+    ) throws(ConnectionRefusal) -> ConnectionID {
+        guard !context.view.isRetiring else { throw .shuttingDown }
+        guard let connection = connections.add(address, in: context) else {
             context.outbox.count { $0.connectionsRejected += 1 }
-            return nil
+            throw .tooManyClients
         }
         context.outbox.count { $0.connectionsReceived += 1 }
         connection.info.socket = socket

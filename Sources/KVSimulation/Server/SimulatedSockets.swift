@@ -84,7 +84,7 @@ final class SimulatedSockets: ConnectionSink {
         for socket in sockets where socket.isReady {
             socket.id =
                 socket.id
-                ?? frontEnd.connect(address: "127.0.0.1:\(socket.stream)", kind: socket.kind)
+                ?? (try? frontEnd.connect(address: "127.0.0.1:\(socket.stream)", kind: socket.kind))
             guard let id = socket.id else {
                 close(socket)
                 continue

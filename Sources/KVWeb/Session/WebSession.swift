@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import KVServer
 internal import RESP
 internal import SwiftRaftHTTP
 
@@ -108,12 +109,20 @@ package struct WebSession: ~Copyable {
         return false
     }
 
-    /// The response to a client that is one too many; send it and close.
-    package static var tooManyClients: [UInt8] {
-        response(
-            WebError(
-                .unavailable, "BUSY", "too many connections; try again later or use another member")
-        )
+    /// The response to a client that is not admitted; send it and close.
+    package static func response(refusing reason: ConnectionRefusal) -> [UInt8] {
+        switch reason {
+        case .tooManyClients:
+            response(
+                WebError(
+                    .unavailable, "BUSY",
+                    "too many connections; try again later or use another member"))
+        case .shuttingDown:
+            response(
+                WebError(
+                    .unavailable, "CLUSTERDOWN", "this member is shutting down; try another member")
+            )
+        }
     }
 
     /// The response to a client that is overdue in the middle of a request; nil if none is owed. Send it and close.

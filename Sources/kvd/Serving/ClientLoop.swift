@@ -33,37 +33,36 @@ final class ClientLoop {
 
     deinit { buffer.deallocate() }
 
-    /// Serves a Redis client, or refuses it if there are too many.
+    /// Serves a Redis client, or refuses it.
     func accept(_ socket: Socket, from address: SocketAddress, as kind: FrontEnd.Kind) {
-        let isAdmitted = connect(socket, from: address, as: kind) { id throws(SystemError) in
-            try ClientConnection(id, socket, self)
-        }
-        if !isAdmitted {
+        do throws(ConnectionRefusal) {
+            try connect(socket, from: address, as: kind) { id throws(SystemError) in
+                try ClientConnection(id, socket, self)
+            }
+        } catch {
             // The socket is new, so its buffer has room.
-            _ = try? socket.write(FrontEnd.tooManyClients)
+            if let reply = error.reply { _ = try? socket.write(reply) }
             socket.close()
         }
     }
 
     /// Opens a connection of the front end.
     /// - Parameter make: Creates the receiver of its replies.
-    /// - Returns: False if the connection was refused.
     func connect(
         _ socket: Socket, from address: SocketAddress, as kind: FrontEnd.Kind,
         _ make: (ConnectionID) throws(SystemError) -> any GatewayClient
-    ) -> Bool {
+    ) throws(ConnectionRefusal) {
         catchUp()
         let local = SocketDescription(
             localAddress: (try? TCP.localAddress(of: socket.descriptor))?.description ?? "",
             descriptor: socket.descriptor.rawValue)
-        guard let id = frontEnd.connect(address: address.description, socket: local, kind: kind)
-        else { return false }
+        let id: ConnectionID = try frontEnd.connect(
+            address: address.description, socket: local, kind: kind)
         do throws(SystemError) {
             sockets.add(try make(id))
-            return true
         } catch {
             frontEnd.disconnected(id)
-            return false
+            throw .tooManyClients
         }
     }
 

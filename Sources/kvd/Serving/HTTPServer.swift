@@ -81,16 +81,16 @@ final class HTTPServer {
             let waiting = idle ?? connections.first { $0.isReceiving || $0.isIdle }
             (waiting ?? connections.last { $0.isLasting })?.close()
         }
-        let isAdmitted =
-            connections.count < maximumConnections
-            && clients.connect(socket, from: address, as: .http) { [self] id throws(SystemError) in
+        do throws(ConnectionRefusal) {
+            guard connections.count < maximumConnections else { throw .tooManyClients }
+            try clients.connect(socket, from: address, as: .http) { [self] id throws(SystemError) in
                 let connection = try HTTPConnection(id, socket, self)
                 connections.append(connection)
                 return connection
             }
-        if !isAdmitted {
+        } catch {
             // The socket is new, so its buffer has room.
-            _ = try? socket.write(WebSession.tooManyClients)
+            _ = try? socket.write(WebSession.response(refusing: error))
             socket.close()
         }
     }
