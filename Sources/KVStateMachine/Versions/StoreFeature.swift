@@ -65,9 +65,19 @@ package enum StoreFeature: Sendable {
     case crossGroupTransactions
     /// Log shipping, standbys, and the order stamps of a sharded cluster.
     case regions
+    /// A script that reaches a limit of kvd is undone, together with its transaction.
+    case scriptRollback
+    /// The limits of scripts are settings, and commands are charged by their measured cost.
+    case scriptSettings
+    /// Scan cursors stay below 2^53.
+    case shortCursors
+    /// The log records subscriptions and polling consumers, so that every member knows of them.
+    case clusterWideClients
+    /// The commands that are new in release 0.4.0, and the replies and notifications that it corrects.
+    case release4Commands, release4Replies
 
     /// The machine versions that this program can run.
-    static var supportedVersions: ClosedRange<MachineVersion> { .first...release3Commands.version }
+    static var supportedVersions: ClosedRange<MachineVersion> { .first...release4Commands.version }
 
     package var version: MachineVersion { MachineVersion(versionNumber) }
 
@@ -93,6 +103,9 @@ package enum StoreFeature: Sendable {
         case .selfHealing, .valueRepair, .release3Commands, .json, .search, .crossGroupTransactions,
             .regions:
             15
+        case .scriptRollback, .scriptSettings, .shortCursors, .clusterWideClients,
+            .release4Commands, .release4Replies:
+            16
         }
     }
 }
