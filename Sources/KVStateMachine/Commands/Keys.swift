@@ -89,7 +89,8 @@ enum KeyCommands: CommandFamily {
             complexity: "O(N) where N is the number of keys asked for.", from: .scanAndGetDel,
             check: ScanOptions.check
         ) { keyspace, call throws(KVError) in
-            try ScanOptions(&call).charged(by: keyspace.semantics(of: call)).scan(keyspace)
+            try ScanOptions(&call).charged(by: keyspace.semantics(of: call)).scan(
+                keyspace, for: call)
         }
         .loading(.nothing)
         .routed(.readsAll)

@@ -111,12 +111,13 @@ struct ScanOptions {
 extension ScanOptions {
     /// Some of the keys in the order of their places, which is that of the cursors: who goes on until the cursor is 0
     /// gets every key that was there all the while, whatever else came and went.
-    func scan(_ keyspace: borrowing Keyspace) -> KVAnswer {
+    func scan(_ keyspace: borrowing Keyspace, for call: CommandCall) -> KVAnswer {
         var left = count
         var found: [KVAnswer] = []
         var bytes = 0
         var work = 0
-        let next: UInt64 = visitKeys(of: keyspace) { entry in
+        let formats: CursorFormats = CursorFormats(of: cursor, call, in: keyspace)
+        let next: UInt64 = visitKeys(of: keyspace, formats) { entry in
             left -= 1
             guard !entry.isDue(at: keyspace.now),
                 typeNumber.map({ $0 == entry.type.number }) ?? true,
@@ -137,20 +138,24 @@ extension ScanOptions {
 
     /// Visits keys from a cursor on, until `body` has returned false and the next key has another cursor.
     /// - Returns: The cursor from which to continue; 0 at the end.
-    private func visitKeys(of keyspace: borrowing Keyspace, _ body: (Entry) -> Bool) -> UInt64 {
+    private func visitKeys(
+        of keyspace: borrowing Keyspace, _ formats: CursorFormats, _ body: (Entry) -> Bool
+    ) -> UInt64 {
         if keyspace.sharding != nil {
-            return SlotCursor(rawValue: cursor).map { $0.visitKeys(of: keyspace, body) } ?? 0
+            return SlotCursor(cursor, formats.request)?.visitKeys(of: keyspace, formats.reply, body)
+                ?? 0
         }
         var (next, wantsMore): (UInt64, Bool) = (0, true)
-        var last: KeyPlace?
-        let start = KeyPlace(rawValue: cursor)
+        var last: UInt64?
+        let start: KeyPlace = KeyPlace(rawValue: formats.request.position(of: cursor))
         keyspace.visitEntries(from: start) { place, entry in
-            // A cursor can't tell keys at the same place apart: they come together.
-            if !wantsMore, place != last {
-                next = place.rawValue
+            // Keys that have the same cursor must be on the same page.
+            let current: UInt64 = formats.reply.cursor(at: place.rawValue)
+            if !wantsMore, current != last {
+                next = current
                 return false
             }
-            last = place
+            last = current
             if !body(entry) { wantsMore = false }
             return true
         }

@@ -2,27 +2,36 @@
 
 internal import SwiftRaftSlots
 
-/// The cursor of `SCAN` in a sharded cluster: a slot in 14 bits, then the top 49 bits of a ``SlotIndex`` position.
+/// The cursor of `SCAN` in a sharded cluster: a slot in 14 bits, then the top bits of a ``SlotIndex`` position. A
+/// short cursor has 22 of those, and a wide one 49.
 ///
 /// All groups order a slot's keys in the same way, so a cursor stays valid when the slot moves.
 package struct SlotCursor {
-    package let rawValue: UInt64
+    package let format: CursorFormat
+    /// The slot in the top bits, and then the position.
+    private let bits: UInt64
 
-    private static var positionBits: UInt64 { 49 }
+    private static var slotBits: UInt64 { 14 }
 
     /// nil if the number names no slot.
-    package init?(rawValue: UInt64) {
-        guard rawValue >> Self.positionBits < KeySlot.count else { return nil }
-        self.rawValue = rawValue
+    package init?(rawValue: UInt64) { self.init(rawValue, CursorFormat(of: rawValue)) }
+
+    init?(_ rawValue: UInt64, _ format: CursorFormat) {
+        guard rawValue <= Int64.max else { return nil }
+        self.format = format
+        bits = format == .wide ? rawValue << 1 : format.position(of: rawValue)
     }
 
-    package init(slot: UInt16, position: UInt64 = 0) {
-        rawValue = UInt64(slot) << Self.positionBits | position >> (64 - Self.positionBits)
+    package init(slot: UInt16, position: UInt64 = 0, _ format: CursorFormat) {
+        self.format = format
+        bits = UInt64(slot) << (64 - Self.slotBits) | position >> Self.slotBits
     }
 
-    package var slot: UInt16 { UInt16(rawValue >> Self.positionBits) }
+    package var rawValue: UInt64 { format == .wide ? bits >> 1 : format.cursor(at: bits) }
 
-    var position: UInt64 { rawValue << (64 - Self.positionBits) }
+    package var slot: UInt16 { UInt16(bits >> (64 - Self.slotBits)) }
+
+    package var position: UInt64 { bits << Self.slotBits }
 }
 
 extension SlotCursor {
@@ -31,18 +40,20 @@ extension SlotCursor {
     /// A cursor in another group's slot, which only a script can pass, continues at this group's next slot.
     /// - Parameter body: Returns false to stop at the next cursor.
     /// - Returns: The cursor from which to continue; 0 after the last slot.
-    func visitKeys(of keyspace: borrowing Keyspace, _ body: (Entry) -> Bool) -> UInt64 {
+    func visitKeys(of keyspace: borrowing Keyspace, _ format: CursorFormat, _ body: (Entry) -> Bool)
+        -> UInt64
+    {
         guard let slots = keyspace.sharding?.slots, let index = keyspace.shards.slotIndex else {
             return 0
         }
         let start: SlotCursor = self
         var (last, wantsMore): (UInt64?, Bool) = (nil, true)
         for slot in (start.slot...KeySlot.all.upperBound).drop(while: { !slots.serves($0) }) {
-            guard slots.serves(slot) else { return SlotCursor(slot: slot).rawValue }
+            guard slots.serves(slot) else { return SlotCursor(slot: slot, format).rawValue }
             var next: UInt64 = 0
             let isComplete: Bool = index.visit(slot, from: slot == start.slot ? start.position : 0)
             {
-                next = SlotCursor(slot: slot, position: $0).rawValue
+                next = SlotCursor(slot: slot, position: $0, format).rawValue
                 guard wantsMore || next == last else { return false }
                 last = next
                 keyspace.shards.visit(slot, at: $0) { if !body($0) { wantsMore = false } }

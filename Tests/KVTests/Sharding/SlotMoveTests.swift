@@ -263,10 +263,13 @@ import Testing
         target.check()
     }
 
-    @Test func `SCAN returns every key once although the slots move under its cursor`() throws {
+    @Test(arguments: [CursorFormat.short, .wide])
+    func `SCAN returns every key once although the slots move under its cursor`(
+        format: CursorFormat
+    ) throws {
         let keys: [String] = (0..<60).map { "{a}\($0)" } + (0..<40).map { "k\($0)" }
         for key in keys { try source.run("SET \(key) 1") }
-        var (cursor, seen): (UInt64, [String]) = (0, [])
+        var (cursor, seen): (UInt64, [String]) = (SlotCursor(slot: 0, format).rawValue, [])
         var groups: [GroupBench] = [source, target]
         repeat {
             let slot: UInt16 = try #require(SlotCursor(rawValue: cursor)).slot
@@ -276,6 +279,7 @@ import Testing
             else { throw KVError("no reply of SCAN") }
             for case .bytes(let key) in found { seen.append(String(decoding: key, as: UTF8.self)) }
             cursor = try #require(UInt64(String(decoding: next, as: UTF8.self)))
+            #expect(cursor == 0 || SlotCursor(rawValue: cursor)?.format == format)
             try MoveBench(from: groups[0], to: groups[1], id: 3 + UInt32(seen.count)).finish()
             groups.reverse()
         } while cursor != 0

@@ -278,8 +278,14 @@ private struct Command {
                 $0.append(.array([.bytes(Array("0".utf8)), .array([])]), to: &$1)
             }
         }
-        guard slot > cursor.slot else { return route(to: cursor.slot) }
-        let start: [UInt8] = Array(String(SlotCursor(slot: slot).rawValue).utf8)
+        // A group replies in the format of the request. The directory's version says whether all nodes can read it.
+        let format: CursorFormat =
+            connection.context.view.supports(StoreFeature.shortCursors.version)
+            ? .short : cursor.format
+        guard slot > cursor.slot || format != cursor.format else { return route(to: cursor.slot) }
+        let next: SlotCursor = SlotCursor(
+            slot: slot, position: slot > cursor.slot ? 0 : cursor.position, format)
+        let start: [UInt8] = Array(String(next.rawValue).utf8)
         return route(to: slot) ?? send([arguments.bytes(at: 0), start] + arguments.all(from: 2))
     }
 
